@@ -163,7 +163,7 @@ static void fill_services(struct bpf_object *object, int ipv6)
 static void add_counters(struct bpf_object *object, uint32_t number)
 {
 	int page = bpf_map_create(BPF_MAP_TYPE_PERCPU_ARRAY, "counter_page", sizeof(uint32_t), sizeof(struct gale_traffic),
-				  GALE_PAGE_COUNTERS, NULL);
+				  GALE_TRAFFIC_PAGE, NULL);
 
 	if (page < 0)
 		fail("create a page of counters");
@@ -208,7 +208,7 @@ void open_world(struct world *world, const char *path)
 	world->ports = memory_of(world->object, "flow_ports", sizeof(uint64_t) << PORT_BITS);
 	fill_config(world->object);
 	add_counters(world->object, 0);
-	add_counters(world->object, GALE_NODES_MAX / GALE_PAGE_COUNTERS);
+	add_counters(world->object, GALE_NODES_MAX / GALE_TRAFFIC_PAGE);
 	for (int ipv6 = 0; ipv6 < 2; ipv6++) {
 		fill_nodes(world->object, ipv6);
 		fill_services(world->object, ipv6);

@@ -91,17 +91,22 @@ enum syn_outlook {
 	SYN_IS_CROWDED_OUT = 2, /* it has no flow, and flow_open would drop it as syn_meets_crowd does */
 };
 
-/* Whether a first SYN has just found no port at the node in opening, and nothing would give this one to another node or refuse it. */
+/*
+ * Whether a first SYN has just found no port at the node in opening, and no policy or limit decides about this one. Other reasons to
+ * refuse it, such as a lease that has ended within CROWDED_MS, apply to its repetition.
+ */
 static __always_inline int node_is_crowded(const struct flow_opening *opening, const struct gale_config *settings, __be16 port)
 {
 	struct gale_node_ports *ports = node_ports_lookup(opening->node_index);
 	struct gale_node *node = node_lookup(opening->node_index);
 
-	if (opening->service.flags & (GALE_SERVICE_LEAST | GALE_SERVICE_CLIENT_LIMITS) || limits_are_counted(settings))
+	if (opening->service.flags & (GALE_SERVICE_LEAST | GALE_SERVICE_CLIENT_LIMITS))
 		return 0;
 	if (!ports || !node || ports->crowded_port != service_port_at(&opening->service, node, port))
 		return 0;
-	return ms_since(ports->crowded_ms, clock_ms()) < CROWDED_MS;
+	if (ms_since(ports->crowded_ms, clock_ms()) >= CROWDED_MS)
+		return 0;
+	return !limits_are_counted(settings) || !node_is_full(opening->node_index, 0);
 }
 
 /* Fetches the cache lines, beside the tags, that a new flow will need. */

@@ -29,7 +29,8 @@ enum gale_limit {
 	GALE_PATHS_MAX = 32768,
 	GALE_PROBES_MAX = 16384,
 	GALE_STATS_MAX = 64,		    /* counters in reason_stats */
-	GALE_PAGE_COUNTERS = 1024,	    /* in each inner map of traffic_pages and block_pages */
+	GALE_TRAFFIC_PAGE = 256,	    /* counters in each inner map of traffic_pages */
+	GALE_BLOCK_PAGE = 1024,		    /* and of block_pages */
 	GALE_RING_NONE = 0x7fffffff,	    /* the ring number of a service without nodes */
 	GALE_TRACE_ANY = 0x7ffffffe,	    /* matches any service or node */
 	GALE_GENERATION_ENDED = 0x7ffffffd, /* the node generation of flows that GaleLB has ended */

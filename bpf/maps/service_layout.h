@@ -198,7 +198,7 @@ struct gale_service_ports {
 
 /*
  * Key of blocks (LPM_TRIE): a range of blocked clients. IPv4 prefixes are 96 bits longer, because their addresses are mapped to IPv6. The
- * value, __u32, is the index in block_stats.
+ * value, __u32, is the index in block_pages.
  */
 struct gale_block_key {
 	__u32 prefix_length;

@@ -30,12 +30,12 @@ static __always_inline int public_exit(const struct packet *packet, __u32 reason
 }
 
 /* Returns a counter in traffic_pages or block_pages, or NULL if its page is missing. */
-static __always_inline void *paged_counter(void *pages, __u32 index)
+static __always_inline void *paged_counter(void *pages, __u32 page_size, __u32 index)
 {
-	__u32 key = index / GALE_PAGE_COUNTERS;
+	__u32 key = index / page_size;
 	void *page = bpf_map_lookup_elem(pages, &key);
 
-	key = index % GALE_PAGE_COUNTERS;
+	key = index % page_size;
 	return likely(page) ? bpf_map_lookup_elem(page, &key) : NULL;
 }
 
@@ -47,7 +47,7 @@ static __always_inline void count_blocked(__u32 index, __u64 bytes)
 	count_reason(GALE_DROP_BLOCKED, bytes);
 	if (is_explaining())
 		return;
-	counter = paged_counter(&block_pages, index);
+	counter = paged_counter(&block_pages, GALE_BLOCK_PAGE, index);
 	if (likely(counter)) {
 		counter->packets++;
 		counter->bytes += bytes;
@@ -56,13 +56,13 @@ static __always_inline void count_blocked(__u32 index, __u64 bytes)
 
 static __always_inline struct gale_traffic *traffic_of_node(__u32 node_index)
 {
-	return is_explaining() ? NULL : paged_counter(&traffic_pages, node_index);
+	return is_explaining() ? NULL : paged_counter(&traffic_pages, GALE_TRAFFIC_PAGE, node_index);
 }
 
 static __always_inline struct gale_traffic *traffic_of_service(__u32 service_id)
 {
 	trace_service(service_id);
-	return is_explaining() ? NULL : paged_counter(&traffic_pages, GALE_NODES_MAX + service_id);
+	return is_explaining() ? NULL : paged_counter(&traffic_pages, GALE_TRAFFIC_PAGE, GALE_NODES_MAX + service_id);
 }
 
 static __always_inline void count_to_node(__u32 service_id, __u32 node_index, __u64 packets, __u64 bytes)

@@ -42,14 +42,11 @@ internal sealed class CounterSlots(KernelMaps maps)
                 maps.Traffic.Clear(node.Index.Value);
         }
 
-        maps.Traffic.Provide([.. next.Nodes.Select(node => (uint)node.Index.Value), .. next.Services.Select(service => Of(service.Id))]);
-        // The blocks of an earlier release have no pages.
-        if (before is null)
-            maps.Blocked.Provide(image.Blocks.Values.Select(index => (uint)index.Value));
+        maps.Traffic.Provide(CountersOf(next));
     }
 
-    /// <summary>Called after a table is applied. Removes the counts of deleted services.</summary>
-    public void Settle(ForwardingTable? before, ForwardingTable next)
+    /// <summary>Called after a table is applied. Removes the counts of what is gone, and gives new blocks their counters.</summary>
+    public void Settle(ForwardingTable? before, ForwardingTable next, MapImage image)
     {
         Dictionary<ServiceId, string> holders = Holders(next);
         foreach ((ServiceId id, string name) in Holders(before))
@@ -60,7 +57,14 @@ internal sealed class CounterSlots(KernelMaps maps)
 
         HashSet<string> names = [.. holders.Values];
         _former = _former.RemoveRange(_former.Keys.Where(name => !names.Contains(name)));
+        maps.Traffic.ReleaseOthers(CountersOf(next));
+        uint[] blocks = [.. image.Blocks.Values.Select(index => (uint)index.Value)];
+        maps.Blocked.Provide(blocks);
+        maps.Blocked.ReleaseOthers(blocks);
     }
+
+    private static IEnumerable<uint> CountersOf(ForwardingTable table) =>
+        table.Nodes.Select(node => (uint)node.Index.Value).Concat(table.Services.Select(service => Of(service.Id)));
 
     private static Dictionary<ServiceId, string> Holders(ForwardingTable? table) =>
         table?.Services.ToDictionary(s => s.Id, s => s.Name) ?? [];

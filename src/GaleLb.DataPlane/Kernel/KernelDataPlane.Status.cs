@@ -19,6 +19,7 @@ public sealed partial class KernelDataPlane
             [
                 .. Each(WarningKind.Failure, _moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure),
                 .. Each(WarningKind.Failure, _traceFailure, _routedSources?.Failure, _clientRoutes.Failure, _records.Failure),
+                .. Each(WarningKind.Failure, _programs.Maps.Traffic.Failure, _programs.Maps.Blocked.Failure),
                 .. Each(WarningKind.Failure, _machineWarnings),
                 .. Each(WarningKind.Interface, [.. _moving?.SubnetWarnings ?? [], .. LinkWarnings(interfaces)]),
                 // Lost frames count since the start, so their cause may be gone.

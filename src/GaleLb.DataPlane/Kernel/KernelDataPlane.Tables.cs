@@ -70,7 +70,7 @@ public sealed partial class KernelDataPlane
                 _ender.Follow(next, bound);
             _mayHaveUnserved = false;
             _programs.Maps.Limits.NoteGivenUp(next.Nodes, MonotonicClock.Milliseconds(_time));
-            _counterSlots.Settle(_table, next);
+            _counterSlots.Settle(_table, next, _image);
             _unserved = [.. Overlaps(next, bound), .. new SecondRings(next, bound).Warnings];
             _table = next;
             return new ApplyResult(next.Index, next.Digest, plan.Length + limits + timeouts, _time.GetElapsedTime(started));

@@ -56,7 +56,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
 
     public BpfMap AllowedClients { get; } = obj.OpenMap("allowed_clients");
 
-    public CounterPages<GaleCounter> Blocked { get; } = new(obj, pins, "block_pages");
+    public CounterPages<GaleCounter> Blocked { get; } = new(obj, pins, "block_pages", GaleLimit.BlockPage);
 
     public BpfMap PublicMac { get; } = obj.OpenMap("public_mac");
 
@@ -86,7 +86,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
 
     public BpfMap Reasons { get; } = obj.OpenMap("reason_stats");
 
-    public CounterPages<GaleTraffic> Traffic { get; } = new(obj, pins, "traffic_pages");
+    public CounterPages<GaleTraffic> Traffic { get; } = new(obj, pins, "traffic_pages", GaleLimit.TrafficPage);
 
     /// <summary>Whether the process that pinned these maps was stopped and left them to forward for a while.</summary>
     public static bool IsStopped(PinDirectory pins) => ReadConfig(pins) is { } config && config.Flags.HasFlag(GaleConfigFlag.Stopped);
@@ -352,7 +352,6 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
                     AllowedClients.Delete(((RemoveAllowed)operation).Key);
                 break;
             case WriteBlock:
-                Blocked.Provide(run.ToArray().Select(o => (uint)((WriteBlock)o).Index.Value));
                 // Without batches, which kernel 5.10 does not support for this map type.
                 foreach (MapOperation operation in run)
                     Write((WriteBlock)operation);

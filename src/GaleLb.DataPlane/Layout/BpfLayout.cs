@@ -20,7 +20,7 @@ public partial record struct GaleAllowedKey
     [FieldOffset(8)] public GaleAddress Address;
 }
 
-/// <summary>Key of blocks (LPM_TRIE): a range of blocked clients. IPv4 prefixes are 96 bits longer, because their addresses are mapped to IPv6. The value, __u32, is the index in block_stats.</summary>
+/// <summary>Key of blocks (LPM_TRIE): a range of blocked clients. IPv4 prefixes are 96 bits longer, because their addresses are mapped to IPv6. The value, __u32, is the index in block_pages.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 20)]
 public partial record struct GaleBlockKey
 {
@@ -939,8 +939,10 @@ public static class GaleLimit
     public const int ProbesMax = 16384;
     /// <summary>counters in reason_stats</summary>
     public const int StatsMax = 64;
-    /// <summary>in each inner map of traffic_pages and block_pages</summary>
-    public const int PageCounters = 1024;
+    /// <summary>counters in each inner map of traffic_pages</summary>
+    public const int TrafficPage = 256;
+    /// <summary>and of block_pages</summary>
+    public const int BlockPage = 1024;
     /// <summary>the ring number of a service without nodes</summary>
     public const int RingNone = 2147483647;
     /// <summary>matches any service or node</summary>

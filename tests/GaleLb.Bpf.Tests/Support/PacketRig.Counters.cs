@@ -43,9 +43,9 @@ public partial class PacketRig
     }
 
     /// <summary>Gives the programs the counters from <paramref name="first"/> on, as a map with this name.</summary>
-    private void AddPage<T>(string name, string directory, uint first)
+    private void AddPage<T>(string name, string directory, uint size, uint first)
     {
-        _maps[name] = BpfMap.Create(BpfMapType.PerCpuArray, name, sizeof(uint), Unsafe.SizeOf<T>(), GaleLimit.PageCounters, flags: 0);
-        _maps[directory].UpdateInner(first / GaleLimit.PageCounters, _maps[name]);
+        _maps[name] = BpfMap.Create(BpfMapType.PerCpuArray, name, sizeof(uint), Unsafe.SizeOf<T>(), size, flags: 0);
+        _maps[directory].UpdateInner(first / size, _maps[name]);
     }
 }

@@ -68,9 +68,9 @@ public partial class PacketRig : IDisposable
         loading.Load();
         foreach (BpfMapDefinition map in loading.Maps.Where(m => !m.IsSection))
             _maps[map.Name] = loading.OpenMap(map.Name);
-        AddPage<GaleTraffic>("node_page", "traffic_pages", 0);
-        AddPage<GaleTraffic>("service_page", "traffic_pages", GaleLimit.NodesMax);
-        AddPage<GaleCounter>("block_page", "block_pages", 0);
+        AddPage<GaleTraffic>("node_page", "traffic_pages", GaleLimit.TrafficPage, 0);
+        AddPage<GaleTraffic>("service_page", "traffic_pages", GaleLimit.TrafficPage, GaleLimit.NodesMax);
+        AddPage<GaleCounter>("block_page", "block_pages", GaleLimit.BlockPage, 0);
         foreach (string name in loading.Programs)
             _programs[name] = loading.OpenProgram(name);
         _flowMemory = [.. FlowTable.Maps.Select(name => _maps[name].MapMemory())];

@@ -31,7 +31,7 @@ public sealed class CounterPagesTests
         lab.Connect(Lab.VipOne, 2);
 
         Connections(plane).Should().Be((5, 5));
-        Pages(lab).Should().BeEquivalentTo("traffic_pages-15", "traffic_pages-19");
+        Pages(lab).Should().BeEquivalentTo("traffic_pages-63", "traffic_pages-79");
     }
 
     [RootFact]
@@ -39,7 +39,7 @@ public sealed class CounterPagesTests
     {
         using Lab lab = new();
         ClientPrefix[] others =
-            [.. Enumerable.Range(0, GaleLimit.PageCounters).Select(n => new ClientPrefix(new([9, 9, (byte)(n >> 8), (byte)n]), 32))];
+            [.. Enumerable.Range(0, GaleLimit.BlockPage).Select(n => new ClientPrefix(new([9, 9, (byte)(n >> 8), (byte)n]), 32))];
         using KernelDataPlane plane = Start(lab, Highest with { Blocks = [.. others] });
 
         lab.Balancer.Do(() => plane.Apply(Highest with { Blocks = [.. others, Client] }));
@@ -47,6 +47,8 @@ public sealed class CounterPagesTests
         WaitForBlocked(lab, plane);
         others.Select(plane.ReadBlock).Should().OnlyContain(counter => counter.Packets == 0);
         Pages(lab).Should().Contain("block_pages-1");
+        lab.Balancer.Do(() => plane.Apply(Highest));
+        Pages(lab).Should().NotContainMatch("block*");
     }
 
     [RootFact]
@@ -78,12 +80,44 @@ public sealed class CounterPagesTests
         lab.StartServers();
         Start(lab, Highest).Dispose();
         using (BpfMap directory = BpfMap.OpenPinned($"{lab.PinDirectory}/traffic_pages"))
-            directory.Delete(15u).Should().BeTrue();
+            directory.Delete(63u).Should().BeTrue();
 
         using KernelDataPlane plane = Start(lab, Highest);
         lab.Connect(Lab.VipOne, 2);
 
         Connections(plane).Should().Be((2, 2));
+    }
+
+    [RootFact]
+    public void NodesAndServices_ReplacedByOthers_GiveTheirPagesBack()
+    {
+        using Lab lab = new();
+        using KernelDataPlane plane = Start(lab, Highest);
+
+        lab.Balancer.Do(() => plane.Apply(Tables.TwoNodes(2)));
+
+        Pages(lab).Should().BeEquivalentTo("traffic_pages-0", "traffic_pages-64");
+        using BpfMap directory = BpfMap.OpenPinned($"{lab.PinDirectory}/traffic_pages");
+        directory.TryLookUp(63u, out uint _).Should().BeFalse();
+    }
+
+    [RootFact]
+    public void Page_CannotBeAdded_TheTableForwardsAndAWarningLastsUntilItCan()
+    {
+        using Lab lab = new();
+        lab.StartServers();
+        using KernelDataPlane plane = lab.StartDataPlane();
+        DirectoryInfo obstacle = Directory.CreateDirectory($"{lab.PinDirectory}/traffic_pages-79");
+
+        lab.Balancer.Do(() => plane.Apply(Highest));
+
+        lab.Connect(Lab.VipOne, 3).Should().OnlyContain(answer => answer.StartsWith("node"));
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().ContainMatch("some packets are not counted*");
+        obstacle.Delete();
+        lab.Balancer.Do(() => plane.Apply(Highest));
+        lab.Connect(Lab.VipOne, 2);
+        Connections(plane).Should().Be((2, 2));
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().BeEmpty();
     }
 
     private static KernelDataPlane Start(Lab lab, ForwardingTable table)
