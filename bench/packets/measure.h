@@ -101,6 +101,7 @@ struct second_run {
 	int program;
 	int repeat;
 	double ns;
+	uint32_t verdict;
 	pthread_t thread;
 };
 

@@ -48,7 +48,7 @@ struct spec {
 	CELL(title " tcp4", to, TCP4, 1024, why), \
 	CELL(title " tcp4", to, TCP4, FLOWS_FULL, why), \
 	CELL(title " tcp4 new", to, SYN4, 1024, why), \
-	CELL(title " tcp4 flood", to, SYN4, 1 << 22, why, .clients = CLIENTS_NEW, .is_flood = 1), \
+	CELL(title " tcp4 lasting flood", to, SYN4, FLOWS_ENDLESS, why, .clients = CLIENTS_NEW, .is_flood = 1), \
 	CELL(title " udp4", to, UDP4, 1024, why), \
 	CELL(title " udp4 flood", to, UDP4, 1 << 22, why), \
 	CELL(title " tcp6", to, TCP6, 1, why), \
@@ -89,7 +89,7 @@ static const struct spec specs[] = {
 	SHARED("l4 tcp4 new", TO_L4, SYN4, FLOWS_FULL, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_fresh = 1),
 	SHARED("l4 tcp4 lasting flood", TO_L4, SYN4, FLOWS_ENDLESS, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_flood = 1),
 	SHARED("l3 tcp4", TO_L3, TCP4, 1024, GALE_FORWARDED_L3),
-	SHARED("l3 tcp4 flood", TO_L3, SYN4, 1 << 22, GALE_FORWARDED_L3, .clients = CLIENTS_NEW, .is_flood = 1),
+	SHARED("l3 tcp4 lasting flood", TO_L3, SYN4, FLOWS_ENDLESS, GALE_FORWARDED_L3, .clients = CLIENTS_NEW, .is_flood = 1),
 };
 /* clang-format on */
 
@@ -201,7 +201,7 @@ static void forget_silence(const struct world *world)
 static double measure(const struct measurement *cell)
 {
 	const struct spec *spec = cell->spec;
-	int count = repeats;
+	int count = spec->is_shared ? 8 * repeats : repeats; /* so long that a late start of one CPU does not matter */
 	uint32_t verdict;
 	double ns;
 
@@ -219,7 +219,7 @@ static double measure(const struct measurement *cell)
 	if (spec->is_fresh)
 		count = FRESH;
 	else if (spec->flows == FLOWS_ENDLESS)
-		count = 1e9 / run_cell(cell, LASTING / 2, NULL) * (1 + spec->is_shared); /* about a second, once the ports are taken */
+		count = 1e9 / run_cell(cell, LASTING / 4, NULL) * (1 + spec->is_shared); /* about a second, once the ports are taken */
 	else if (spec->flows > FLOWS_FULL)
 		count = 8 * repeats; /* a flood has to replace its own flows, not only those of other cells */
 	else

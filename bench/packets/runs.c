@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 /* Loads the harness's own programs, and runs programs on one CPU or on two. */
 #define _GNU_SOURCE
+#include <errno.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
@@ -79,7 +80,7 @@ static void *run_on_neighbor(void *argument)
 {
 	struct second_run *second = argument;
 
-	second->ns = run(second->program, second->repeat, NULL);
+	second->ns = run(second->program, second->repeat, &second->verdict);
 	return NULL;
 }
 
@@ -106,5 +107,7 @@ double run_on_two(int program, int repeat, uint32_t *verdict)
 	start_second(&second);
 	ns = run(program, repeat / 2, verdict);
 	pthread_join(second.thread, NULL);
+	if (second.verdict == XDP_ABORTED)
+		errno = 0, fail("the second CPU has not reached the program under test");
 	return (ns + second.ns) / 2;
 }
