@@ -14,9 +14,7 @@ enum { EXCLUSIVE_PORTS = 65536 - GALE_PORT_LOWEST };
 
 static __always_inline struct gale_source_ports *source_ports_lookup(void)
 {
-	struct gale_small_tables *tables = small_tables();
-
-	return tables ? &tables->source_ports : NULL;
+	return field_at(small_tables(), offsetof(struct gale_small_tables, source_ports));
 }
 
 static __always_inline __u32 shared_ports(const struct gale_config *settings)

@@ -20,9 +20,7 @@ enum parsed_index {
 
 static __always_inline struct packet *parsed_packet(__u32 index)
 {
-	struct cpu_memory *memory = cpu_memory();
-
-	return memory ? &memory->parsed[index] : NULL;
+	return field_at(cpu_memory(), offsetof(struct cpu_memory, parsed) + index * sizeof(struct packet));
 }
 
 #endif
