@@ -55,6 +55,9 @@ internal sealed class FileReloader(
     /// <summary>Returns why the nodes and services of a whole file cannot work together in this cluster; null if they can.</summary>
     public Func<ClusterSettings, string?> FindConflict { get; init; } = static _ => null;
 
+    /// <summary>Whether the log is applied as far as it was committed at the start.</summary>
+    public Func<bool> HasCaughtUp { get; init; } = static () => true;
+
     /// <summary>Applies what has changed in the file since the cluster last took it.</summary>
     public Task<ReloadResult> ReloadAsync(CancellationToken stop) => ReloadAsync(requiresChecks: false, stop);
 
@@ -216,6 +219,7 @@ internal sealed class FileReloader(
 
     private async Task CompareAsync(CancellationToken stop)
     {
+        bool isReplaying = replica.Status.LeaderContact && !HasCaughtUp();
         ClusterState state = _compared = machine.State;
         List<Finding> found = [];
         if (_file.Errors.Count > 0)
@@ -236,14 +240,14 @@ internal sealed class FileReloader(
             });
         }
         // The log may still be on its way to this replica.
-        if (!replica.Status.LeaderContact)
+        if (!replica.Status.LeaderContact || isReplaying)
             _compared = null;
         if (state.IsBootstrapped && !state.IsBootstrapIncomplete && !running.Started.Quorum.IsWitness)
         {
             FileComparison file = Compare(state);
             if (file.IsTaken)
                 running.Adopt(_file.Settings);
-            if (file.IsTaken || !await AcknowledgeAsync(file, state, stop))
+            if (!isReplaying && (file.IsTaken || !await AcknowledgeAsync(file, state, stop)))
                 found.AddRange(FindDifferences(file, state));
         }
 

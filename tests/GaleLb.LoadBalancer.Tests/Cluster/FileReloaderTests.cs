@@ -32,6 +32,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     private SoleReplica _replica = null!;
     private FileSettings _running = null!;
     private FileReloader _reloader = null!;
+    private bool _isReplaying;
     private PeerHandshake _handshake = null!;
     private MemberDigests _members = null!;
     private string? _obstacle;
@@ -94,6 +95,19 @@ public sealed class FileReloaderTests : IAsyncLifetime
             .Match("*is an earlier file*To update the file*(this removes service db from the whole cluster)*").And.NotContain("To apply");
         await ReloadAsync();
         Services.Should().Equal("web");
+    }
+
+    [Fact]
+    public async Task Restart_WhileTheLogIsReplayed_GivesAdviceOnlyAfterwards()
+    {
+        _isReplaying = true;
+        await StartAsync(Web + Db);
+        _reloader.Findings.Should().BeEmpty();
+
+        _isReplaying = false;
+        await _reloader.RunOnceAsync(CancellationToken.None);
+
+        _reloader.Findings.Texts().Should().ContainMatch("*not in effect: services.db*");
     }
 
     [Fact]
@@ -494,6 +508,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
             () => [IPAddress.Parse("10.98.1.1")], _time, NullLogger<FileReloader>.Instance)
         {
             FindConflict = whole => whole.Services.Length > 1 ? _conflict : null,
+            HasCaughtUp = () => !_isReplaying,
         };
         _parts.Push(network);
         _parts.Push(_reloader);
