@@ -15,6 +15,9 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
 
     private static readonly TimeSpan FirstChecks = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long a node may need for its first checks in a further service.</summary>
+    private static readonly TimeSpan Joining = TimeSpan.FromSeconds(10);
+
     /// <summary>The services that are empty if forget_after ends, and not on purpose.</summary>
     private HashSet<ServiceDefinition> _abandoned = [];
     private ClusterState? _examined;
@@ -47,8 +50,12 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         List<Finding> found = [.. _ofSettings, .. survey.InOtherRole.Select(OfRole)];
         foreach (ServiceSummaryDocument counts in survey.Services)
         {
-            if (OfService(state.Services[counts.Name], counts) is { } finding)
-                found.Add(finding with { Service = counts.Name });
+            ServiceRecord service = state.Services[counts.Name];
+            if (OfService(service, counts) is not { } finding)
+                continue;
+            if (finding.Code == FindingCode.NoNodes && counts.Failed > 0 && AreAllJoining(state, service))
+                finding = finding with { After = Joining };
+            found.Add(finding with { Service = counts.Name });
         }
         ILookup<bool, FailedNode> isSuspect = survey.Failed.ToLookup(failed => failed.Node.IsSuspect);
         found.AddRange(isSuspect[false].Select(failed => OfNode(state, failed, isDetailed: survey.Failed.Count <= DetailedMax)));
@@ -56,6 +63,13 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
             found.Add(new(FindingCode.NodesSuspect, $"Too many nodes have failed at once, so these keep their clients: {names}"));
         return found;
     }
+
+    /// <summary>The log lists a working node as failing in a service that it has just joined. But then no check has failed.</summary>
+    private bool IsJoining(NodeRecord node, ServiceRecord service) => node is { IsDefined: true, Phase: NodePhase.Routable }
+        && !node.Passes(service.Name) && string.IsNullOrEmpty(services.LastFailure(node, service.Name));
+
+    private bool AreAllJoining(ClusterState state, ServiceRecord service) =>
+        state.Nodes.Values.Where(service.Includes).Select(node => IsJoining(node, service)).DefaultIfEmpty().All(isJoining => isJoining);
 
     private bool IsAbandoned(ClusterState state, ServiceDefinition service, NodeRecord[] nodes) => nodes.Length == 0
         ? _abandoned.Contains(service)
@@ -94,6 +108,7 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         return new(FindingCode.NodeFailed, $"It is {word} in service {service.Name}{reason?.Insert(0, ": ")}. {remedy}.{check}")
         {
             Node = node.Name,
+            After = IsJoining(node, service) ? Joining : FindingCode.KindOf(FindingCode.NodeFailed).After,
             Severity = IsOutOnPurpose(state, node) ? Severity.Note : Severity.Risk,
         };
     }

@@ -179,6 +179,23 @@ public sealed class ServiceStatesTests : IAsyncLifetime
         answer.Being(200).Json.GetRawText().Contains("only connects", StringComparison.Ordinal).Should().Be(warns);
     }
 
+    [Theory]
+    [InlineData(null, 10)]
+    [InlineData("", 10)]
+    [InlineData("Connection refused", 2)]
+    public async Task Find_WorkingNodeJoinsAService_WaitsForItsChecksUnlessOneHasFailed(string? failure, int seconds)
+    {
+        await AddAsync("a", """ "nodes":["db"] """);
+        await AddAsync("b", """ "nodes":["db"] """);
+        (await _api.SendAsync("PUT", "nodes/db", """{"address":"10.98.2.21"}""")).Being(200);
+        Apply(new NodeRoutable("db", _api.State.Nodes["db"].LastChange));
+        Apply(new NodeServiceHealth("db", _api.State.Nodes["db"].LastChange, ["b"]));
+
+        List<Finding> found = new ServiceFaults(new ServiceStates((_, _) => failure), new ManualTime()).Find(_api.State);
+
+        found.Select(one => (one.Code, one.After.Seconds)).Should().Equal(("no_nodes", seconds), ("node_failed", seconds));
+    }
+
     private IEnumerable<string> Find() => _faults.Find(_api.State).Select(f => $"{f.Severity} {f.Code} {f.Service}{f.Node}");
 
     private ServiceStatesDocument Read(string failure, params string[] findings) =>
