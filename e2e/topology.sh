@@ -10,7 +10,7 @@
 #     node-config N    print the configuration of node N
 #     ping             check that client, replicas and nodes reach each other as they should, and only so
 #
-#   -p PREFIX    what every namespace's name starts with, such as galedemo-
+#   -p PREFIX    what every namespace's name starts with: gale, letters or digits, and a dash, such as galedemo-
 #   -l REPLICAS  how many load balancer replicas (default 3)
 #   -n NODES     how many node namespaces (default 4)
 #   -w           up: wider than the drawing, with the parts described below it

@@ -26,7 +26,7 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<int> HalfOpenFlows = Section.Key("half_open_flows", ValueKinds.Integer(1024, 33_554_432),
             "65536", (o, v) => o with { HalfOpenFlows = (uint)v },
-            "Maximum number of unfinished handshakes and unanswered UDP flows. If the table is full, a new one replaces the oldest.");
+            "Maximum number of unfinished handshakes and unanswered UDP flows. In a full table, a new one replaces one or is dropped.");
 
         public static readonly ConfigurationKey<bool> SourceNat = Section.Key("source_nat", ValueKinds.Choice(("on", true), ("off", false)),
             "\"on\"", (o, v) => o with { SourceNat = v },
