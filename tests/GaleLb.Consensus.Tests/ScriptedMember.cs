@@ -24,7 +24,7 @@ internal sealed class ScriptedMember : IAsyncDisposable
     {
         _cluster = new TestCluster(3, time: _time)
         {
-            Configure = options => options with { Raft = raft, NewerLogWait = NewerLogWait },
+            Configure = options => options with { Raft = raft, NewerLogWait = NewerLogWait, LeaseReads = LeaseReads },
             Send = message =>
             {
                 _sent.Enqueue((CalledMessage)message);
@@ -36,6 +36,9 @@ internal sealed class ScriptedMember : IAsyncDisposable
 
     /// <summary>Applies from the next restart on.</summary>
     public TimeSpan NewerLogWait { get; set; }
+
+    /// <inheritdoc cref="NewerLogWait"/>
+    public bool LeaseReads { get; set; }
 
     public HeldSyncs Disk { get; } = new();
 

@@ -1,3 +1,4 @@
+using DotNext.Net.Cluster.Consensus.Raft;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
 using static GaleLb.Consensus.Tests.ScriptedMember;
@@ -134,6 +135,30 @@ public sealed class VoteRuleTests
         await using ScriptedMember member = await StartAsync();
 
         (await member.VoteAsync(Third, term: 3, last: (1, 1))).Granted.Should().BeFalse();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Vote_RightAfterARestart_IsRefusedWithLeaseReads(bool hasLeaseReads)
+    {
+        await using ScriptedMember member = await StartAsync();
+        member.LeaseReads = hasLeaseReads;
+        await member.RestartAsync();
+
+        (await member.VoteAsync(Third, term: 2, last: (5, 1), transfer: false)).Granted.Should().Be(!hasLeaseReads);
+    }
+
+    [Fact]
+    public async Task OwnPreVote_WhileVotersMayHaveANewerLog_CancelsTheElection()
+    {
+        await using ScriptedMember member = await StartAsync();
+        member.NewerLogWait = TimeSpan.FromHours(1);
+        await member.RestartAsync();
+        await member.UntilAsync(() => member.Node.Engine.MayCampaign);
+        IRaftClusterMember self = member.Node.Engine.Cluster.Members.Single(peer => !peer.IsRemote);
+
+        (await self.PreVoteAsync(1, 1, 1, CancellationToken.None).WaitAsync(Patience)).Value.Should().Be(PreVoteResult.RejectedByLeader);
     }
 
     [Fact]

@@ -259,6 +259,21 @@ public sealed class AddressLeasesTests
         _leases.Answer(Term, held, original with { Machine = 8 }, _now + TimeSpan.FromSeconds(1))!.Granted.Should().ContainSingle();
     }
 
+    [Theory]
+    [InlineData(8u, 0UL)]
+    [InlineData(9u, 7UL)]
+    public void Decide_NewAssignment_NamesItsMachineFromStateVersion9On(uint version, ulong machine)
+    {
+        ClusterState state = _cluster.State with { StateVersion = version };
+        for (TimeSpan end = _now + TimeSpan.FromSeconds(1); _now < end; _now += FailoverTime.Default.Interval)
+        {
+            foreach (MemberId member in Voters)
+                _leases.Answer(Term, state, _replicas[member].Ask(takesAddresses: true, Term, null) with { Machine = 7 }, _now);
+        }
+
+        _leases.Decide(state, () => Members, _now).Select(assigned => assigned.Machine).Distinct().Should().Equal(machine);
+    }
+
     private MemberId HolderOf(IPAddress address) => _cluster.State.Addresses[IpKey.Of(address)].Holder;
 
     private bool IsHeldBy(MemberId member, IPAddress address) =>

@@ -79,6 +79,36 @@ public sealed class ReplicaFitnessTests
 
     /// <summary>With BGP, both would withdraw their routes.</summary>
     [Fact]
+    public void Outdoes_ABlockedPath_OnlyIfItsOwnProbesTakeThatPath()
+    {
+        ServiceReach released = new(1, 1, IsUnreached: false), blocked = new(1, 0, IsUnreached: false) { IsBlocked = true };
+
+        released.Outdoes(blocked).Should().BeFalse();
+        (released with { Span = ProbeSpan.ThreeRounds }).Outdoes(blocked).Should().BeTrue();
+    }
+
+    [Fact]
+    public void StillReplaces_AnOutdatedHolder_NotIfOnlyThatHasRoutesToTheClients()
+    {
+        IPAddress address = IPAddress.Parse("192.0.2.1"), client = IPAddress.Parse("198.51.100.1");
+        ReplicaFitness ready = ReplicaFitness.Unknown with { TakesAddresses = true };
+        ReplicaFitness holder = ready with { IsOutdated = true, Addresses = ready.Addresses.Add(address, new() { HasRoutes = true }) };
+        ReplicaFitness unrouted = ready with { Addresses = ready.Addresses.Add(address, new() { Unrouted = client }) };
+
+        ready.StillReplaces(holder, [], address).Should().BeTrue();
+        unrouted.StillReplaces(holder, [], address).Should().BeFalse();
+    }
+
+    [Fact]
+    public void ReplacesSourceOf_AHolderThatReachesNothing_AlsoByAServiceThatItLacks()
+    {
+        ReplicaFitness ready = ReplicaFitness.Unknown with { TakesAddresses = true };
+        ReplicaFitness holder = ready with { Services = ready.Services.Add("old", new(1, 0, IsUnreached: true)) };
+
+        (ready with { Services = ready.Services.Add("new", new(1, 1, IsUnreached: false)) }).ReplacesSourceOf(holder).Should().BeTrue();
+    }
+
+    [Fact]
     public void Replaces_AnyTwoReplicas_NeverHoldsForBoth()
     {
         ServiceReach[] reaches = [All, Some, Doubt, None];
