@@ -47,9 +47,7 @@ public static class CopiedConnections
         all.Should().NotContain(c => c.Failure != null && c.Failure.StartsWith(HeldConnections.Misrouted, StringComparison.Ordinal));
     }
 
-    public static Task<HashSet<string>> ListAsync(ReplicaApi api) => ListAsync(api, "");
-
-    public static async Task<HashSet<string>> ListAsync(ReplicaApi api, string filter) =>
-        [.. (await api.GetAsync($"/api/v1/connections?limit=100000{filter}")).GetProperty("connections").EnumerateArray()
+    public static async Task<HashSet<string>> ListAsync(ReplicaApi api) =>
+        [.. (await api.GetAsync("/api/v1/connections?limit=100000")).GetProperty("connections").EnumerateArray()
             .Select(c => $"{c.GetProperty("protocol")} {c.GetProperty("client")} {c.GetProperty("service")}")];
 }

@@ -13,9 +13,6 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
 
     private int _writes;
 
-    /// <summary>When the last fault has ended.</summary>
-    public DateTime HealedAt { get; private set; }
-
     private Cluster Cluster => site.Cluster;
 
     public bool Allows(Step step) => step.Kind switch
@@ -55,7 +52,6 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
         promises.Suffer(damage, began, step.Seconds);
         await Task.Delay(TimeSpan.FromSeconds(step.Seconds));
         await Task.WhenAll(faults.Select(fault => fault.End()));
-        HealedAt = DateTime.UtcNow;
         promises.Heal(damage, began);
         tell("healed");
         await faults[0].Check();

@@ -19,9 +19,6 @@ internal sealed class SoakRun : IDisposable
     private readonly ConcurrentQueue<string> _broken = [];
     private readonly Lock _writing = new();
 
-    /// <summary>A client that gives up sends one reset. An unplugged replica misses it, and keeps the flow until its timeout.</summary>
-    private readonly HashSet<string> _givenUpWhileUnplugged = [];
-
     private SoakRun(Plan plan, Site site)
     {
         (_plan, _site, _oracle) = (plan, site, new(plan.SetUp, plan.IsPatient));
@@ -122,12 +119,6 @@ internal sealed class SoakRun : IDisposable
         }
 
         Judge(seen);
-        if (step.Kind is ClusterFault.Unplug or ClusterFault.UnplugMajority)
-        {
-            var givenUp = seen.Where(c => c is { HadHandshake: true, Failure: not null } && c.FailedAt < _faults.HealedAt);
-            _givenUpWhileUnplugged.UnionWith(givenUp.Select(c => c.Name));
-        }
-
         Tell($"    {seen.Count(c => c.Failure is not null)} of {seen.Count} connections failed or were given up; "
             + $"stalls have excused {_oracle.ExcusedByStalls} so far");
         _oracle.EndOutages();
@@ -217,14 +208,9 @@ internal sealed class SoakRun : IDisposable
         foreach (var replica in _site.Balancers.Where(_ => _plan.SetUp.Failover == Failover.None))
         {
             await Eventually.HoldsAsync($"lb-{replica} holds no connection for open that its client has closed", async () =>
-                (await OpenAtAsync(replica)).IsSubsetOf(_givenUpWhileUnplugged));
-            foreach (var name in await OpenAtAsync(replica))
-            {
-                Tell($"lb-{replica} was unplugged when the client gave up {name}");
-            }
+                (await _site.Cluster.Api(replica).GetAsync("/api/v1/connections?state=established&protocol=tcp"))
+                    .GetProperty("connections").GetArrayLength() == 0);
         }
-
-        Task<HashSet<string>> OpenAtAsync(int n) => CopiedConnections.ListAsync(_site.Cluster.Api(n), "&state=established&protocol=tcp");
     }
 
     /// <summary>The risks that follow from the plan: its crashes, its small disks, and its drained or removed servers.</summary>
