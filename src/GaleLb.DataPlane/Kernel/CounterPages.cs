@@ -70,6 +70,8 @@ internal sealed class CounterPages<T> : IDisposable
         }
     }
 
+    public bool Counts(uint counter) => _pages[counter / _pageSize] is not null;
+
     /// <summary>Returns the values of all processors, which are zero without a page.</summary>
     public T[] Read(uint counter)
     {

@@ -17,6 +17,8 @@ public sealed partial class KernelDataPlane
             rows = [.. (_table?.Nodes ?? []).Where(row => nodes.Contains(row.Key))];
             activity = [.. rows.Select(row => new NodeActivity
             {
+                // Without counters, clients of L2 and L3 services would go unnoticed.
+                HasConnections = !_programs.Maps.Traffic.Counts(row.Index.Value),
                 Packets = CounterReader.ReadTraffic(_programs.Maps, row.Index).PacketsToNode,
             })];
         }

@@ -120,6 +120,24 @@ public sealed class CounterPagesTests
         lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().BeEmpty();
     }
 
+    [RootFact]
+    public void Node_WithoutAPage_DoesNotSeemIdle()
+    {
+        using Lab lab = new();
+        using KernelDataPlane plane = lab.StartDataPlane();
+        DirectoryInfo obstacle = Directory.CreateDirectory($"{lab.PinDirectory}/traffic_pages-63");
+
+        IsInUse().Should().BeTrue();
+        obstacle.Delete();
+        IsInUse().Should().BeFalse();
+
+        bool IsInUse()
+        {
+            lab.Balancer.Do(() => plane.Apply(Highest));
+            return plane.ReadActivity(new HashSet<string> { Highest.Nodes[0].Key }).Values.Single().HasConnections;
+        }
+    }
+
     private static KernelDataPlane Start(Lab lab, ForwardingTable table)
     {
         KernelDataPlane plane = lab.StartDataPlane();
