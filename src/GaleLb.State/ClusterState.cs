@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.State.Access;
 using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
@@ -64,6 +65,8 @@ public sealed record ClusterState
     /// <summary>By the name of the group.</summary>
     public ImmutableSortedDictionary<string, GroupBinding> Bindings { get; init; } =
         ImmutableSortedDictionary.Create<string, GroupBinding>(StringComparer.Ordinal);
+
+    public AccessState Access { get; init; } = AccessState.Empty;
 
     public PoolState Pools { get; init; } = PoolState.Empty;
 

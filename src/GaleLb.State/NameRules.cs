@@ -20,6 +20,10 @@ public static class NameRules
 
     public static string? CheckService(string name) => Check("service", name, ServiceNameMax);
 
+    /// <summary>The name is part of a URL, in which "." and ".." have another meaning.</summary>
+    public static string? CheckToken(string name) =>
+        name.StartsWith('.') ? "a token name does not begin with '.'" : Check("token", name, ShortNameMax);
+
     /// <summary>Returns why a state version cannot store these names of services; null if it can.</summary>
     public static string? CheckServicesAt(uint stateVersion, IEnumerable<string> names) =>
         stateVersion < StateVersions.LongNames && names.FirstOrDefault(name => name.Length > ShortNameMax) is { } tooLong

@@ -149,6 +149,9 @@ public static class StateVersions
     /// <summary>The key probes of a service.</summary>
     public const uint ProbeSwitch = 9;
 
+    /// <summary>Tokens in the log, and the end of a change of security.</summary>
+    public const uint Tokens = 9;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -176,6 +179,7 @@ public static class StateVersions
         (Withdrawals, "withdraw_after and announce_after of services"),
         (ConnectionLog, "log_connections of services"),
         (ProbeSwitch, "probes = false"),
+        (Tokens, "galectl tokens, and galectl security finish"),
         (SecondAddresses, "nodes with an address of each IP version"),
         (HostNames, "host of nodes"),
         (ReservedPools, "auto_assign and namespaces of pools"),

@@ -71,6 +71,11 @@ public static partial class CommandCodec
             SetWithdrawal.Fields(ref codec, (SetWithdrawal?)value),
         CommandKind.ChangeClaims when codec.StateVersion >= StateVersions.Pools => codec.Claims((ChangeClaims?)value),
         CommandKind.RestoreState when codec.StateVersion >= StateVersions.Restore => Fields(ref codec, (RestoreState?)value),
+        CommandKind.AddToken when codec.StateVersion >= StateVersions.Tokens =>
+            new AddToken(Access.TokenRecord.Fields(ref codec, ((AddToken?)value)?.Token)),
+        CommandKind.RevokeToken when codec.StateVersion >= StateVersions.Tokens => new RevokeToken(codec.Text(((RevokeToken?)value)?.Name)),
+        CommandKind.SetSecuredBy when codec.StateVersion >= StateVersions.Tokens =>
+            new SetSecuredBy(codec.Text(((SetSecuredBy?)value)?.Credentials)),
         _ when codec.IsWriting => throw new ArgumentException($"{kind} has no encoding.", nameof(value)),
         _ => throw codec.Bad(new(TextCode.UnknownCommand, (byte)kind)),
     };

@@ -116,4 +116,13 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 7.</summary>
     RestoreState = 80,
+
+    /// <summary>Requires state version 9.</summary>
+    AddToken = 90,
+
+    /// <summary>Requires state version 9.</summary>
+    RevokeToken = 91,
+
+    /// <summary>Requires state version 9.</summary>
+    SetSecuredBy = 92,
 }

@@ -70,6 +70,10 @@ public static class CommandTexts
         RemoveGroup remove => [Service("name", remove.Group)],
         BindGroup bind => [Service("name", bind.Group), Controller(bind.Controller), Controller(bind.Former)],
         ApplySettings apply => apply.Settings.Services.SelectMany(Definition),
+        AddToken { Token: var token } =>
+            [("name", token.Name, NameRules.ShortNameMax), ("role", token.Role, NameRules.TextMax), Key(token.Key), Key(token.Digest)],
+        SetSecuredBy secured => [Key(secured.Credentials)],
+        RevokeToken revoke => [("name", revoke.Name, NameRules.ShortNameMax)],
         _ => [],
     };
 
@@ -85,6 +89,8 @@ public static class CommandTexts
 
     private static (string Field, string Text, int LengthMax) Controller(string text) =>
         ("controller", text, Settings.GroupBinding.ControllerLengthMax);
+
+    private static (string Field, string Text, int LengthMax) Key(string text) => ("key", text, NameRules.TextMax);
 
     private static (string Field, string Text, int LengthMax) Reason(string text) => ("reason", text, NameRules.TextMax);
 

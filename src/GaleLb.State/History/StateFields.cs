@@ -20,6 +20,7 @@ internal static class StateFields
             new("hash_seed", Text(state.HashSeed)),
             .. SettingsDigest.List(new ClusterSettings(state.NodeHealth, []) { Pools = state.Pools.Defined }),
             .. state.Pools.Assigned.Values.Select(a => new Setting($"assigned.{a.Address.ToAddress()}", $"{a.Key} of group {a.Group}")),
+            .. state.Access.Tokens.Values.Select(token => new Setting($"tokens.{token.Name}", token.Role)),
             .. SettingsDigest.List(state.Baseline).Select(s => s with { Key = "baseline." + s.Key }),
         ];
         if (state.Staged is { } staged)

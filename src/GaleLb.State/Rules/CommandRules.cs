@@ -91,6 +91,9 @@ public static class CommandRules
             RestoreState restore => RestoreRules.Apply(transition, restore),
             PlaceReleased released => RegistrationRules.Release(transition, released),
             PlaceEmptied emptied => LingeringRules.Apply(transition, emptied),
+            AddToken add => AccessRules.Add(transition, add.Token),
+            RevokeToken revoke => AccessRules.Revoke(transition, revoke.Name),
+            SetSecuredBy secured => AccessRules.SetSecuredBy(transition, secured.Credentials),
             _ => ClusterRules.Apply(transition, command),
         };
     }

@@ -95,6 +95,7 @@ internal static class RestoreRules
             Groups = next.Groups,
             Bindings = next.Bindings,
             Pools = next.Pools,
+            Access = AccessRules.Restore(present.Access, saved.Access),
             Rings = next.Rings,
             Nodes = next.Nodes,
             AddressHolders = next.AddressHolders,
@@ -120,6 +121,9 @@ internal static class RestoreRules
         ];
         if (unlike.Length > 0)
             text = new(TextCode.RestoredUnlikeFiles, text, string.Join(", ", unlike));
+        string[] leftOut = [.. saved.Access.Tokens.Values.Except(t.State.Access.Tokens.Values).Select(token => token.Name)];
+        if (leftOut.Length > 0)
+            text = new(TextCode.RestoredWithoutTokens, text, leftOut.Length, leftOut[0]);
         t.Record(EventKind.StateRestored, saved.ClusterId.ToString(), text);
         return t.Ok(text);
     }

@@ -1,3 +1,4 @@
+using GaleLb.State.Access;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Formats;
@@ -42,7 +43,8 @@ public static partial class StateSnapshotCodec
         .Field(tag: 6, AddressList, s => s.WithdrawnAddresses, (s, v) => s with { WithdrawnAddresses = v })
         .Field(tag: 7, new KeyKind<FailoverTimes>(FailoverTimes.Fields), s => s.FailoverTimes, (s, v) => s with { FailoverTimes = v })
         .Field(tag: 8, ServiceIds, s => s.ServiceIdsFree, (s, v) => s with { ServiceIdsFree = v })
-        .Field(tag: 9, FileDigests, s => s.FormerFiles, (s, v) => s with { FormerFiles = v });
+        .Field(tag: 9, FileDigests, s => s.FormerFiles, (s, v) => s with { FormerFiles = v })
+        .Field(tag: 10, new KeyKind<AccessState>(AccessState.Fields), s => s.Access, (s, v) => s with { Access = v });
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
 

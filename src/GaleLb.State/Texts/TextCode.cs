@@ -166,6 +166,7 @@ public enum TextCode : byte
     // Backups.
     Restored = 200,
     RestoredUnlikeFiles = 201,
+    RestoredWithoutTokens = 202,
 
     // Groups.
     GroupBound = 205,
@@ -179,4 +180,10 @@ public enum TextCode : byte
     FindingEnded = 222,
     Bypassed = 223,
     BypassEnded = 224,
+
+    // Access.
+    TokenCreated = 230,
+    TokenRevoked = 231,
+    SecurityFinished = 232,
+    SecurityReopened = 233,
 }

@@ -45,7 +45,18 @@ internal sealed class TextHistory
             history.RenameServices();
         if (version >= StateVersions.Restore)
             history.Do(RestoreState.Of(Cluster.Bootstrapped().State, force: true));
+        if (version >= StateVersions.Tokens)
+            history.ChangeAccess();
         return history._cluster.State;
+    }
+
+    private void ChangeAccess()
+    {
+        Do(new AddToken(new("web", "node", "former", "digest")));
+        ClusterState saved = _cluster.State;
+        Do(new SetSecuredBy("next"));
+        Do(new SetSecuredBy(""));
+        Do(RestoreState.Of(saved, force: true));
     }
 
     private void RenameServices()
