@@ -314,28 +314,6 @@ static __always_inline __u64 known_hash(const struct packet *packet, __u32 kind,
 	return own;
 }
 
-/* Returns 0 if two words differ at most in the generation. */
-static __always_inline __u64 known_difference(__u64 a, __u64 b)
-{
-	return (a ^ b) & (~0ull << 32 | KNOWN_CURRENT);
-}
-
-/* Whether any way has this word. Without branches, like copy_may_exist. */
-static __always_inline int set_has_known(const struct flow_node_set *set, __u64 word)
-{
-	__u64 all = ~0ull, difference;
-
-#pragma clang loop unroll(full)
-	for (int i = 0; i < FLOW_NODE_WAYS; i++) {
-		difference = known_difference(set->known[i], word);
-		difference |= -difference; /* The highest bit is clear only for a difference of 0. */
-		barrier_var(difference);
-		all &= difference;
-		barrier_var(all);
-	}
-	return !(all >> 63);
-}
-
 /*
  * Returns the node of a packet, -1, or NODE_IS_HOST. hash selects the bucket, current is the node in the ring. The packet may be one that
  * an ICMP error quotes.
@@ -345,19 +323,15 @@ static __always_inline int flow_node(struct public_md *ctx, struct packet *packe
 	__u64 own = known_hash(packet, service->hash, hash);
 	struct flow_opening *opening;
 	struct flow_node_set *set;
+	__u64 known;
 
 	set = flow_node_set(packet, own);
 	if (!set)
 		return current;
-	if (likely(current >= 0 && !(packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST)))) {
-		__u64 settled = own >> 32 << 32 | KNOWN_SPOKE | KNOWN_SETTLED | (__u32)current;
-
-		if (likely(!known_difference(set->known[(own >> 16) % FLOW_NODE_WAYS], settled)))
-			return current;
-		/* Most datagrams that get here have no word. */
-		if (packet->key.protocol == IPPROTO_TCP && set_has_known(set, settled))
-			return current;
-	}
+	known = set->known[(own >> 16) % FLOW_NODE_WAYS];
+	if (likely(known >> 32 == own >> 32 && (known & KNOWN_CURRENT) == (__u32)(KNOWN_SPOKE | KNOWN_SETTLED | current) &&
+		   !(packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST))))
+		return current;
 	if (packet->key.protocol == IPPROTO_UDP)
 		copy_prefetch(copy_set_index(packet, own));
 	if (is_for_host(ctx, packet, service))
