@@ -109,8 +109,7 @@ public sealed record ClusterState
     /// <summary>The service addresses that no replica announces by BGP, because they had no node; in order.</summary>
     public ImmutableArray<System.Net.IPAddress> WithdrawnAddresses { get; init; } = [];
 
-    /// <summary>The last <see cref="EventsMax"/> events, oldest first.</summary>
-    public ImmutableList<StateEvent> Events { get; init; } = [];
+    public EventList Events { get; init; } = [];
 
     /// <summary>Nodes that were removed automatically within the last checks_timeout, for max_eject_share.</summary>
     public ImmutableSortedSet<Ejection> Ejections { get; init; } = [];

@@ -25,7 +25,7 @@ internal static class RequestBody
 
         // A caller can announce more than it sends, but memory is used only as it is written.
         using MemoryStream body = new((int)(request.ContentLength ?? 0));
-        byte[] buffer = new byte[4096];
+        byte[] buffer = new byte[Math.Clamp(request.ContentLength ?? bytesMax, 1, 4096)];
         int length;
         while ((length = await request.Body.ReadAsync(buffer, request.HttpContext.RequestAborted)) > 0)
         {

@@ -91,7 +91,8 @@ internal static class RequestFields
     public static T Read<T>(IEnumerable<JsonProperty> body, JsonTypeInfo<T> type)
         where T : class
     {
-        ArrayBufferWriter<byte> buffer = new();
+        // The writer would add 4 KiB to a smaller buffer.
+        ArrayBufferWriter<byte> buffer = new(1536);
         using (Utf8JsonWriter writer = new(buffer))
             Write(writer, body, type, "");
         return JsonSerializer.Deserialize(buffer.WrittenSpan, type)!;

@@ -67,12 +67,11 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
 
     public void Record(EventKind kind, string subject, StateText cause, MemberRequestKind memberRequest = MemberRequestKind.None)
     {
-        ImmutableList<StateEvent> events = State.Events.Count < ClusterState.EventsMax ? State.Events : State.Events.RemoveAt(0);
         StateEvent added = new(Index, Now, envelope.WallTimeMs, kind, subject, envelope.Origin, cause.For(State.StateVersion))
         {
             MemberRequest = memberRequest,
         };
-        State = State with { Events = events.Add(added) };
+        State = State with { Events = State.Events.Add(added) };
     }
 
     /// <summary>

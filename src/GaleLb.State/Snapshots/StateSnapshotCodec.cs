@@ -101,7 +101,7 @@ public static partial class StateSnapshotCodec
             state = state with { Addresses = codec.Map(value?.Addresses, addressesMax, 38, Address, a => IpKey.Of(a.Address)) };
         }
 
-        state = state with { Events = codec.Sequence(value?.Events, ClusterState.EventsMax, 31, Event) };
+        state = state with { Events = [.. codec.List(value?.Events.ToImmutableArray(), ClusterState.EventsMax, 31, Event)] };
         ImmutableList<RememberedAnswer> answers = codec.Sequence(
             value?.AnswerKeys.ConvertAll(key => value.Answers[key]), ClusterState.AnswersMax, 27, Answer);
         state = WithTagged(ref codec, ClusterFields, value, state);

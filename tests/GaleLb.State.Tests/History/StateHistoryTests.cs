@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.History;
@@ -105,13 +104,13 @@ public sealed class StateHistoryTests
         ClusterState full = ClusterState.Empty with { Events = [.. Enumerable.Repeat(Told(42), ClusterState.EventsMax)] };
 
         full.HasAllEventsAfter(new LogIndex(index)).Should().Be(expected);
-        (full with { Events = full.Events.RemoveAt(0) }).HasAllEventsAfter(new LogIndex(index)).Should().BeTrue("none was dropped");
+        (full with { Events = [.. full.Events.Skip(1)] }).HasAllEventsAfter(new LogIndex(index)).Should().BeTrue("none was dropped");
     }
 
     private static ClusterState At(ulong index, int told = 1) => ClusterState.Empty with
     {
         AppliedIndex = new LogIndex(index),
-        Events = ImmutableList.CreateRange(Enumerable.Repeat(Told(index), told)),
+        Events = [.. Enumerable.Repeat(Told(index), told)],
     };
 
     private static StateEvent Told(ulong index) => new(new LogIndex(index), default, 0, EventKind.NodeChanged, "node-1", "leader", "");
