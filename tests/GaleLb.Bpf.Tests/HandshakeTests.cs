@@ -130,6 +130,20 @@ public sealed class HandshakeTests(PacketRig rig) : IClassFixture<PacketRig>
         _talk.Begin(1).Destination.Address.Should().Be(World.NodeFour(1));
     }
 
+    [RootFact]
+    public void CrowdedNode_ThatIsFull_LeavesTheSynToItsLimit()
+    {
+        Crowd();
+        rig.Map("config").TryLookUp(0u, out GaleConfig config);
+        rig.PutConfig(config with { Flags = GaleConfigFlag.Limits });
+        rig.Map("node_limits").Update(0u, new GaleNodeLimit { Limit = 1, Connections = 1ul << 32 });
+        ulong before = rig.Counters()[GaleReason.DropHandshakes].Packets;
+
+        _talk.FromClient(1, Syn);
+
+        rig.Counters()[GaleReason.DropHandshakes].Packets.Should().Be(before);
+    }
+
     /// <summary>Client 0 begins a handshake. Then its node is crowded, and the processor has dropped SYNs for that.</summary>
     private ParsedFrame Crowd()
     {
