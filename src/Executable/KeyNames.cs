@@ -1,0 +1,22 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace GaleLb.Executable;
+
+/// <summary>Names a cluster key, in messages and in TLS.</summary>
+internal static class KeyNames
+{
+    /// <summary>The id with which a replica tells the others that it cannot read its key.</summary>
+    public const string Unreadable = "unreadable";
+
+    private const string Domain = ".gale-lb.invalid";
+
+    public static string IdOf(PublicKey key) => Convert.ToHexStringLower(SHA256.HashData(key.ExportSubjectPublicKeyInfo()), 0, 8);
+
+    /// <summary>The name in the certificates of all replicas. By asking for it (SNI), a caller says which key it knows.</summary>
+    public static string ServerName(string id) => id + Domain;
+
+    /// <summary>Returns the id in a server name; null if it has none.</summary>
+    public static string? IdIn(string? name) =>
+        name?.Split('.')[0] is { } id && name == ServerName(id) && id.All(char.IsAsciiLetterOrDigit) ? id : null;
+}

@@ -1,0 +1,80 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace GaleLb.Executable;
+
+/// <summary>The one secret of a cluster: a certificate authority with its private key, as PEM (docs/internals/cluster-key.md).</summary>
+internal sealed class ClusterKey
+{
+    // No clock of a machine is outside this period, in any time zone.
+    private static readonly DateTimeOffset Begin = DateTimeOffset.UnixEpoch.AddYears(-1), End = new(9999, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    private readonly byte[] _tokenKey;
+
+    public ClusterKey(string pem)
+    {
+        Authority = X509Certificate2.CreateFromPem(pem, pem);
+        Id = KeyNames.IdOf(Authority.PublicKey);
+        using ECDsa? key = Authority.GetECDsaPrivateKey();
+        if (key is null || Authority.Subject != $"CN={NameOf(Id)}")
+            throw new CryptographicException("It is another certificate.");
+        _tokenKey = HKDF.DeriveKey(
+            HashAlgorithmName.SHA256, key.ExportParameters(includePrivateParameters: true).D!, 32, info: [.. "GaleLB tokens"u8]);
+    }
+
+    public string Id { get; }
+
+    public X509Certificate2 Authority { get; }
+
+    /// <summary>Returns the content of a new file.</summary>
+    public static string Create()
+    {
+        using ECDsa key = CertificateRequests.NewKey();
+        using X509Certificate2 made = CertificateRequests.ForAuthority(NameOf(KeyNames.IdOf(new(key))), key).CreateSelfSigned(Begin, End);
+        return $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
+    }
+
+    /// <exception cref="InvalidDataException">The file cannot be used. The message has its name and the remedy.</exception>
+    public static ClusterKey Read(string path)
+    {
+        try
+        {
+            return new(LimitedFile.ReadText(path));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        {
+            string cause = e switch
+            {
+                FileNotFoundException or DirectoryNotFoundException =>
+                    $"does not exist; copy it from another replica or, for the first one, run: galectl key create {path}",
+                UnauthorizedAccessException when Directory.Exists(path) => "is a directory; expected a file",
+                UnauthorizedAccessException => $"cannot be read by this account; gale-lb needs: chgrp gale-lb {path}; chmod 640 {path}",
+                IOException => $"cannot be read: {e.Message}",
+                _ => "is damaged, or another kind of file; expected all that galectl key create has written",
+            };
+            throw new InvalidDataException($"the cluster key {path} {cause}", e);
+        }
+    }
+
+    /// <summary>Issues the certificate of a replica, with a new private key.</summary>
+    public X509Certificate2 Issue(IEnumerable<IPAddress> addresses)
+    {
+        SubjectAlternativeNameBuilder names = new();
+        names.AddDnsName(KeyNames.ServerName(Id));
+        names.AddDnsName("gale-lb");
+        foreach (IPAddress address in addresses)
+            names.AddIpAddress(address);
+        using ECDsa key = CertificateRequests.NewKey();
+        using X509Certificate2 made = CertificateRequests.ForMachine($"replica with cluster key {Id}", key, names.Build(), Authority)
+            .Create(Authority, Begin.AddDays(2), End.AddDays(-2), RandomNumberGenerator.GetBytes(16));
+        return made.CopyWithPrivateKey(key);
+    }
+
+    /// <summary>Returns what the log keeps of a token.</summary>
+    public string DigestOf(string role, string token) =>
+        Convert.ToHexStringLower(HMACSHA256.HashData(_tokenKey, Encoding.UTF8.GetBytes($"{token}\n{role}")));
+
+    private static string NameOf(string id) => $"GaleLB {id}";
+}
