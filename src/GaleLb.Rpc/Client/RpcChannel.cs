@@ -61,7 +61,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
     /// <param name="judged">Called with the reason if the server's certificate is rejected, and otherwise with null.</param>
     private static SslClientAuthenticationOptions ClientOptions(string host, TlsIdentity tls, Action<string?> judged) => new()
     {
-        TargetHost = host,
+        TargetHost = tls.KeyId is { } id ? KeyNames.ServerName(id) : host,
         ClientCertificateContext = tls.CertificateContext,
         EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
         ApplicationProtocols = [SslApplicationProtocol.Http2],
@@ -74,16 +74,16 @@ public sealed class RpcChannel : ChannelBase, IDisposable
         },
     };
 
-    private static Uri AddressOf(RpcChannelOptions options) =>
-        new UriBuilder(options.Tls is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps, options.Host, options.Port).Uri;
+    /// <summary>With https, the HTTP handler would add TLS to a connection without it.</summary>
+    private static Uri AddressOf(RpcChannelOptions options) => new UriBuilder(
+        options.Tls is null or { Change.MayEverBePlain: true } ? Uri.UriSchemeHttp : Uri.UriSchemeHttps, options.Host, options.Port).Uri;
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         using TimeLimit limit = new(_options.ConnectTimeout, _options.Time, cancellationToken);
         try
         {
-            Stream stream = new NetworkStream(await ConnectSocketAsync(context.DnsEndPoint, limit.Token), ownsSocket: true);
-            return _options.Tls is null ? stream : await SecureAsync(stream, _options.Tls, limit.Token);
+            return await ConnectBestAsync(context.DnsEndPoint, limit.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -94,6 +94,27 @@ public sealed class RpcChannel : ChannelBase, IDisposable
         {
             // gRPC reports UNAVAILABLE for an IOException, but INTERNAL for others.
             throw new IOException(e.Message, e);
+        }
+    }
+
+    /// <summary>Tries the next kind of connection only if a server has answered, and its handshake has failed.</summary>
+    private async Task<Stream> ConnectBestAsync(DnsEndPoint target, CancellationToken cancellationToken)
+    {
+        Queue<TlsIdentity?> kinds = new([_options.Tls, .. _options.Tls?.Change?.Fallbacks ?? []]);
+        while (true)
+        {
+            TlsIdentity? tls = kinds.Dequeue();
+            NetworkStream stream = new(await ConnectSocketAsync(target, cancellationToken), ownsSocket: true);
+            if (tls != _options.Tls)
+                _options.Tls!.Change!.Dialled(stream.Socket, tls);
+            try
+            {
+                return tls is null ? stream : await SecureAsync(stream, tls, cancellationToken);
+            }
+            catch (Exception e) when (e is AuthenticationException or IOException && kinds.Count > 0)
+            {
+                // The server's status names this caller.
+            }
         }
     }
 

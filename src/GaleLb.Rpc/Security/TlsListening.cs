@@ -5,6 +5,7 @@ using System.Security.Authentication;
 using GaleLb.Executable;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
@@ -13,6 +14,8 @@ namespace GaleLb.Rpc.Security;
 /// <summary>Adds mutual TLS to a Kestrel port and reports failed handshakes with their reason.</summary>
 public static class TlsListening
 {
+    private const byte HandshakeRecord = 22;
+
     /// <summary>How long to wait for the first byte of a handshake; the same as Kestrel's handshake timeout.</summary>
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
 
@@ -25,33 +28,68 @@ public static class TlsListening
     /// </param>
     /// <param name="time">The clock that limits the wait for the first byte.</param>
     /// <param name="refused">Called for each client whose handshake failed.</param>
+    /// <param name="wasPlain">Whether the port is also open without TLS, so that it takes such calls during a change.</param>
     public static void UseTls(
         this ListenOptions listen, TlsIdentity tls, SslApplicationProtocol protocol, bool required, TimeProvider time,
-        Action<IPEndPoint?, TlsRefusal>? refused)
+        Action<IPEndPoint?, TlsRefusal>? refused, bool wasPlain = true)
     {
         // One middleware before the handshake and one after it: a connection that does not reach the second one was rejected.
+        ConnectionDelegate http = null!;
         listen.Use(next => async connection =>
         {
-            (bool isBegun, string fault) = await BeginAsync(connection, time);
-            Handshake handshake = new() { Refusal = new TlsRefusal(IsCertificate: false, fault) };
+            byte? first = await PeekAsync(connection, time);
+            if (first is not (null or HandshakeRecord) && wasPlain && tls.Change is { AcceptsPlain: true })
+            {
+                await http(connection);
+                return;
+            }
+
+            Handshake handshake = new() { Refusal = new TlsRefusal(IsCertificate: false, LikelyFault(first)) };
             connection.Features.Set(handshake);
             // Without a first byte, Kestrel would wait for the handshake timeout again.
-            if (isBegun)
+            if (first is not null)
                 await next(connection);
-            if (!handshake.Completed)
+            if (!handshake.IsSettled)
                 refused?.Invoke(connection.RemoteEndPoint as IPEndPoint, handshake.Refusal);
         });
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
             OnConnection = context => ValueTask.FromResult(ServerOptions(
-                tls, protocol, required,
+                Choose(tls, context, refused), protocol, required,
                 reason => context.Connection.Features.Get<Handshake>()!.Refusal = new TlsRefusal(IsCertificate: true, reason))),
         });
-        listen.Use(next => connection =>
+        listen.Use(next =>
         {
-            connection.Features.Get<Handshake>()!.Completed = true;
-            return next(connection);
+            http = next;
+            return connection =>
+            {
+                connection.Features.Get<Handshake>()!.IsSettled = true;
+                return next(connection);
+            };
         });
+    }
+
+    /// <summary>Returns the identity with which this server has secured the connection of a request; null if it has no TLS.</summary>
+    public static TlsIdentity? SecuredBy(this HttpContext request) => request.Features.Get<TlsIdentity>();
+
+    /// <summary>Returns the identity of the key that the client asks for. With another key, the client learns this one's id.</summary>
+    private static TlsIdentity Choose(TlsIdentity tls, TlsHandshakeCallbackContext context, Action<IPEndPoint?, TlsRefusal>? refused)
+    {
+        string? wanted = KeyNames.IdIn(context.ClientHelloInfo.ServerName);
+        if (tls.Change?.Former is { } former && former.KeyId == wanted)
+            tls = former;
+        context.Connection.Features.Set(tls);
+        if (wanted is not null && wanted != tls.KeyId)
+        {
+            // A client without a certificate may complete the handshake before it rejects this server.
+            context.Connection.Features.Get<Handshake>()!.IsSettled = true;
+            string reason = wanted == KeyNames.Unreadable
+                ? "it cannot read its cluster key, and does not start; its log has the reason"
+                : $"it has the cluster key {wanted}, or a token of that key, but this replica has {tls.KeyId ?? "none"}";
+            refused?.Invoke(context.Connection.RemoteEndPoint as IPEndPoint, new TlsRefusal(IsCertificate: true, reason));
+        }
+
+        return tls;
     }
 
     /// <param name="refused">Called with the reason if the client's certificate is not accepted.</param>
@@ -79,11 +117,18 @@ public static class TlsListening
             },
         };
 
-    /// <summary>Waits for the first byte without consuming it.</summary>
-    /// <returns>Whether a byte arrived, and the likely fault if the handshake fails for a reason other than a certificate.</returns>
-    private static async Task<(bool IsBegun, string Fault)> BeginAsync(ConnectionContext connection, TimeProvider time)
+    /// <summary>Returns why a handshake probably fails, if no certificate is the cause.</summary>
+    private static string LikelyFault(byte? first) => first switch
     {
-        const byte handshakeRecord = 22;
+        null => "it connected and began no TLS handshake",
+        HandshakeRecord =>
+            "it broke off the TLS handshake: it does not accept this replica's certificate, or has no TLS version in common with it",
+        _ => "it sent plaintext where a TLS handshake is expected",
+    };
+
+    /// <summary>Waits for the first byte without consuming it. Returns null if the client has disconnected or sends nothing.</summary>
+    private static async Task<byte?> PeekAsync(ConnectionContext connection, TimeProvider time)
+    {
         PipeReader input = connection.Transport.Input;
         using CancellationTokenSource timeout = new(SilenceMax, time);
         try
@@ -91,24 +136,18 @@ public static class TlsListening
             ReadResult read = await input.ReadAsync(timeout.Token);
             byte? first = read.Buffer.IsEmpty ? null : read.Buffer.FirstSpan[0];
             input.AdvanceTo(read.Buffer.Start);
-            if (first is not null)
-            {
-                return (true, first == handshakeRecord
-                    ? "it broke off the TLS handshake: it does not accept this replica's certificate, or has no TLS version in common "
-                    + "with it"
-                    : "it sent plaintext where a TLS handshake is expected");
-            }
+            return first;
         }
         catch (Exception error) when (error is IOException or OperationCanceledException)
         {
-            // The client has disconnected or sends nothing.
+            return null;
         }
-        return (false, "it connected and began no TLS handshake");
     }
 
     private sealed class Handshake
     {
-        public bool Completed { get; set; }
+        /// <summary>Whether the handshake is complete, or its refusal was reported.</summary>
+        public bool IsSettled { get; set; }
 
         public required TlsRefusal Refusal { get; set; }
     }

@@ -106,6 +106,8 @@ public sealed class RpcServer : IAsyncDisposable
     private void Configure(KestrelServerOptions kestrel)
     {
         kestrel.AddServerHeader = false;
+        // A replica with accept_plain names the scheme http also with TLS.
+        kestrel.AllowAlternateSchemes = true;
         KestrelServerLimits limits = kestrel.Limits;
         limits.MaxConcurrentConnections = _options.ConnectionsMax;
         // Streams can last for weeks and are idle between heartbeats.
@@ -124,7 +126,7 @@ public sealed class RpcServer : IAsyncDisposable
         listen.Protocols = HttpProtocols.Http2;
         listen.Use(shares.Guard);
         if (_options.Tls is { } tls)
-            listen.UseTls(tls, SslApplicationProtocol.Http2, required: true, _options.Time, _options.TlsRefused);
+            listen.UseTls(tls, SslApplicationProtocol.Http2, _options.RequiresCertificate, _options.Time, _options.TlsRefused);
     }
 
     /// <summary>Handles no signals: the executable controls the lifetime of the process.</summary>

@@ -17,8 +17,11 @@ public sealed class RpcServerOptions
     /// <summary>The clock that limits the wait for a new client's first bytes. Kestrel times pings and stops with the real clock.</summary>
     public required TimeProvider Time { get; init; }
 
-    /// <summary>The identity for mutual TLS; null for plaintext. Clients need a certificate from one of its roots.</summary>
+    /// <summary>The identity for mutual TLS; null for plaintext.</summary>
     public TlsIdentity? Tls { get; init; }
+
+    /// <summary>Whether clients with TLS need a certificate.</summary>
+    public bool RequiresCertificate { get; init; } = true;
 
     /// <summary>Called for each client whose TLS handshake failed.</summary>
     public Action<IPEndPoint?, TlsRefusal>? TlsRefused { get; init; }
