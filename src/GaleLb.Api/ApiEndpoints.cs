@@ -389,6 +389,20 @@ public static class ApiEndpoints
     public static ApiEndpoint ReleaseStateVersion { get; } = WriteWithoutTag(
         "DELETE", "/api/v1/cluster/hold", "Let the state version rise once all replicas support it.");
 
+    public static ApiEndpoint Tokens { get; } = Read<TokensDocument>("/api/v1/tokens", "The tokens, without their secrets.", Consistency);
+
+    public static ApiEndpoint CreateToken { get; } = WriteWithoutTag(
+        "POST", "/api/v1/tokens", "Create a token. The replica needs a cluster key.", typeof(TokenRequest));
+
+    public static ApiEndpoint RevokeToken { get; } = WriteWithoutTag(
+        "DELETE", "/api/v1/tokens/{name}", "Revoke a token, and end its connections. One that nodes use needs force.");
+
+    public static ApiEndpoint FinishSecurity { get; } = WriteWithoutTag(
+        "POST", "/api/v1/security/finish", "Refuse calls without TLS, or with a former key. While there are some, this needs force.");
+
+    public static ApiEndpoint ReopenSecurity { get; } = WriteWithoutTag(
+        "POST", "/api/v1/security/reopen", "Let accept_plain and former_cluster_key have an effect again.");
+
     public static ApiEndpoint AdmitMember { get; } = WriteWithoutTag(
         "POST",
         "/api/v1/cluster/members",

@@ -32,6 +32,10 @@ public sealed record WriteDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? Pending { get; set; }
 
+    /// <summary>Present if the request creates a token. It cannot be shown again.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Token { get; set; }
+
     /// <summary>Present if the request claims addresses: what each claim has got, in the order of the request.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<ClaimDocument>? Addresses { get; set; }

@@ -70,6 +70,19 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationSection<LoadBalancerSecurityOptions> Section = new("security",
             "Access to the control ports. `--check-config` does not read the files.");
 
+        public static readonly ConfigurationKey<string?> ClusterKey = Section.Key("cluster_key", TextKinds.OptionalFilePath, "none",
+            (o, v) => o with { ClusterKeyFile = v },
+            "File that `galectl key create` has made, the same on all replicas. It turns on TLS and tokens, and lets only root and the "
+            + "group gale-admin change anything locally (docs/operations/security.md).");
+
+        public static readonly ConfigurationKey<string?> FormerClusterKey = Section.Key("former_cluster_key", TextKinds.OptionalFilePath,
+            "none", (o, v) => o with { FormerClusterKeyFile = v },
+            "File with the key that cluster_key replaces. That key and its tokens work until `galectl security finish`.");
+
+        public static readonly ConfigurationKey<bool> AcceptPlain = Section.Key("accept_plain", ValueKinds.Boolean, "false",
+            (o, v) => o with { AcceptsPlain = v },
+            "Also takes and makes calls without TLS until `galectl security finish`, so that a running cluster can become secure.");
+
         public static readonly ConfigurationKey<string?> Ca = Section.Key("ca", TextKinds.OptionalFilePath, "none",
             (o, v) => o with { CaFile = v },
             "File with the certificates of the authority (PEM). Together with certificate and key, it turns on mutual TLS for "
@@ -87,7 +100,7 @@ internal static partial class LoadBalancerSchema
             + "alone also allows changes, and `group:NAME TOKEN` those of one group. "
             + "Before such a token, `pools:A,B` limits the group to addresses of these pools, `nodes:NETWORK,NETWORK` to nodes in these "
             + "networks, and `allow:local` allows loopback and link-local targets. "
-            + "`#` starts a comment. Without this key, only callers on loopback can make changes.");
+            + "`#` starts a comment. Without this key and cluster_key, only callers on loopback can make changes.");
 
         public static readonly ConfigurationKey<string?> NodeTokenFile = Section.Key("node_token_file", TextKinds.OptionalFilePath, "none",
             (o, v) => o with { NodeTokenFile = v },

@@ -134,7 +134,8 @@ internal static class NodeSchema
             (o, v) => o with { KeyFile = v }, "File with the private key of the certificate (PEM).");
 
         public static readonly ConfigurationKey<string?> NodeTokenFile = Section.Key("node_token_file", TextKinds.OptionalFilePath, "none",
-            (o, v) => o with { NodeTokenFile = v }, "File with the bearer token that the replicas expect.");
+            (o, v) => o with { NodeTokenFile = v },
+            "File with the bearer token that the replicas expect. One from `galectl tokens create` also turns on TLS.");
 
         public static readonly ConfigurationKey<string> SecretsDirectory = Section.Key("secrets_directory", TextKinds.DirectoryPath,
             "\"/etc/gale-node/secrets\"", (o, v) => o with { SecretsDirectory = v },

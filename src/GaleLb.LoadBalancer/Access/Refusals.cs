@@ -37,12 +37,17 @@ internal sealed class Refusals(ILogger<Refusals> log)
     private const string PeerAdvice =
         "; a new replica needs a certificate of this cluster's authority (galectl certs issue), and then: galectl cluster add IP:PORT";
 
+    private const string ChangeAdvice = "; to change the security of a running cluster, see accept_plain and former_cluster_key";
+
     private static readonly int Reasons = Enum.GetValues<RefusalReason>().Length;
 
     private readonly long[] _counts = new long[Enum.GetValues<ListenerKind>().Length * Reasons];
 
     /// <summary>Hashes of the logged reasons. Locked by itself.</summary>
     private readonly Dictionary<(ListenerKind Port, IPAddress Caller), HashSet<int>> _logged = [];
+
+    /// <summary>Whether this replica has a cluster key.</summary>
+    public bool HasKey { get; init; }
 
     /// <summary>Counts a refused caller. <paramref name="detail"/> has the reason, without secrets.</summary>
     public void Add(ListenerKind port, RefusalReason reason, IPAddress? caller, string detail)
@@ -57,7 +62,7 @@ internal sealed class Refusals(ILogger<Refusals> log)
     /// <summary>Returns a callback that counts failed TLS handshakes on a port.</summary>
     public Action<IPEndPoint?, TlsRefusal> OfHandshakes(ListenerKind port) => (caller, refusal) => Add(
         port, refusal.IsCertificate ? RefusalReason.Certificate : RefusalReason.Handshake, caller?.Address,
-        port == ListenerKind.Peer ? refusal.Reason + PeerAdvice : refusal.Reason);
+        refusal.Reason + AdviceFor(port));
 
     public ulong Count(ListenerKind port, RefusalReason reason) => (ulong)Interlocked.Read(ref _counts[IndexOf(port, reason)]);
 
@@ -67,6 +72,14 @@ internal sealed class Refusals(ILogger<Refusals> log)
         ListenerKind.Api => "rest",
         ListenerKind.Peer => "peer",
         _ => "node",
+    };
+
+    private string AdviceFor(ListenerKind port) => (port, HasKey) switch
+    {
+        (ListenerKind.Peer, false) => PeerAdvice + ChangeAdvice,
+        (ListenerKind.Peer, true) => "; each replica needs a copy of the same cluster_key" + ChangeAdvice,
+        (ListenerKind.Node, true) => "; a node needs a node_token_file from: galectl tokens create NAME node" + ChangeAdvice,
+        _ => "",
     };
 
     private bool IsNew(ListenerKind port, IPAddress caller, string detail)

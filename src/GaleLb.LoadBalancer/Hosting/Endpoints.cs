@@ -45,7 +45,7 @@ internal sealed record Endpoints(
         }
         ImmutableArray<IPEndPoint> api = [new(IPAddress.Loopback, ports.ApiPort)];
         bool clientsOnThisSide = options.OneInterface;
-        if (clientsOnThisSide && options.Security.ApiTokenFile is null)
+        if (clientsOnThisSide && options.Security is { ApiTokenFile: null, ClusterKeyFile: null })
         {
             warnings.Add(
                 "clients and operators share one interface, and [security] api_token_file is not set: the REST API listens on loopback "
@@ -56,7 +56,7 @@ internal sealed record Endpoints(
             api = [.. api, .. On(privateSide.Addresses.Select(a => a.Address), ports.ApiPort)];
         }
         List<Finding> remarks = [.. Finding.Each(FindingCode.ListenerRemark, warnings)];
-        if (!options.Security.MutualTls)
+        if (!options.Security.HasTls)
         {
             remarks.Add(new(
                 FindingCode.NoCertificates, "[security] sets no certificates: replicas and nodes are identified only by their addresses"));

@@ -58,6 +58,7 @@ internal sealed class FindingsModule : IAsyncDisposable
         ConfigurationFindings configuration = new(
             plane, () => cluster.Machine.State, () => local.View, Members, () => file().UnusedAddresses);
         Board.Add(configuration.Read);
+        Board.Add(new AccessFindings(cluster.File.Started.Security, () => cluster.Machine.State).Read);
         Board.Add(new ControllerFindings(cluster.Controllers, () => cluster.Contact.Age).Read);
     }
 

@@ -54,6 +54,7 @@ internal sealed class RestModule : IAsyncDisposable
                 new ClusterApi(parts, cluster.Members, states, runner, time).Map,
                 new MemberDrainApi(parts, runner, options.Fitness, time).Map,
                 new StateVersionApi(runner).Map,
+                new AccessApi(parts, options.Access.Tokens, options.Callers, states, runner).Map,
                 new BackupApi(parts, options.Recovery, runner, slow, time).Map,
                 new RecoveryApi(parts, options.Recovery, slow, time).Map,
                 new TrafficApi(cluster.Traffic).Map,

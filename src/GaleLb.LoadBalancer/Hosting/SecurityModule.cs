@@ -5,8 +5,10 @@ using GaleLb.DataPlane.Native;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.Rpc.Security;
+using GaleLb.State.Access;
 
 namespace GaleLb.LoadBalancer.Hosting;
 
@@ -14,7 +16,10 @@ namespace GaleLb.LoadBalancer.Hosting;
 internal sealed class SecurityModule : IAsyncDisposable
 {
     private readonly CertificateWatch? _certificates;
-    private readonly string[] _tokenFiles;
+    private readonly string[] _secretFiles;
+
+    /// <summary>The cluster key, and the former one.</summary>
+    private readonly KeyFile[] _keys;
 
     /// <summary>The interface in whose subnets nodes may be; null if the configuration says something else.</summary>
     private readonly string? _interfaceOfNodes;
@@ -23,29 +28,57 @@ internal sealed class SecurityModule : IAsyncDisposable
     /// <exception cref="StartException">A token file cannot be used.</exception>
     /// <exception cref="InvalidDataException">A certificate cannot be used.</exception>
     public SecurityModule(
-        LoadBalancerSecurityOptions options, ReplicaIdentity identity, LocalInterface privateSide, TimeProvider time,
+        LoadBalancerSecurityOptions options, string dataDirectory, ReplicaIdentity identity, LocalInterface privateSide, TimeProvider time,
         ILoggerFactory logging)
     {
         _log = logging.CreateLogger("gale-lb");
-        Refusals = new Refusals(logging.CreateLogger<Refusals>());
+        Refusals = new Refusals(logging.CreateLogger<Refusals>()) { HasKey = options.ClusterKeyFile is not null };
         Secrets = new CheckSecrets(options.SecretsDirectory);
-        _tokenFiles = [.. new[] { options.ApiTokenFile, options.NodeTokenFile }.OfType<string>()];
-        if (options is { CaFile: { } ca, CertificateFile: { } certificate, KeyFile: { } key })
-            Tls = TlsIdentity.Load(ca, certificate, key, time);
-        Api = new ApiAccess(options.ApiTokenFile is { } tokens ? ApiTokens.Load(tokens) : null, Tls is not null, Refusals);
-        _interfaceOfNodes = options.AllowedNodes.IsEmpty && Tls is null ? privateSide.Name : null;
+        string[] keyFiles = [.. new[] { options.ClusterKeyFile, options.FormerClusterKeyFile }.OfType<string>()];
+        _secretFiles = [.. new[] { options.ApiTokenFile, options.NodeTokenFile }.OfType<string>(), .. keyFiles];
+        _keys = [.. keyFiles.Select(path => new KeyFile(path, time))];
+        Tls = Identify(options, [.. privateSide.Addresses.Select(a => a.Address).Union([identity.Endpoint.Address])], time);
+        if (Tls is not null)
+        {
+            Monitor = new(Tls, dataDirectory, () => State(), () => HasCaughtUp(), time, logging.CreateLogger<AccessMonitor>());
+            _certificates = Watch(Tls, identity.Endpoint.Address, time, _log);
+        }
+
+        if (_keys is [var key, ..])
+            Tokens = new(key.Key, () => Tls!.Change?.Former is null ? null : _keys[1].Key, () => State(), () => HasCaughtUp());
+        Api = new ApiAccess(options.ApiTokenFile is { } tokens ? ApiTokens.Load(tokens) : null, Tls is not null, Refusals)
+        {
+            Tokens = Tokens,
+            Callers = Monitor?.Callers,
+        };
+        bool followsInterface = options.AllowedNodes.IsEmpty && !options.MutualTls;
+        _interfaceOfNodes = followsInterface ? privateSide.Name : null;
         IReadOnlyCollection<IPNetwork>? nodes = null;
         if (!options.AllowedNodes.IsEmpty)
             nodes = options.AllowedNodes;
-        else if (Tls is null)
+        else if (followsInterface)
             nodes = [.. privateSide.Subnets];
         Nodes = new NodeAccess(
             nodes, options.NodeTokenFile is { } shown ? TokenFile.Read(shown).Select(line => line.Text) : null, Refusals)
         {
-            FollowsInterface = options.AllowedNodes.IsEmpty && Tls is null,
+            FollowsInterface = followsInterface,
+            Subnets = [.. privateSide.Subnets],
+            Tokens = Tokens,
+            Callers = Monitor?.Callers,
         };
-        _certificates = Tls is null ? null : Watch(Tls, identity.Endpoint.Address, time, _log);
     }
+
+    /// <summary>Returns what the log says about access. Set before the ports open.</summary>
+    public Func<AccessState> State { get; set; } = static () => AccessState.Empty;
+
+    /// <inheritdoc cref="ClusterTokens.HasCaughtUp"/>
+    public Func<bool> HasCaughtUp { get; set; } = static () => false;
+
+    /// <summary>Null without a cluster key.</summary>
+    public ClusterTokens? Tokens { get; }
+
+    /// <summary>Null without TLS.</summary>
+    public AccessMonitor? Monitor { get; }
 
     /// <summary>Null without certificates.</summary>
     public TlsIdentity? Tls { get; }
@@ -60,8 +93,10 @@ internal sealed class SecurityModule : IAsyncDisposable
 
     public CertificateHealth? CertificateHealth => _certificates?.Health;
 
-    /// <summary>Token files that others on this machine can read.</summary>
-    public IEnumerable<string> Warnings => _tokenFiles.Select(path => FileExposure.Find(path, isSecret: true)).OfType<string>();
+    /// <summary>Files with tokens and keys that others on this machine can read.</summary>
+    public IEnumerable<string> Warnings => _secretFiles.Select(path => FileExposure.Find(path, isSecret: true)).OfType<string>();
+
+    public IEnumerable<Finding> ReadFindings() => _keys.SelectMany(key => key.Read()).Concat(Monitor?.Read() ?? []);
 
     /// <summary>Begins to reload renewed certificates.</summary>
     public void Start() => _certificates?.Start();
@@ -84,6 +119,19 @@ internal sealed class SecurityModule : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _certificates?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private TlsIdentity? Identify(LoadBalancerSecurityOptions options, IPAddress[] addresses, TimeProvider time)
+    {
+        TlsIdentity? tls = options is { CaFile: { } ca, CertificateFile: { } certificate, KeyFile: { } key }
+            ? TlsIdentity.Load(ca, certificate, key, time)
+            : _keys.FirstOrDefault()?.Issue(addresses);
+        TlsIdentity? former = _keys.ElementAtOrDefault(1)?.Issue(addresses);
+        if (former is not null && former.KeyId == tls!.KeyId)
+            throw new InvalidDataException($"former_cluster_key and cluster_key are both {tls.KeyId}; expected two keys");
+        if (options.AcceptsPlain || former is not null)
+            tls?.Change = new TlsChange(options.AcceptsPlain, former);
+        return tls;
+    }
 
     private static CertificateWatch Watch(TlsIdentity tls, IPAddress address, TimeProvider time, ILogger log)
     {

@@ -19,10 +19,19 @@ internal sealed class PeerAccess(
     /// <summary>Called for each refused caller that claims to be a member at its own address.</summary>
     public Action<MemberClaim> Claimed { get; init; } = static _ => { };
 
+    /// <summary>Null without TLS.</summary>
+    public OpenCallers? Callers { get; init; }
+
     public Status Check(HttpContext context)
     {
+        if (Callers?.IsOutdated(context, ListenerKind.Peer) == true)
+            return Refuse(context, OpenCallers.Outdated).Status;
         if (identity.Peers.Concat(membership().Members.Select(m => m.Address)).Concat(guests()).Any(address => IsOf(address, context)))
+        {
+            Callers?.Admit(context, ListenerKind.Peer);
             return Status.DefaultSuccess;
+        }
+
         string reason = $"{Shown(context)} is neither listed in load_balancer_quorum.addresses nor a member";
         if (MemberClaim.Parse(context.Request.Headers[MemberClaim.Header]) is { } claim && IsOf(claim.Address, context))
         {
@@ -39,7 +48,7 @@ internal sealed class PeerAccess(
     {
         IPAddress address = IPEndPoint.Parse(endpoint).Address;
         X509Certificate2? certificate = context.Connection.ClientCertificate;
-        return mutualTls
+        return NeedsCertificate(context)
             ? certificate?.MatchesHostname(address.ToString(), allowWildcards: false, allowCommonName: false) == true
             : address.Equals(CallerAddress.Normalize(context.Connection.RemoteIpAddress));
     }
@@ -49,12 +58,15 @@ internal sealed class PeerAccess(
     public RpcException Refuse(HttpContext context, string reason, string advice = "")
     {
         IPAddress? caller = CallerAddress.Normalize(context.Connection.RemoteIpAddress);
-        refusals.Add(ListenerKind.Peer, mutualTls ? RefusalReason.Certificate : RefusalReason.Address, caller!, reason + advice);
+        RefusalReason kind = NeedsCertificate(context) ? RefusalReason.Certificate : RefusalReason.Address;
+        refusals.Add(ListenerKind.Peer, kind, caller!, reason + advice);
         return new RpcException(new Status(StatusCode.PermissionDenied, reason));
     }
 
     /// <summary>The caller as <see cref="IsOf(string, HttpContext)"/> sees it, for messages.</summary>
-    public string Shown(HttpContext context) => mutualTls
+    public string Shown(HttpContext context) => NeedsCertificate(context)
         ? $"the replica that the certificate {context.Connection.ClientCertificate?.Subject} names"
         : $"{CallerAddress.Normalize(context.Connection.RemoteIpAddress)}";
+
+    private bool NeedsCertificate(HttpContext context) => mutualTls && Callers?.IsStillPlain(context) != true;
 }

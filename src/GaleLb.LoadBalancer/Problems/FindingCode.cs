@@ -151,11 +151,26 @@ internal static class FindingCode
 
     // Access.
     public static readonly string CertificateFault = Define(
-        "certificate_fault", Risk, Replica, "a certificate is rejected, or expires soon");
+        "certificate_fault", Risk, Replica, "a certificate is rejected or expires soon, or the file of the cluster key has changed");
     public static readonly string FileExposed = Define(
         "file_exposed", Note, Replica, "other accounts can read or change a key, token or certificate");
     public static readonly string NoCertificates = Define(
-        "no_certificates", Note, Replica, "the cluster has [no TLS](../operations/security.md)", "galectl certs creates some");
+        "no_certificates", Note, Replica, "the cluster has [no TLS](../operations/security.md)", "galectl key create makes a cluster_key");
+    public static readonly string ClusterOpen = Define(
+        "cluster_open", Note, Replica, "accounts or machines can change the cluster without a secret",
+        "See docs/operations/security.md");
+    public static readonly string NodeUnexpected = Define(
+        "node_unexpected", Note, Leader, "a node has registered itself for a service whose other nodes are all static",
+        "If that is a mistake, stop its gale-node; the key nodes of the service says which nodes it takes");
+    public static readonly string SecurityChanging = Define(
+        "security_changing", Risk, Replica, "a replica still takes calls without TLS, or with the former key",
+        "When no replica gets any, run: galectl security finish");
+    public static readonly string SecurityLeftover = Define(
+        "security_leftover", Note, Replica, "`accept_plain` or `former_cluster_key` has no effect any more",
+        "Remove accept_plain and former_cluster_key, and restart; or begin another change with: galectl security reopen");
+    public static readonly string LocalTokenMissing = Define(
+        "local_token_missing", Risk, Replica, "a replica cannot leave its token for `sudo galectl`",
+        "Let gale-lb write that directory, and restart it");
     public static readonly string ListenerRemark = Define(
         "listener_remark", Note, Replica, "the REST API is on loopback only, or replicas are served at two ports");
     public static readonly string ListenerFailed = Define(

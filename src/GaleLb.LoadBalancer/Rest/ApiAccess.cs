@@ -1,12 +1,15 @@
 using System.Net;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
+using GaleLb.State.Access;
 using Microsoft.Net.Http.Headers;
 
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>
 /// Decides who may call the REST API. With a token file, the token's role counts, and a certificate allows reading. Without a
-/// token file, loopback may read and write; others may read, with a certificate if mutual TLS is on.
+/// token file, loopback may read and write; others may read, with a certificate if mutual TLS is on. With a cluster key, each
+/// write needs a token. docs/operations/security.md has the table.
 /// </summary>
 /// <remarks>
 /// A certificate does not permit write requests, because each node has one (docs/decisions/0010). If a caller is identified only by its
@@ -21,6 +24,14 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
 
     private static readonly object GroupKey = new();
 
+    /// <summary>Null without a cluster key.</summary>
+    public ClusterTokens? Tokens { get; init; }
+
+    /// <summary>Null without TLS.</summary>
+    public OpenCallers? Callers { get; init; }
+
+    private bool KnowsTokens => tokens is not null || Tokens is not null;
+
     /// <summary>The group of the caller's token, which limits its changes and the records that it sees; null for none.</summary>
     public static GroupScope? GroupOf(HttpRequest request) => request.HttpContext.Items[GroupKey] as GroupScope;
 
@@ -31,10 +42,20 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             return null;
         IPAddress? caller = CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress);
         bool reads = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
-        bool isUnauthenticated = tokens is null && !request.IsHttps;
+        if (Callers?.IsOutdated(request.HttpContext, ListenerKind.Api) == true)
+            return Refuse(caller, RefusalReason.Certificate, StatusCodes.Status403Forbidden, ("Connect again", OpenCallers.Outdated));
+        bool isUnauthenticated = !KnowsTokens && !request.IsHttps;
         if (isUnauthenticated && !reads && OfAPage(request) is { } message)
             return Refuse(caller, RefusalReason.Page, StatusCodes.Status403Forbidden, message);
-        GroupScope? group = FindTokenGroup(request);
+        string? token = Bearer(request.Headers.Authorization.ToString());
+        bool isEarly = Tokens is { HasCaughtUp: false } && ClusterToken.NameOf(token ?? "") is not null;
+        TokenRecord? record = Tokens?.Find(token);
+        if (isEarly && (record is null || !reads))
+            return Problem.NoLeader("This replica cannot check the token until it has caught up with a leader; sudo galectl works on it.");
+        ApiRole? role = record is null ? RoleOf(request, caller, token) : TokenRoles.OfApi(record.Role);
+        GroupScope? group = record is null ? tokens?.GroupOf(token ?? "") : TokenRoles.GroupOf(record.Role);
+        if (role is not null)
+            Callers?.Admit(request.HttpContext, ListenerKind.Api, record);
         if (group is not null)
             request.HttpContext.Items[GroupKey] = group;
         if (!reads && group is not null)
@@ -48,11 +69,17 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
                 $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\"");
         }
 
-        return RoleOf(request, caller) switch
+        return role switch
         {
             null => Refuse(
-                caller, tokens is null ? RefusalReason.Certificate : RefusalReason.Token, StatusCodes.Status401Unauthorized, Expected(),
+                caller, KnowsTokens ? RefusalReason.Token : RefusalReason.Certificate, StatusCodes.Status401Unauthorized, Expected(),
                 Challenge(request)),
+            ApiRole.Read when !reads && Tokens is not null => Refuse(
+                caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
+                ("This caller may only read",
+                    "Changes need galectl on a replica, as root or in the group gale-admin, or the token of an operator. For curl and the "
+                    + "dashboard on loopback, this prints one: sudo galectl tokens local"),
+                $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\""),
             ApiRole.Read when !reads => tokens is null
                 ? Refuse(
                     caller, RefusalReason.Address, StatusCodes.Status403Forbidden,
@@ -86,35 +113,37 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             : null;
     }
 
-    private GroupScope? FindTokenGroup(HttpRequest request) =>
-        tokens is not null && Bearer(request.Headers.Authorization.ToString()) is { } token ? tokens.GroupOf(token) : null;
-
     private string Challenge(HttpRequest request)
     {
-        if (tokens is null)
+        if (!KnowsTokens)
             return CertificateChallenge;
         return request.Headers.Authorization.Count == 0 ? BearerChallenge : $"{BearerChallenge}, error=\"invalid_token\"";
     }
 
-    private ApiRole? RoleOf(HttpRequest request, IPAddress? caller)
+    /// <summary>Returns the role of a caller without a valid token of the log.</summary>
+    private ApiRole? RoleOf(HttpRequest request, IPAddress? caller, string? token)
     {
         bool certified = request.HttpContext.Connection.ClientCertificate is not null;
-        if (tokens is not null)
-        {
-            // A wrong token is an error, even if the caller also has a valid certificate.
-            string header = request.Headers.Authorization.ToString();
-            if (header.Length == 0)
-                return certified ? ApiRole.Read : null;
-            return Bearer(header) is { } token ? tokens.RoleOf(token) : null;
-        }
         // On loopback the API has no TLS. So a caller with TLS is not local, whatever its address.
-        if (!request.IsHttps && CallerAddress.IsLoopback(caller))
+        bool isLocal = !request.IsHttps && CallerAddress.IsLoopback(caller);
+        if (isLocal && Tokens?.IsLocal(token) == true)
             return ApiRole.Write;
-        return certified || !mutualTls ? ApiRole.Read : null;
+        // A wrong token is an error, even if the caller also has a valid certificate. That of an earlier process is as good as none.
+        bool isOutdated = token?.StartsWith(LocalToken.Prefix, StringComparison.Ordinal) == true;
+        if (KnowsTokens && !isOutdated && request.Headers.Authorization.ToString().Length > 0)
+            return tokens?.RoleOf(token ?? "");
+        if (tokens is not null)
+            return certified ? ApiRole.Read : null;
+        if (isLocal)
+            return Tokens is null ? ApiRole.Write : ApiRole.Read;
+        return certified || !mutualTls || Callers?.IsStillPlain(request.HttpContext) == true ? ApiRole.Read : null;
     }
 
     private (string Title, string Detail) Expected() => (tokens, mutualTls) switch
     {
+        _ when Tokens is not null => ("Token expected",
+            "This API expects the header \"Authorization: Bearer TOKEN\" with a token of a reader, an operator or a group that was not "
+            + "revoked. On a replica, galectl tokens create makes one."),
         (null, _) => ("Certificate expected", "This API expects a client certificate that is signed by the authority in [security] ca."),
         (_, true) => ("Token expected",
             $"This API expects the header \"Authorization: Bearer TOKEN\" with a token from {tokens.Path}; for reading, a client "

@@ -41,7 +41,8 @@ internal static class ApiServer
                 if ((options.Listeners.FirstOrDefault(l => l.EndPoint.Equals(listen.IPEndPoint)) ?? outside)?.Tls is { } tls)
                 {
                     listen.UseTls(
-                        tls, SslApplicationProtocol.Http11, required: false, time, options.Refusals.OfHandshakes(ListenerKind.Api));
+                        tls, SslApplicationProtocol.Http11, required: false, time, options.Refusals.OfHandshakes(ListenerKind.Api),
+                        wasPlain: !options.IsOpenedByKey);
                 }
             });
         });

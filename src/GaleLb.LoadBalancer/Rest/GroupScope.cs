@@ -10,7 +10,7 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <summary>The one group that a token may change, and the limits in the token's line.</summary>
 internal sealed record GroupScope(string Name)
 {
-    public const string Syntax = "group:NAME [pools:A,B] [nodes:NETWORK,NETWORK] [allow:local] TOKEN";
+    public const string RoleSyntax = "group:NAME [pools:A,B] [nodes:NETWORK,NETWORK] [allow:local]", Syntax = $"{RoleSyntax} TOKEN";
 
     private const string Role = "group:", PoolsOption = "pools:", NodesOption = "nodes:", LocalOption = "allow:local";
 

@@ -51,6 +51,8 @@ namespace GaleLb.LoadBalancer.Rest;
 [JsonSerializable(typeof(GroupRequest))]
 [JsonSerializable(typeof(ControllerDocument))]
 [JsonSerializable(typeof(ControllerRequest))]
+[JsonSerializable(typeof(TokensDocument))]
+[JsonSerializable(typeof(TokenRequest))]
 [JsonSerializable(typeof(PoolsDocument))]
 [JsonSerializable(typeof(PoolDocument))]
 [JsonSerializable(typeof(AssignmentsDocument))]

@@ -21,6 +21,12 @@ internal sealed record RestOptions
 
     public required Refusals Refusals { get; init; }
 
+    /// <summary>Who calls this replica; null without TLS.</summary>
+    public Func<Rpc.V1.AccessReport?> Callers { get; init; } = () => null;
+
+    /// <summary>Whether only the cluster key opens the API beyond loopback, so that a change has no callers without TLS to keep.</summary>
+    public bool IsOpenedByKey { get; init; }
+
     /// <summary>Expiry of this replica's certificate, and whether others accept it; null without certificates.</summary>
     public Func<CertificateHealth?> Certificate { get; init; } = () => null;
 

@@ -66,8 +66,21 @@ public sealed class SecurityModuleTests : IDisposable
         (security.CertificateHealth is not null).Should().Be(hasTls);
     }
 
+    [Theory]
+    [InlineData("10.98.2.7", false, true)]
+    [InlineData("192.0.2.7", false, false)]
+    [InlineData("192.0.2.7", true, true)]
+    public async Task Nodes_DuringAChange_KeepTheNetworksOfTheirKindOfCall(string address, bool hasTls, bool isAdmitted)
+    {
+        await using SecurityModule security = Of(Section(hasTls: true) with { AcceptsPlain = true });
+        DefaultHttpContext call = From(address);
+        call.Features.Set(hasTls ? security.Tls : null);
+
+        (security.Nodes.Check(call).StatusCode == StatusCode.OK).Should().Be(isAdmitted);
+    }
+
     private static SecurityModule Of(LoadBalancerSecurityOptions options, string name = "lo") => new(
-        options, new ReplicaIdentity(IPEndPoint.Parse(SoleReplica.Address), [], "127.0.0.1:5555", "1.0"),
+        options, "/nonexistent", new ReplicaIdentity(IPEndPoint.Parse(SoleReplica.Address), [], "127.0.0.1:5555", "1.0"),
         new LocalInterface(name, [new LocalAddress(IPAddress.Parse("10.98.2.1"), 24)]), new ManualTime(), NullLoggerFactory.Instance);
 
     private static DefaultHttpContext From(string address) =>

@@ -49,8 +49,9 @@ async function send(path, options) {
   }
   if (response.ok) return response;
   const problem = await response.json().catch(() => null);
-  // With a client certificate, reads need no token, and writes without one are answered with 403.
-  const wanted = response.status === 401 || (response.status === 403 && !token);
+  // With a client certificate, reads need no token, and writes without one are answered with 403. So are those with the
+  // local token of a replica that has restarted since.
+  const wanted = response.status === 401 || (response.status === 403 && (!token || token.startsWith("galelb-local.")));
   if (wanted && response.headers.get("WWW-Authenticate")?.startsWith("Bearer")) {
     if (token === shown) {
       entering ??= ask(problem.detail).finally(() => (entering = null));

@@ -1,0 +1,70 @@
+using System.Text;
+using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Rpc.Security;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Access;
+using GaleLb.Storage;
+
+namespace GaleLb.LoadBalancer.Access;
+
+/// <summary>Applies revocations and the end of a change of security to the ports of a replica with TLS.</summary>
+/// <remarks>The ports open before the log is applied. So a file in the data directory repeats that a change is finished.</remarks>
+internal sealed class AccessMonitor : PeriodicWork
+{
+    /// <summary>Nodes that have lost all replicas call again within this time.</summary>
+    private static readonly TimeSpan CallersReturn = TimeSpan.FromSeconds(10);
+
+    private readonly TlsIdentity _tls;
+    private readonly string _path;
+    private readonly Func<AccessState> _state;
+    private readonly Func<bool> _hasCaughtUp;
+    private string _stored;
+    private long? _servesSince;
+
+    public AccessMonitor(TlsIdentity tls, string directory, Func<AccessState> state, Func<bool> hasCaughtUp, TimeProvider time, ILogger log)
+        : base(TimeSpan.FromMilliseconds(500), time, log)
+    {
+        (_tls, _path, _state, _hasCaughtUp) = (tls, Path.Combine(directory, "secured"), state, hasCaughtUp);
+        (Callers, Report) = (new OpenCallers(tls, time), new AccessReport { Credentials = tls.Name });
+        Allow(_stored = File.Exists(_path) ? File.ReadAllText(_path) : "");
+    }
+
+    public OpenCallers Callers { get; }
+
+    public AccessReport Report { get; private set; }
+
+    public IEnumerable<Finding> Read()
+    {
+        if (_tls.Change is not { } change)
+            yield break;
+        if (!change.Fallbacks.Any())
+        {
+            string stale = _hasCaughtUp() ? "" : $". If it was reopened without this replica, delete {_path} and restart";
+            yield return new(FindingCode.SecurityLeftover, $"the change of security is finished, but the file still allows one{stale}");
+            yield break;
+        }
+
+        string kind = change.AcceptsPlain ? "without TLS" : "with the former key";
+        string who = Report.FormerCallers is { Length: > 0 } callers ? $"they come from {callers}" : "it gets none";
+        yield return new(FindingCode.SecurityChanging, $"this replica still takes calls {kind}; {who}");
+    }
+
+    protected override ValueTask RoundAsync(CancellationToken stop)
+    {
+        bool isCurrent = _hasCaughtUp();
+        AccessState state = _state();
+        string securedBy = isCurrent ? state.SecuredBy : _stored;
+        Allow(securedBy);
+        _servesSince ??= isCurrent ? Time.GetTimestamp() : null;
+        AccessReport report = Callers.Review(state);
+        report.IsComplete = _servesSince is { } since && Time.GetElapsedTime(since) >= CallersReturn;
+        Report = report;
+        if (securedBy != _stored)
+            DurableFile.Replace(_path, Encoding.UTF8.GetBytes(securedBy));
+        _stored = securedBy;
+        return ValueTask.CompletedTask;
+    }
+
+    private void Allow(string securedBy) => _tls.Change?.Allow(plain: securedBy.Length == 0, formerKey: securedBy != _tls.Name);
+}

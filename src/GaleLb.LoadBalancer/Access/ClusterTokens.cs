@@ -1,0 +1,37 @@
+using System.Security.Cryptography;
+using System.Text;
+using GaleLb.Executable;
+using GaleLb.State.Access;
+
+namespace GaleLb.LoadBalancer.Access;
+
+/// <summary>Makes and recognizes the tokens of a replica with a cluster key. Thread-safe.</summary>
+/// <param name="former">Returns the key that is being replaced, as long as it is accepted.</param>
+internal sealed class ClusterTokens(ClusterKey key, Func<ClusterKey?> former, Func<AccessState> state, Func<bool> hasCaughtUp)
+{
+    /// <inheritdoc cref="LocalToken"/>
+    public string Local { get; } = LocalToken.Create();
+
+    /// <summary>Until then, the log may not have reached the entry that creates or revokes a token.</summary>
+    public bool HasCaughtUp => hasCaughtUp();
+
+    public (string Token, TokenRecord Record) Create(string name, string role)
+    {
+        string token = ClusterToken.Create(name, key.Authority);
+        return (token, new TokenRecord(name, role, key.Id, key.DigestOf(role, token)));
+    }
+
+    /// <summary>Returns null unless that is a valid token of the log.</summary>
+    public TokenRecord? Find(string? token)
+    {
+        if (token is null || ClusterToken.NameOf(token) is not { } name || !state().Tokens.TryGetValue(name, out TokenRecord? record))
+            return null;
+        ClusterKey? signer = record.Key == key.Id ? key : former();
+        return signer is not null && AreEqual(signer.DigestOf(record.Role, token), record.Digest) ? record : null;
+    }
+
+    public bool IsLocal(string? token) => token is not null && AreEqual(token, Local);
+
+    private static bool AreEqual(string one, string other) =>
+        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(one), Encoding.UTF8.GetBytes(other));
+}

@@ -1,0 +1,96 @@
+using GaleLb.Api;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.Rpc.V1;
+using GaleLb.State;
+using GaleLb.State.Access;
+using GaleLb.State.Commands;
+using Microsoft.AspNetCore.Http.HttpResults;
+
+namespace GaleLb.LoadBalancer.Rest;
+
+/// <summary>Creates, lists and revokes tokens, and finishes changes of security.</summary>
+/// <param name="tokens">Null without a cluster key.</param>
+/// <param name="own">Returns null without TLS.</param>
+internal sealed class AccessApi(
+    ReplicaParts parts, ClusterTokens? tokens, Func<AccessReport?> own, StateReader states, CommandRunner runner)
+{
+    public void Map(ApiRoutes routes)
+    {
+        routes.Map(ApiEndpoints.Tokens, request => states.ReadAsync(request, List));
+        routes.Map(ApiEndpoints.CreateToken, CreateAsync);
+        routes.Map(ApiEndpoints.RevokeToken, (request, name) => RunAsync(request, options => Revoke(name, options.Force)));
+        routes.Map(ApiEndpoints.FinishSecurity, request => RunAsync(request, options => Finish(options.Force)));
+        routes.Map(ApiEndpoints.ReopenSecurity, request => RunAsync(request, _ => new SetSecuredBy("")));
+    }
+
+    private static Problem Refused(string detail, string? field = null) => new(StatusCodes.Status409Conflict, "Refused", detail, field);
+
+    /// <summary>Returns why the end of the change would shut out a member or its callers; null if it would not.</summary>
+    private static string? FindObstacle(AccessReport? report, string credentials) => report switch
+    {
+        null => "has no TLS yet, or cannot be reached",
+        _ when report.Credentials != credentials => $"uses {report.Credentials}, but this one {credentials}",
+        { FormerCallers.Length: > 0 } => $"is still called by {report.FormerCallers}",
+        { IsComplete: false } => "has only just started, and may not have seen all callers",
+        _ => null,
+    };
+
+    private IResult List()
+    {
+        ClusterState state = states.State;
+        TokensDocument all = new()
+        {
+            Tokens = [.. state.Access.Tokens.Values.Select(
+                token => new TokenDocument { Name = token.Name, Role = token.Role, Key = token.Key, Nodes = NodesWith(token.Name) })],
+        };
+        return Results.Json(states.Describe(state, all), RestJson.Answers.TokensDocument);
+    }
+
+    private async Task<IResult> CreateAsync(HttpRequest request)
+    {
+        // A repeated request has another secret, so it must not get the first answer.
+        RequestOptions options = RequestOptions.Read(request) with { IdempotencyKey = null };
+        TokenRequest wanted = await RequestBody.ReadAsync(request, RestJson.Default.TokenRequest);
+        if (tokens is null)
+            return Refused("tokens need [security] cluster_key, which this replica lacks; see docs/operations/security.md");
+        (string token, TokenRecord record) = tokens.Create(wanted.Name ?? "", TokenRoles.Parse(wanted.Role ?? ""));
+        await runner.RequireVersionAsync(StateVersions.Tokens, request);
+        IResult result = await runner.CarryOutAsync(request, options, _ => new AddToken(record), report: null);
+        (result as JsonHttpResult<WriteDocument>)?.Value!.Token = token;
+        request.HttpContext.Response.Headers.CacheControl = "no-store";
+        return result;
+    }
+
+    private async Task<IResult> RunAsync(HttpRequest request, Func<RequestOptions, Command> build)
+    {
+        await runner.RequireVersionAsync(StateVersions.Tokens, request);
+        return await runner.RunAsync(request, build);
+    }
+
+    private RevokeToken Revoke(string name, bool force) => !force && NodesWith(name) is > 0 and var nodes
+        ? throw Refused(
+            $"the nodes that use the token ({nodes}) would lose their clients; restart them with another one, or set force", "force")
+        : new RevokeToken(name);
+
+    private SetSecuredBy Finish(bool force)
+    {
+        string credentials = own()?.Credentials ?? throw Refused("this replica has no TLS yet; see docs/operations/security.md");
+        string[] obstacles =
+        [
+            .. from member in Reports()
+               let obstacle = FindObstacle(member.Report, credentials)
+               where obstacle is not null
+               select $"replica {member.Address} {obstacle}",
+        ];
+        return force || obstacles.Length == 0 || states.State.Access.SecuredBy == credentials
+            ? new SetSecuredBy(credentials)
+            : throw Refused($"{string.Join("; ", obstacles)}. Try again when that has changed, or set force to shut them out", "force");
+    }
+
+    private long NodesWith(string token) => Reports().Sum(member => member.Report?.NodeTokens.GetValueOrDefault(token) ?? 0);
+
+    private IEnumerable<(string Address, AccessReport? Report)> Reports() =>
+        parts.Replica.Status.Membership.Members.Where(member => member.Id != parts.Replica.Self && !member.Vacant)
+            .Select(member => (member.Address, parts.Network.Accepted.FirstOrDefault(theirs => theirs.MemberId == member.Id.Value)?.Access))
+            .Prepend((parts.Identity.Address, own()));
+}
