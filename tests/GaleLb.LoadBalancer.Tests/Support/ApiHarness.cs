@@ -92,7 +92,8 @@ internal sealed class ApiHarness : IAsyncDisposable
         RestOptions rest = new()
         {
             Listeners = [new ApiListener(new IPEndPoint(IPAddress.Loopback, 0), tls)],
-            Access = new ApiAccess(tokens, tls is not null, Refusals),
+            Access = setup.Security?.Api ?? new ApiAccess(tokens, tls is not null, Refusals),
+            Callers = () => setup.Security?.Monitor?.Report,
             Refusals = Refusals,
             Certificate = () => Certificate,
             Fitness = () => Fitness,
@@ -246,6 +247,9 @@ internal sealed class ApiHarness : IAsyncDisposable
         _cluster.Proposer, Replica, new StateReader(Replica, Machine, new(() => Tables.View), _cluster.Contact, Time), _cluster.Applied,
         _rest.Pending, Time);
 
+    /// <summary>Uses a token for all further requests; null for none.</summary>
+    public void Authorize(string? token) => _http.DefaultRequestHeaders.Authorization = token is null ? null : new("Bearer", token);
+
     public Task<ApiAnswer> GetAsync(string path) => SendAsync("GET", path);
 
     public async Task<ApiAnswer> SendAsync(string method, string path, string? body = null, string? ifMatch = null, string? key = null)
@@ -307,7 +311,8 @@ internal sealed class ApiHarness : IAsyncDisposable
 /// <summary>The kind of replica behind an <see cref="ApiHarness"/>.</summary>
 internal sealed record ReplicaSetup(
     bool IsBootstrapped = true, bool IsWitness = false, bool RoutesAddresses = false, string? DataDirectory = null,
-    AddressFailover Failover = AddressFailover.None, int KeptConnections = 4096);
+    AddressFailover Failover = AddressFailover.None, int KeptConnections = 4096,
+    SecurityModule? Security = null);
 
 /// <summary>An answer of the API. <paramref name="Json"/> is always an object.</summary>
 internal sealed record ApiAnswer(int Status, string? ETag, TimeSpan? RetryAfter, JsonElement Json)

@@ -1,0 +1,149 @@
+using GaleLb.Configuration.Options;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.Security;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+
+namespace GaleLb.LoadBalancer.Tests.Access;
+
+public sealed class SecurityChangeTests : IAsyncLifetime
+{
+    private readonly KeyedReplica _lb = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _lb.DisposeAsync();
+
+    private LoadBalancerSecurityOptions FromPlain => new() { ClusterKeyFile = _lb.Key("a"), AcceptsPlain = true };
+
+    private LoadBalancerSecurityOptions ToNextKey => FromPlain with { ClusterKeyFile = _lb.Key("b"), FormerClusterKeyFile = _lb.Key("a") };
+
+    [Fact]
+    public async Task PlainCaller_IsNamed_AndShutOutOnlyByForce()
+    {
+        await _lb.StartAsync(FromPlain);
+        Func<Task> ended = await _lb.ConnectAsync(tls: null);
+        await _lb.ReviewAsync();
+
+        _lb.Security.ReadFindings().Single().Message.Should().EndWith("without TLS; they come from 127.0.0.1 (node port, no TLS)");
+        (await FinishAsync()).Being(409)["detail"].Should().Contain("is still called by 127.0.0.1");
+        (await FinishAsync("?force=true")).Being(200);
+
+        await ended();
+        await _lb.Awaiting(lb => lb.ConnectAsync(tls: null)).Should().ThrowAsync<RpcException>();
+        _lb.Security.ReadFindings().Single().Code.Should().Be("security_leftover");
+        (await FinishAsync()).Being(200);
+    }
+
+    [Fact]
+    public async Task Finish_OutlastsARestartAndTheNextKey_UntilItIsReopened()
+    {
+        await _lb.StartAsync(FromPlain);
+        (await FinishAsync()).Being(409)["detail"].Should().Contain("has only just started");
+        await _lb.ReviewAsync(seconds: 10);
+        (await FinishAsync()).Being(200);
+
+        var restarted = _lb.Module(FromPlain);
+        await restarted.Monitor!.RunOnceAsync(CancellationToken.None);
+
+        restarted.Tls!.Change!.Fallbacks.Should().BeEmpty();
+        _lb.Module(ToNextKey).Tls!.Change!.Fallbacks.Should().ContainSingle().Which!.Name.Should().Be(restarted.Tls.Name);
+        (await _lb.Api.SendAsync("POST", "security/reopen")).Being(200);
+        await _lb.ReviewAsync();
+        await _lb.ConnectAsync(tls: null);
+    }
+
+    [Theory]
+    [InlineData(null, "has no TLS yet")]
+    [InlineData("other", "uses other")]
+    public async Task Finish_BeforeAnotherMemberHasTheKey_IsRefused(string? credentials, string words)
+    {
+        await _lb.StartAsync(FromPlain);
+        _lb.Api.Replica.Membership = new([.. _lb.Api.Replica.Membership.Members, new(new(2), "10.98.2.2:9090", MemberRole.Voter)]);
+        AccessReport? report = credentials is null ? null : new() { Credentials = credentials };
+        _lb.Api.Meet(new() { MemberId = 2, Address = "10.98.2.2:9090", Access = report });
+
+        (await FinishAsync()).Being(409)["detail"].Should().Contain($"replica 10.98.2.2:9090 {words}");
+    }
+
+    [Fact]
+    public async Task TokenOfTheFormerKey_WorksUntilTheEnd()
+    {
+        await _lb.StartAsync(ToNextKey);
+        var former = _lb.Module(FromPlain).Tokens!.Create("old", "node");
+        _lb.Api.Replica.Apply(new AddToken(former.Record));
+        Func<Task> ended = await _lb.JoinAsync(former.Token);
+        await _lb.JoinAsync(await _lb.CreateAsync("new", "node"));
+        await _lb.ReviewAsync();
+
+        (await FinishAsync()).Being(409)["detail"].Should().Contain("(node port, former key)");
+        (await FinishAsync("?force=true")).Being(200);
+
+        await ended();
+        _lb.Security.Monitor!.Report.NodeTokens.Keys.Should().Equal("new");
+        await _lb.Awaiting(lb => lb.JoinAsync(former.Token)).Should().ThrowAsync<RpcException>();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Caller_FallsBackOnlyDuringTheChange(bool serverHasFormerKey)
+    {
+        await _lb.StartAsync(new() { ClusterKeyFile = serverHasFormerKey ? _lb.Key("a") : null });
+        string? token = serverHasFormerKey ? await _lb.CreateAsync("a", "node") : null;
+        TlsIdentity caller = _lb.Module(ToNextKey).Tls!;
+        Func<Task> ended = await _lb.ConnectAsync(caller, token);
+
+        caller.Change!.Allow(plain: false, formerKey: false);
+
+        await ended();
+        await _lb.Awaiting(lb => lb.ConnectAsync(caller, token)).Should().ThrowAsync<RpcException>();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Connection_FromBeforeTheEnd_CanMakeNoFurtherCallOnAnyPort(bool hasFormerKey)
+    {
+        await _lb.StartAsync(ToNextKey with { AllowedNodes = [System.Net.IPNetwork.Parse("10.98.2.0/24")] });
+        DefaultHttpContext call = new() { Connection = { RemoteIpAddress = new([10, 98, 2, 2]) }, Request = { Method = "GET" } };
+        call.Features.Set(hasFormerKey ? _lb.Security.Tls!.Change!.Former : null);
+        PeerAccess peers = new(_lb.Identity, () => Membership.Empty, () => ["10.98.2.2:9090"], mutualTls: true, _lb.Security.Refusals)
+        {
+            Callers = _lb.Security.Monitor!.Callers,
+        };
+        Refusals().Should().NotContain(OpenCallers.Outdated).And.OnlyContain(refusal => refusal.Length > 0 == hasFormerKey);
+
+        await FinishAsync("?force=true");
+
+        Refusals().Should().AllBe(OpenCallers.Outdated);
+
+        string[] Refusals() =>
+            [peers.Check(call).Detail, _lb.Security.Nodes.Check(call).Detail, _lb.Security.Api.Refuse(call.Request)?.Message ?? ""];
+    }
+
+    [Fact]
+    public async Task ReplicaWithoutAKey_CreatesNoTokenAndFinishesNothing()
+    {
+        await _lb.StartAsync(new());
+
+        (await _lb.Api.SendAsync("POST", "tokens", """{"name":"a","role":"operator"}""")).Being(409);
+        (await _lb.Api.SendAsync("POST", "security/finish?force=true")).Being(409);
+    }
+
+    [Fact]
+    public void FormerKey_SameAsTheKey_IsNamed() => _lb.Invoking(lb => lb.Module(FromPlain with { FormerClusterKeyFile = lb.Key("a") }))
+        .Should().Throw<InvalidDataException>().WithMessage("*expected two keys");
+
+    private async Task<ApiAnswer> FinishAsync(string query = "")
+    {
+        ApiAnswer answer = await _lb.Api.SendAsync("POST", "security/finish" + query);
+        await _lb.ReviewAsync();
+        return answer;
+    }
+}

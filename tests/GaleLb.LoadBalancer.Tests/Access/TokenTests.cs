@@ -1,0 +1,109 @@
+using GaleLb.Executable;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State.Commands;
+using GaleLb.State.Snapshots;
+using Grpc.Core;
+
+namespace GaleLb.LoadBalancer.Tests.Access;
+
+public sealed class TokenTests : IAsyncLifetime
+{
+    private readonly KeyedReplica _lb = new();
+
+    public Task InitializeAsync() => _lb.StartAsync(new() { ClusterKeyFile = _lb.Key("a") });
+
+    public async Task DisposeAsync() => await _lb.DisposeAsync();
+
+    [Theory]
+    [InlineData("node", 401, 401, 401)]
+    [InlineData("reader", 200, 403, 403)]
+    [InlineData("read", 200, 403, 403)]
+    [InlineData("group:shop  pools:a", 200, 404, 403)]
+    [InlineData("operator", 200, 404, 200)]
+    [InlineData("order", 200, 404, 200)]
+    public async Task Token_AtTheApi_GoesAsFarAsItsRoleUntilItIsRevoked(string role, int read, int group, int write)
+    {
+        _lb.Api.Authorize(await _lb.CreateAsync("a.b", role));
+
+        (await TryAsync()).Should().Equal(read, group, write);
+        _lb.Api.Replica.Apply(new RevokeToken("a.b"));
+        (await TryAsync()).Should().Equal(401, 401, 401);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(LocalToken.Prefix + "earlier")]
+    public async Task LocalAccount_WithoutThePresentToken_OnlyReads(string? token)
+    {
+        _lb.Api.Authorize(token);
+
+        (await TryAsync()).Should().Equal(200, 403, 403);
+    }
+
+    [Theory]
+    [InlineData("", "expected node, reader")]
+    [InlineData("admin", "expected node, reader")]
+    [InlineData("group:shop other", "expected node, reader")]
+    [InlineData("group:shop nodes:x", "networks such as")]
+    public async Task Create_WrongRole_IsNamed(string role, string words) =>
+        (await _lb.Api.SendAsync("POST", "tokens", $$"""{"name":"a","role":"{{role}}"}""")).Being(422)["detail"].Should().Contain(words);
+
+    [Fact]
+    public async Task Log_HasNoSecret_AndCannotGiveATokenAnotherRole()
+    {
+        string token = await _lb.CreateAsync("a", "reader");
+        System.Text.Encoding.Latin1.GetString(StateSnapshotCodec.Encode(_lb.Api.State)).Should().NotContain(token.Split('.')[2]);
+        _lb.Security.Tokens!.Find(_lb.Security.Tokens.Create("a", "reader").Token).Should().BeNull();
+        AddToken raised = new(_lb.Security.Tokens.Find(token)! with { Role = "operator" });
+
+        _lb.Api.Replica.Apply(new RevokeToken("a"));
+        _lb.Api.Replica.Apply(raised);
+
+        _lb.Security.Tokens.Find(token).Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Replica_BeforeItHasCaughtUp_LetsOnlyTheLocalTokenWrite()
+    {
+        (string node, string token) = (await _lb.CreateAsync("a", "node"), await _lb.CreateAsync("b", "operator"));
+        _lb.Security.HasCaughtUp = () => false;
+
+        (await TryAsync()).Should().Equal(200, 404, 200);
+        _lb.Api.Authorize(token);
+        (await TryAsync()).Should().Equal(200, 503, 503);
+        await _lb.Awaiting(lb => lb.JoinAsync(node)).Should().ThrowAsync<RpcException>().WithMessage("*has not caught up*");
+    }
+
+    [Fact]
+    public async Task NodePort_WithAnotherTokenOrNone_SaysWhy()
+    {
+        string token = await _lb.CreateAsync("a", "operator");
+
+        await _lb.Awaiting(lb => lb.JoinAsync(token)).Should().ThrowAsync<RpcException>().WithMessage("*has the role operator*");
+        await _lb.Awaiting(lb => lb.ConnectAsync(lb.Security.Tls)).Should().ThrowAsync<RpcException>().WithMessage("*token is missing*");
+        await _lb.Awaiting(lb => lb.ConnectAsync(tls: null)).Should().ThrowAsync<RpcException>();
+    }
+
+    [Fact]
+    public async Task Revoke_TokenOfAConnectedNode_NeedsForceAndEndsItsStream()
+    {
+        Func<Task> ended = await _lb.JoinAsync(await _lb.CreateAsync("a", "node"));
+        await _lb.CreateAsync("b", "node");
+        await _lb.ReviewAsync();
+
+        (await _lb.Api.GetAsync("tokens")).Column("tokens", "nodes").Should().Equal("1", "0");
+        (await _lb.Api.SendAsync("DELETE", "tokens/b")).Being(200);
+        (await _lb.Api.SendAsync("DELETE", "tokens/a")).Being(409);
+        (await _lb.Api.SendAsync("DELETE", "tokens/a?force=true")).Being(200);
+
+        await _lb.ReviewAsync();
+        await ended();
+    }
+
+    /// <summary>Reads, removes a group that does not exist, and creates a token.</summary>
+    private async Task<int[]> TryAsync() =>
+    [
+        (await _lb.Api.GetAsync("tokens")).Status, (await _lb.Api.SendAsync("DELETE", "groups/shop")).Status,
+        (await _lb.Api.SendAsync("POST", "tokens", """{"name":"next","role":"operator"}""")).Status,
+    ];
+}
