@@ -132,17 +132,17 @@ internal sealed class NodeAgent(
     {
         try
         {
+            (Rpc.Security.TlsIdentity? tls, Metadata metadata) = credentials.Read(time);
             using RpcChannel channel = new(new RpcChannelOptions
             {
                 Host = replica.Host,
                 Port = replica.Port,
                 Time = time,
                 SourceAddress = options.Node.Ip,
-                Tls = credentials.Tls,
+                Tls = tls,
                 ConnectTimeout = _connectTimeout,
             });
             NodeService.NodeServiceClient client = new(channel);
-            Metadata metadata = credentials.Metadata();
             Progress.Expect(_connectTimeout * 2);
             GetConfigResponse config = await AskConfigAsync(giveUp);
             TimeSpan interval = HeartbeatSession.IntervalOf(config.HeartbeatIntervalMs);
@@ -245,7 +245,7 @@ internal sealed class NodeAgent(
         }
         catch (RpcException e) when (!giveUp.IsCancellationRequested)
         {
-            TakeFailure(replica, ReplicaFailure.Describe(replica, e));
+            TakeFailure(replica, ReplicaFailure.Describe(replica, e, options.Security is not { CaFile: null, NodeTokenFile: null }));
         }
         catch (InvalidDataException e)
         {

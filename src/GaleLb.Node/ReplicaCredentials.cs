@@ -18,7 +18,7 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
             ? TlsIdentity.Load(ca, certificate, key, time)
             : null;
         ReplicaCredentials credentials = new(tls, options.NodeTokenFile);
-        credentials.Metadata();
+        credentials.Read(time);
         return credentials;
     }
 
@@ -38,12 +38,21 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
             warning => log.Write($"warning: {warning}"));
     }
 
-    /// <summary>Returns the headers of a call. Reads the token again each time, so that it can be renewed while the node runs.</summary>
+    /// <summary>Returns what a connection needs. Reads the token again each time, so that it can be renewed while the node runs.</summary>
     /// <exception cref="InvalidDataException">The token file cannot be read, or does not contain exactly one token.</exception>
-    public Metadata Metadata()
+    public (TlsIdentity? Tls, Metadata Headers) Read(TimeProvider time)
     {
         if (tokenFile is null)
-            return [];
+            return (Tls, []);
+        string token = ReadToken(tokenFile);
+        TlsIdentity? identity = ClusterToken.AuthorityOf(token, tokenFile) is { } authority
+            ? TlsIdentity.OfKey(KeyNames.IdOf(authority.PublicKey), authority, own: null, time)
+            : Tls;
+        return (identity, new Metadata { { "authorization", $"Bearer {token}" } });
+    }
+
+    private static string ReadToken(string tokenFile)
+    {
         try
         {
             (int, string Text)[] tokens = [.. TokenLines.Of(LimitedFile.ReadText(tokenFile))];
@@ -55,7 +64,7 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
 
             return tokens[0].Text.AsSpan().ContainsAnyExceptInRange(' ', '~')
                 ? throw new InvalidDataException($"{tokenFile}: is not one line of printable ASCII; expected a token")
-                : new Metadata { { "authorization", $"Bearer {tokens[0].Text}" } };
+                : tokens[0].Text;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -19,7 +19,7 @@ public sealed class ReplicaCredentialsTests : IDisposable
 
         File.WriteAllText(_file, "# renewed\nsecond\n");
 
-        credentials.Metadata().GetValue("authorization").Should().Be("Bearer second");
+        credentials.Read(TimeProvider.System).Headers.GetValue("authorization").Should().Be("Bearer second");
     }
 
     [Theory]

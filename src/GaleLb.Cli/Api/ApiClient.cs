@@ -62,6 +62,15 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
+    /// <summary>Whether all addresses but loopback mean https, so that no token of a cluster key is sent without it.</summary>
+    public bool RequiresTls { get; init; }
+
+    /// <summary>The name that the certificates of replicas must have; null for their addresses.</summary>
+    public string? ServerName { get; init; }
+
+    /// <summary>The directory of <see cref="LocalToken"/>; null if the user has given another token.</summary>
+    public string? LocalTokens { get; init; }
+
     /// <summary>Requests a document and returns its bytes.</summary>
     /// <exception cref="ApiException">The request was rejected, or no replica answered.</exception>
     public Task<byte[]> GetAsync(string path, CancellationToken cancellation) =>
@@ -208,9 +217,17 @@ internal sealed class ApiClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static HttpRequestMessage Message(ApiRequest request, Uri address)
+    private HttpRequestMessage Message(ApiRequest request, Uri address)
     {
-        HttpRequestMessage message = new(request.Method, new Uri(address, "/api/v1/" + request.Path));
+        Uri server = RequiresTls && !address.IsLoopback ? new UriBuilder(Uri.UriSchemeHttps, address.Host, address.Port).Uri : address;
+        HttpRequestMessage message = new(request.Method, new Uri(server, "/api/v1/" + request.Path));
+        // .NET takes the name for TLS from this header.
+        message.Headers.Host = ServerName;
+        if (LocalTokens is not null)
+        {
+            LocalToken.AddTo(message, LocalTokens);
+        }
+
         if (request.Body is { } body)
         {
             message.Content = new ReadOnlyMemoryContent(body);

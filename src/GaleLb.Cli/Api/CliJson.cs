@@ -18,6 +18,8 @@ namespace GaleLb.Cli.Api;
 [JsonSerializable(typeof(ConfigDocument))]
 [JsonSerializable(typeof(GroupsDocument))]
 [JsonSerializable(typeof(BindingRequest))]
+[JsonSerializable(typeof(TokensDocument))]
+[JsonSerializable(typeof(TokenRequest))]
 [JsonSerializable(typeof(PoolsDocument))]
 [JsonSerializable(typeof(PoolDocument))]
 [JsonSerializable(typeof(RingDocument))]

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using GaleLb.Executable;
 
 namespace GaleLb.Cli.Certificates;
 
@@ -11,7 +12,7 @@ internal sealed class SmallAuthority(string directory, X509Certificate2 certific
 {
     public const string Name = "ca";
 
-    private const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    public const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode Public = Secret | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     // The clocks of other machines may be slow.
@@ -26,13 +27,8 @@ internal sealed class SmallAuthority(string directory, X509Certificate2 certific
     public static DateTimeOffset Create(string directory, string subject, TimeSpan validity, DateTimeOffset now)
     {
         RefuseToOverwrite(directory, Name);
-        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        CertificateRequest request = new(SubjectOf(subject), key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(
-            new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, 0, critical: true));
-        request.CertificateExtensions.Add(
-            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        using ECDsa key = CertificateRequests.NewKey();
+        CertificateRequest request = CertificateRequests.ForAuthority(subject, key);
         using X509Certificate2 made = request.CreateSelfSigned(now - ClockSkew, now + validity);
         Directory.CreateDirectory(directory);
         Write(directory, Name, made, key);
@@ -69,18 +65,8 @@ internal sealed class SmallAuthority(string directory, X509Certificate2 certific
             RefuseToOverwrite(directory, name);
         }
 
-        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        CertificateRequest request = new(SubjectOf(name), key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(
-            new X509BasicConstraintsExtension(certificateAuthority: false, hasPathLengthConstraint: false, 0, critical: true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
-        request.CertificateExtensions.Add(
-            new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1"), new Oid("1.3.6.1.5.5.7.3.2")], critical: false));
-        request.CertificateExtensions.Add(names);
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        request.CertificateExtensions.Add(
-            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
-                certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        using ECDsa key = CertificateRequests.NewKey();
+        CertificateRequest request = CertificateRequests.ForMachine(name, key, names, certificate);
         DateTimeOffset begin = now - ClockSkew, end = now + validity;
         DateTimeOffset first = new(certificate.NotBefore), last = new(certificate.NotAfter);
         using X509Certificate2 made = request.Create(
@@ -90,13 +76,6 @@ internal sealed class SmallAuthority(string directory, X509Certificate2 certific
     }
 
     public void Dispose() => certificate.Dispose();
-
-    private static X500DistinguishedName SubjectOf(string name)
-    {
-        X500DistinguishedNameBuilder subject = new();
-        subject.AddCommonName(name);
-        return subject.Build();
-    }
 
     private static void RefuseToOverwrite(string directory, string name)
     {
@@ -116,7 +95,7 @@ internal sealed class SmallAuthority(string directory, X509Certificate2 certific
     }
 
     // Replaces the file atomically, so that a concurrent reader sees either the old or the new content.
-    private static void Write(string path, string pem, UnixFileMode mode)
+    public static void Write(string path, string pem, UnixFileMode mode)
     {
         string made = path + ".new";
         File.Delete(made);

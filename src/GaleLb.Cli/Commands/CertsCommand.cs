@@ -139,14 +139,15 @@ internal static class CertsCommand
         return names.Build();
     }
 
-    private static int Run(GalectlEnvironment environment, Action make)
+    public static int Run(GalectlEnvironment environment, Action make)
     {
         try
         {
             make();
             return ExitCode.Fine;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException
+            or InvalidDataException)
         {
             environment.Error.WriteLine($"galectl: {e.Message}");
             return ExitCode.Failed;

@@ -33,6 +33,7 @@ internal static class CommandTree
                 ConnectionCommands.Disconnect(globals, completions), Report.ReportCommand.Create(globals),
                 TraceCommand.Create(globals, completions), DiffCommand.Create(globals), ReplayCommand.Create(globals),
                 ExportCommand.Create(globals), Import.ImportCommand.Create(globals), CertsCommand.Create(environment),
+                KeyCommand.Create(environment), .. AccessCommands.Create(globals),
                 .. BackupCommands.Create(globals), CompletionCommand.Create(environment),
             ]);
         ValueErrors.AddTo(root);

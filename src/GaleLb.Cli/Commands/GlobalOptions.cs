@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
@@ -85,11 +86,11 @@ internal sealed class GlobalOptions
     public IEnumerable<Option> All => [_api, _output, _timeout, _tokenFile, _ca, _certificate, _key];
 
     /// <summary>Sets the action of a command that uses the API and returns an exit code.</summary>
-    public Command Handle(Command command, Func<ApiCall, ParseResult, CancellationToken, Task<int>> run)
+    public Command Handle(Command command, Func<ApiCall, ParseResult, CancellationToken, Task<int>> run, bool asksOthers = false)
     {
         command.SetAction(async (parsed, cancellation) =>
         {
-            using ApiClient client = Client(parsed);
+            using ApiClient client = Client(parsed, asksOthers);
             return await run(new ApiCall(client, DisplayOf(parsed)), parsed, cancellation);
         });
         return command;
@@ -128,8 +129,32 @@ internal sealed class GlobalOptions
         return command;
     }
 
-    public ApiClient Client(ParseResult parsed) =>
-        new(Addresses(parsed), TimeoutOf(parsed), Token(parsed.GetValue(_tokenFile)), Trust(parsed), Environment.Time);
+    /// <param name="asksOthers">Whether the command also reads from the other members of the cluster.</param>
+    public ApiClient Client(ParseResult parsed, bool asksOthers = false)
+    {
+        (IReadOnlyList<Uri> addresses, TimeSpan timeout) = (Addresses(parsed), TimeoutOf(parsed));
+        (string? token, X509Certificate2? authority) = Token(parsed.GetValue(_tokenFile));
+        string? localTokens = token is null ? LocalToken.DirectoryOf(Environment.Variable) : null;
+        ClusterKey? key = asksOthers && localTokens is not null && LocalToken.Find(localTokens, addresses[0]) is not null
+            ? KeyCommand.FindUsual(Environment)
+            : null;
+        authority ??= key?.Authority;
+        SslClientAuthenticationOptions tls = Trust(parsed);
+        string? serverName = null;
+        if (authority is not null && FileOf(parsed, _ca, CaVariable) is null)
+        {
+            tls = ClientTls.Trusting([authority], key is null ? "the token" : "the cluster key");
+            tls.ClientCertificateContext = key is null ? null : SslStreamCertificateContext.Create(key.Issue([]), null, offline: true);
+            serverName = KeyNames.ServerName(KeyNames.IdOf(authority.PublicKey));
+        }
+
+        return new(addresses, timeout, token, tls, Environment.Time)
+        {
+            RequiresTls = authority is not null,
+            ServerName = serverName,
+            LocalTokens = localTokens,
+        };
+    }
 
     private SslClientAuthenticationOptions Trust(ParseResult parsed) => ApiTrust.Of(
         FileOf(parsed, _ca, CaVariable), FileOf(parsed, _certificate, CertificateVariable), FileOf(parsed, _key, KeyVariable));
@@ -166,17 +191,18 @@ internal sealed class GlobalOptions
         new TextOutput(_environment.Output, _environment.IsTerminal),
         new TextOutput(_environment.Error, hasColours: false));
 
-    private string? Token(string? option)
+    private (string? Token, X509Certificate2? Authority) Token(string? option)
     {
         string? file = option ?? _environment.Variable(TokenFileVariable);
         if (string.IsNullOrEmpty(file))
         {
-            return null;
+            return default;
         }
 
         try
         {
-            return ClientToken.Read(file);
+            string token = ClientToken.Read(file);
+            return (token, ClusterToken.AuthorityOf(token, file));
         }
         catch (InvalidDataException e)
         {

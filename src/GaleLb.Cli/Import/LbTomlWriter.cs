@@ -140,8 +140,8 @@ internal static class LbTomlWriter
         string links = setup.PublicInterfaces.Count > 1 ? TomlLine.List(setup.PublicInterfaces) : link;
         string failover = !settings.Pools.IsEmpty || settings.Services.Any(service => !service.Addresses.IsEmpty)
             ? "# The replicas answer for the addresses of the services. No machine may have them as its own.\nfailover = \"arp\"\n" : "";
-        string security = settings.Sources.IsEmpty && !settings.Nodes.IsEmpty
-            ? $"\n[security]\nallowed_nodes = {TomlLine.List(Networks(settings))}\n" : "";
+        string allowed = settings.Sources.IsEmpty && !settings.Nodes.IsEmpty
+            ? $"allowed_nodes = {TomlLine.List(Networks(settings))}\n" : "";
         string shared = BalancerMachines.AreShared(setup)
             ? "\n[data_plane]\n# Servers run on the machines of the replicas.\nshared_machines = true\n" : "";
         return $"""
@@ -156,7 +156,11 @@ internal static class LbTomlWriter
             {failover}
             [load_balancer_quorum]
             addresses = {TomlLine.Endpoints(Replicas(settings, setup), FreePort(9090))}
-            {shared}{security}
+            {shared}
+            [security]
+            # To secure the cluster, run "galectl key create", copy that file to each replica, and remove the next #.
+            # cluster_key = "/etc/gale-lb/cluster.key"
+            {allowed}
             """;
 
         ushort FreePort(ushort port)

@@ -29,7 +29,9 @@ internal static class ReportCommand
                 ReportSecrets.Remove(report);
                 Write(report, path);
                 WriteSummary(path, collector, call);
-            });
+                return ExitCode.Fine;
+            },
+            asksOthers: true);
     }
 
     private static void Write(JsonObject report, string path)

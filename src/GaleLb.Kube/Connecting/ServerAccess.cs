@@ -28,6 +28,9 @@ internal sealed record ServerAccess(Uri Address, SslClientAuthenticationOptions 
     /// <summary>A client calls <see cref="Reload"/> when one of these files has changed.</summary>
     public IReadOnlyList<string> Files { get; init; } = [];
 
+    /// <summary>The directory of <see cref="LocalToken"/>; null if the server is no replica.</summary>
+    public string? LocalTokens { get; init; }
+
     /// <summary>Returns what the files say now, or throws an <see cref="InvalidDataException"/>.</summary>
     public Func<ServerAccess>? Reload { get; init; }
 
@@ -37,12 +40,14 @@ internal sealed record ServerAccess(Uri Address, SslClientAuthenticationOptions 
         string? tokenFile = options.TokenFile, caFile = options.Api.Scheme == Uri.UriSchemeHttps ? options.CaFile : null;
         try
         {
-            if (tokenFile is not null)
-                ClientToken.Read(tokenFile);
+            bool isOfKey = tokenFile is not null && ClusterToken.AuthorityOf(ClientToken.Read(tokenFile), tokenFile) is not null;
+            if (isOfKey && options.Api is { Scheme: "http", IsLoopback: false })
+                throw new InvalidDataException("the token of a cluster key is not sent without TLS; expected https in api, and a ca_file");
             X509Certificate2Collection? authorities = caFile is null ? null : ClientTls.ReadCertificates(LimitedFile.ReadText(caFile));
             return new(new Uri(options.Api, "/api/v1/"), ClientTls.Trusting(authorities, caFile ?? "ca_file"))
             {
                 Token = tokenFile is null ? null : () => ClientToken.Read(tokenFile),
+                LocalTokens = LocalToken.DirectoryOf(Environment.GetEnvironmentVariable),
             };
         }
         catch (InvalidDataException e)
@@ -129,6 +134,8 @@ internal sealed record ServerAccess(Uri Address, SslClientAuthenticationOptions 
             {
                 if (access.Token is not null)
                     request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", access.Token());
+                else if (access.LocalTokens is { } directory)
+                    LocalToken.AddTo(request, directory);
                 return await base.SendAsync(request, cancellationToken);
             }
             catch (Exception e) when (e is HttpRequestException or InvalidDataException or OperationCanceledException

@@ -8,7 +8,7 @@ namespace GaleLb.Node.Heartbeats;
 /// <summary>Creates error messages for replicas that cannot be used.</summary>
 internal static class ReplicaFailure
 {
-    public static string Describe(LoadBalancerAddress replica, RpcException failure)
+    public static string Describe(LoadBalancerAddress replica, RpcException failure, bool hasCredentials = true)
     {
         for (Exception? cause = failure; cause is not null; cause = cause.InnerException)
         {
@@ -29,6 +29,9 @@ internal static class ReplicaFailure
                 $"{replica} does not serve nodes: expected gale-lb's node_port, by default {LoadBalancerAddress.DefaultPort}. "
                 + $"({failure.Status.Detail})",
             StatusCode.DeadlineExceeded => $"{replica} did not answer in time.",
+            _ when !hasCredentials
+                && failure.Status.Cause() is IOException or SocketException { SocketErrorCode: SocketError.ConnectionReset } =>
+                $"{replica}: {failure.Status.Describe().TrimEnd('.')}. If it has a cluster_key, this node needs a node_token_file.",
             _ => $"{replica}: {failure.Status.Describe()}",
         };
     }
