@@ -50,13 +50,13 @@ public sealed class PodmanUnitTests
     public async Task Container_CertificateAuthorities_AreThoseOfTheHost()
     {
         const string usual = "/etc/ssl/certs/ca-certificates.crt";
-        var directory = $"/run/{_podman["RuntimeDirectory"].Single()}";
+        var prepare = _podman["ExecStartPre"].Single(command => command.Contains("install -d", StringComparison.Ordinal));
         var mounted = Run.Split(' ').Single(word => word.EndsWith($":{usual}:ro", StringComparison.Ordinal)).Split(':')[0];
         var copy = _podman["ExecStartPre"].Single(command => command.Contains(mounted, StringComparison.Ordinal))
             .Replace("$$", "$", StringComparison.Ordinal);
 
         var authorities = await Command.SucceedAsync(
-            "unshare", "--mount", "sh", "-ec", $"mount -t tmpfs tmpfs /run; mkdir {directory}; {copy}; cat {mounted}");
+            "unshare", "--mount", "sh", "-ec", $"mount -t tmpfs tmpfs /run; {prepare}; {copy}; cat {mounted}");
 
         authorities.Should().Contain((await File.ReadAllTextAsync(usual)).Trim());
     }

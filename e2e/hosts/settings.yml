@@ -7,7 +7,7 @@ gale_quorum: {enforce_single_configuration: true}
 gale_node_health: {checks_before_routing: 3, checks_timeout: 2s, black_list_after_fails: 5, black_list_expiry: 5m}
 gale_data_plane: {}
 
-# One service, and writes from loopback without a token.
+# One service, and no secret but the inventory's cluster key.
 gale_services: []
 gale_node_forwarding: {}
 gale_security: {}

@@ -271,12 +271,15 @@ clear_up() { # NAME
 }
 
 write_inventory() {
+	[[ -f $home/cluster.key ]] || "$root/bin/galectl" key create "$home/cluster.key"
+	chmod 644 "$home/cluster.key" # for the user of control
 	cat >"$home/inventory.ini" <<INVENTORY
 # Written by e2e/hosts/systemd.sh: how its hosts differ from Vagrant's. Use it after ansible/e2e-hosts.ini.
 [all:vars]
 ansible_user=vagrant
 ansible_ssh_private_key_file=/home/vagrant/.ssh/id_ed25519
 gale_apt_update=false
+gale_cluster_key_file=/repository/.build/hosts/cluster.key
 gale_private_interface=eth0
 gale_public_interface=eth1
 
@@ -295,6 +298,7 @@ all:
     ansible_ssh_private_key_file: $home/key
     ansible_ssh_common_args: -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR
     gale_apt_update: false
+    gale_cluster_key_file: $home/cluster.key
     gale_private_interface: eth0
     gale_public_interface: eth1
     gale_clients_port: 8081

@@ -9,6 +9,21 @@ public sealed class UnitSandboxTests(HostCluster cluster)
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     [Fact]
+    public Task LocalToken_OfAReplicaWithAKey_IsOnlyForRootAndItsGroup() => cluster.ObserveAsync(
+        nameof(LocalToken_OfAReplicaWithAKey_IsOnlyForRootAndItsGroup), async () =>
+    {
+        var replica = cluster.Replicas[0];
+        var hasKey = (await replica.TryAsync("grep -q ^cluster_key /etc/gale-lb/lb.toml")).ExitCode == 0;
+
+        (await TryAsync("nogroup")).ExitCode.Should().Be(hasKey ? 1 : 0);
+        (await TryAsync("gale-admin")).ExitCode.Should().Be(0);
+        (await replica.RunAsync("galectl report /tmp/report.json; rm /tmp/report.json")).Should().Contain("3 replicas");
+
+        Task<CommandResult> TryAsync(string group) =>
+            replica.TryAsync($"setpriv --reuid=nobody --regid=nogroup --groups={group} galectl block 192.0.2.1 --dry-run");
+    });
+
+    [Fact]
     public Task Records_OfAServiceWithLogging_AreInTheJournalApartFromMessages() => cluster.ObserveAsync(
         nameof(Records_OfAServiceWithLogging_AreInTheJournalApartFromMessages), async () =>
     {

@@ -13,6 +13,13 @@ gale_node_port: 7070
 gale_api_port: 5555
 gale_replica_port: 9090
 
+# The key that `galectl key create FILE` has made: its absolute path on this machine, or its text. Set it for all hosts. Only replicas get
+# it; node.yml creates a token for each node. docs/operations/security.md says how a running cluster gets a key, or another one.
+gale_cluster_key_file: ""
+gale_cluster_key: ""
+gale_former_cluster_key_file: ""
+gale_former_cluster_key: ""
+
 # Certificates (PEM) and tokens, put beside the configuration, which then names them: each as a file on this machine (gale_ca_file and so
 # on, absolute paths) or as the text itself (gale_ca and so on), which belongs into a vault. Certificate and key are a host's own: set them in
 # host_vars, or by its name as in "{{ inventory_dir }}/pki/{{ inventory_hostname }}-key.pem". gale_node_token is the one token of all nodes;

@@ -15,7 +15,7 @@
     that: item is abs and item is file
     fail_msg: >-
       {{ item }}, which {{ inventory_hostname }} is to get, is {{ 'no file on this machine' if item is abs else 'not an absolute path' }}.
-      Nothing was changed.
+      {{ 'For a new cluster, bin/galectl key create makes it. ' if item == gale_cluster_key_file else '' }}Nothing was changed.
     quiet: true
   loop: "{{ common_secrets | map(attribute='file') | select }}"
 

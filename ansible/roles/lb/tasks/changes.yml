@@ -75,3 +75,49 @@
     (((lookup('ansible.builtin.file', item.file) if item.file else item.text) | trim ~ '\n') | hash('sha256'))
     != (lb_tokens_there.results[lb_token].stat.checksum | default(''))
   no_log: true
+
+- name: Read the id of the present cluster key
+  ansible.builtin.command: galectl key show /etc/gale-lb/cluster.key
+  register: lb_key_there
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: inventory_hostname in lb_ready and 'cluster_key' in lb_security
+
+- name: Check that a new cluster key shuts out nobody
+  ansible.builtin.assert:
+    that: lb_keeps_key | bool if lb_had_key | bool else gale_security.accept_plain | default(false) | bool
+    fail_msg: >-
+      {{ inventory_hostname }} runs {{ 'with another' if lb_had_key | bool else 'without a' }} cluster key, and was left as it is.
+      To change that, set {{ 'gale_former_cluster_key_file' if lb_had_key | bool else 'gale_security: {accept_plain: true}' }} too;
+      see docs/operations/security.md.
+    quiet: true
+  vars:
+    lb_had_key: "{{ lb_configured.content | default('') | b64decode is search('(?m)^cluster_key') }}"
+    lb_new_keys: >-
+      {{ query('ansible.builtin.file', *([gale_cluster_key_file, gale_former_cluster_key_file] | select)) | join }}
+      {{ gale_cluster_key ~ gale_former_cluster_key }}
+    # The third line has the random serial number. A file that cannot be read may be replaced.
+    lb_keeps_key: "{{ lb_key_there.stdout_lines[2] | default('') in lb_new_keys }}"
+  when: inventory_hostname in lb_ready and 'cluster_key' in lb_security
+
+- name: Read whether a change of security is under way
+  ansible.builtin.command: galectl --api http://127.0.0.1:{{ lb_apis[inventory_hostname] }} health
+  register: lb_health
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: inventory_hostname in lb_ready and lb_configured.content | default('') | b64decode is search('(?m)^cluster_key')
+
+- name: Check that nothing is taken away that callers still need
+  ansible.builtin.assert:
+    that: (lb_stays_open or 'security_changing' not in lb_health.stdout) if 'cluster_key' in lb_security else lb_may_leave
+    fail_msg: >-
+      {{ inventory_hostname }} was left as it is:
+      {{ 'run galectl security finish before you remove accept_plain or the former key' if 'cluster_key' in lb_security else
+      'it has a cluster key, but gale_cluster_key_file is not set' }}. See docs/operations/security.md.
+    quiet: true
+  vars:
+    lb_stays_open: "{{ 'former_cluster_key' in lb_security or lb_security.accept_plain | default(false) | bool }}"
+    lb_may_leave: "{{ lb_stays_open and 'still takes calls without TLS' in lb_health.stdout }}"
+  when: lb_health.stdout is defined

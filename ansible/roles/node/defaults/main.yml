@@ -31,6 +31,9 @@ gale_node_key: ""
 # Beside what the certificates and the token of roles/common/defaults come to, which it may override.
 gale_node_security: {}
 
+# Confirms that a node stops using its token of a cluster key, on the way back in docs/operations/security.md.
+gale_node_drops_token: false
+
 node_config: /etc/gale-node/node.toml
 # Of an address in place of a name, the whole.
 node_name: "{{ inventory_hostname if inventory_hostname is match('[0-9.]+$') else inventory_hostname.split('.')[0] }}"

@@ -6,6 +6,19 @@
   vars:
     lb_listing: "{{ node_config }}"
 
+- name: Look for a token of a cluster key
+  ansible.builtin.stat:
+    path: "{{ node_join.node_token_file }}"
+  register: node_token_there
+
+- name: Check that it does not lose that token by mistake
+  ansible.builtin.assert:
+    that: node_joins or gale_node_drops_token | bool or not node_token_there.stat.exists
+    fail_msg: >-
+      {{ inventory_hostname }} has a token, but no gale_cluster_key_file, and was left as it is. To go without a key, set
+      gale_node_drops_token.
+    quiet: true
+
 - name: Install the package
   ansible.builtin.include_role:
     name: common
@@ -15,6 +28,10 @@
 
 - name: Install certificates and the token
   ansible.builtin.include_tasks: secrets.yml
+
+- name: Give it a token of the cluster key
+  ansible.builtin.include_tasks: join.yml
+  when: node_joins and not ansible_check_mode
 
 - name: Create the directory for additions to the unit
   ansible.builtin.file:

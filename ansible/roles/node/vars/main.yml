@@ -13,7 +13,10 @@ node_secrets:
   - {key: node_token_file, path: /etc/gale-node/node-token, file: "{{ gale_node_token_file }}", text: "{{ gale_node_token }}"}
 node_has_identity: "{{ [gale_node_certificate_file, gale_node_certificate, gale_node_key_file, gale_node_key] is any }}"
 node_secrets_given: "{{ node_secrets | selectattr('file') | list + node_secrets | rejectattr('file') | selectattr('text') | list }}"
-node_security: "{{ node_secrets_given | items2dict(key_name='key', value_name='path') | combine(gale_node_security) }}"
+node_joins: "{{ [gale_cluster_key_file, gale_cluster_key] is any }}"
+node_join: {node_token_file: /etc/gale-node/cluster-token}
+node_security: >-
+  {{ node_secrets_given | items2dict(key_name='key', value_name='path') | combine(node_join if node_joins else {}, gale_node_security) }}
 
 # gale-node reads certificates again when they change, the token at its start.
 node_tokens: "{{ node_secrets_given | selectattr('key', 'search', 'token') | list }}"
