@@ -54,7 +54,10 @@ public sealed class DirectServerReturnPageTests
 
     private async Task<string> InstallAsync()
     {
-        var files = PageMachines.Files("install.md").Select(file => string.Join('\n', file.Split('\n').Where(IsNoOtherReplica))).ToList();
+        var files = PageMachines.Files("install.md")
+            .Select(file => string.Join('\n', file.Split('\n').Where(IsNoOtherReplica)
+                .Where(line => line.Split(' ')[0] is not ("cluster_key" or "node_token_file"))))
+            .ToList();
         var replica = $"{files[0]}data_directory = \"{_machines.Home(Replica)}/data\"\n\n[data_plane]\npin_path = \"{Topology.Pins}\"\n";
         await File.WriteAllTextAsync(_machines.Config(Replica, "gale-lb"), replica);
         await File.WriteAllTextAsync(_machines.Config(Node, "gale-node"), files[1]);

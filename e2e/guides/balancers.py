@@ -73,7 +73,7 @@ class Gale(Balancer):
         text = self.config.read_text()
         for example, own in OWN_VALUES.items():
             text = text.replace(example, own)
-        return text
+        return text.replace('allow = ["10.98.2.0/24"]', 'allow = ["10.98.0.0/16"]')  # with the public network
 
     def configuration(self) -> str:
         """Leaves out the moving addresses of the examples, so that clients can call each replica at its own address."""
@@ -88,6 +88,8 @@ class Gale(Balancer):
 
     def start(self) -> None:
         file = self.lab.install("/etc/gale-lb/lb.toml", self.configuration())
+        file.with_name("cluster.key").unlink(missing_ok=True)
+        self.galectl("key", "create")
         # Each replica has the default directories to itself, and a session of its own, as with systemd.
         mounts = 'mount -t tmpfs data /var/lib && mount -t bpf bpf /sys/fs/bpf && exec "$@"'
         command = ("setsid", "unshare", "--mount", "sh", "-c", mounts, "sh", ROOT / "bin/gale-lb", "--config", file)
@@ -101,7 +103,7 @@ class Gale(Balancer):
         wait("all replicas are ready", ready)
 
     def ask(self, n: int, path: str) -> tuple[int, str]:
-        """With one interface and no tokens, the REST API listens only on loopback."""
+        """Only on loopback does reading need no token."""
         with self.lab.as_client(self.machine(n)):
             return request("127.0.0.1", 5555, path)
 

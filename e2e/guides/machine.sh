@@ -50,6 +50,7 @@ scp() { # FILE... ADDRESS:[DIRECTORY]
 	local target=${*: -1}
 	local directory=$disk/../${target/:/}
 	[[ $target != *: ]] || directory+=/root
+	[[ ${target#*:} != "$PWD" ]] || directory=$disk/../${target%%:*}/clone
 	cp -t "$directory" "${@:1:$#-1}"
 }
 
