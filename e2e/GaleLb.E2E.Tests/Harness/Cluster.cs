@@ -39,6 +39,9 @@ public sealed class Cluster : IAsyncDisposable
     /// <summary>Returns the path of the executable for replicas and nodes, by its name.</summary>
     public Func<string, string> Binary { get; set; }
 
+    /// <summary>Returns the last part of a node's configuration, in a cluster without <see cref="Credentials"/>.</summary>
+    public Func<int, string> NodeSecurity { get; set; } = _ => "";
+
     /// <summary>Creates the namespaces, three replicas and the nodes of the shape, and waits until all nodes are routable.</summary>
     /// <param name="name">The name of the directory.</param>
     /// <param name="settings">Environment variables for topology.sh, for example GALE_BLACK_LIST_AFTER_FAILS=2.</param>
@@ -179,7 +182,7 @@ public sealed class Cluster : IAsyncDisposable
         {
             running?.Dispose();
             await WriteAsync($"node-{node}/node.toml",
-                await Topology.NodeConfigAsync(node, Shape.NodeSettings(node)) + _credentials?.OfNode(node));
+                await Topology.NodeConfigAsync(node, Shape.NodeSettings(node)) + (_credentials?.OfNode(node) ?? NodeSecurity(node)));
             _nodes[node] = Daemon.Start(
                 Topology.Node(node), PathOf($"node-{node}/log"), Binary("gale-node"), "--config", PathOf($"node-{node}/node.toml"));
         }
