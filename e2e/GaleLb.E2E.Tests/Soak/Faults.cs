@@ -133,6 +133,7 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
     {
         // Servers have failed only if a quorum misses them. A single replica is a quorum by itself.
         var damage = Lose(replicas) with { IsOffline = true };
+        damage = damage with { Unnoticed = [.. replicas.Where(n => !damage.HasQuorum && site.SetUp.IsOnReplica(n))] };
         var servers = site.Members.Length == 1 ? SetUp.Servers : replicas.Where(n => damage.HasQuorum && site.SetUp.IsOnReplica(n));
         return Unplug(
             damage with { Servers = servers.ToImmutableDictionary(server => server, _ => ServerFault.ServerUnplugged) },

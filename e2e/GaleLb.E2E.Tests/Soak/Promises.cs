@@ -11,6 +11,9 @@ internal sealed record Damage(ImmutableArray<int> Replicas, bool HasQuorum)
     /// <summary>Whether the kernels of these replicas cannot forward either.</summary>
     public bool IsOffline { get; init; }
 
+    /// <summary>The servers that clients cannot reach, although no quorum is left to notice it.</summary>
+    public ImmutableArray<int> Unnoticed { get; init; } = [];
+
     public bool LosesFlows { get; init; }
 
     /// <summary>Whether the replica hands its work over.</summary>
@@ -119,7 +122,8 @@ internal sealed class Promises(Site site, Oracle oracle)
         // A replica that is out of touch keeps its last table, and the guards keep some of several silent nodes.
         var isFenced = SetUp.Failover == Failover.Arp ? !SetUp.KeepsAddresses : SetUp.HasSourceAddresses;
         var hasOldTable = !damage.HasQuorum || (!damage.Replicas.IsEmpty && !damage.IsOffline && !isFenced);
-        return !serving.Any(damage.Servers.ContainsKey) || (serving.Length > 1 && damage.Servers.Count == 1 && !hasOldTable);
+        var losesAny = serving.Any(damage.Servers.ContainsKey) || serving.Count(damage.Unnoticed.Contains) >= 2;
+        return !losesAny || (serving.Length > 1 && damage.Servers.Count == 1 && !hasOldTable);
     }
 
     /// <summary>Whether the server is back before flow_grace ends its connections. Nobody waits for a drained or removed one.</summary>
