@@ -271,8 +271,11 @@ clear_up() { # NAME
 }
 
 write_inventory() {
-	[[ -f $home/cluster.key ]] || "$root/bin/galectl" key create "$home/cluster.key"
-	chmod 644 "$home/cluster.key" # for the user of control
+	local key
+	for key in "$home"/cluster{,-2}.key; do
+		[[ -f $key ]] || "$root/bin/galectl" key create "$key"
+		chmod 644 "$key" # for the user of control
+	done
 	cat >"$home/inventory.ini" <<INVENTORY
 # Written by e2e/hosts/systemd.sh: how its hosts differ from Vagrant's. Use it after ansible/e2e-hosts.ini.
 [all:vars]
