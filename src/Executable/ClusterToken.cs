@@ -8,9 +8,10 @@ namespace GaleLb.Executable;
 internal static class ClusterToken
 {
     private const string Prefix = "galelb1.";
+    private const int SecretLength = 48;
 
     public static string Create(string name, X509Certificate2 authority) =>
-        $"{Prefix}{name}.{RandomNumberGenerator.GetHexString(48, lowercase: true)}.{Base64Url.EncodeToString(authority.RawData)}";
+        $"{Prefix}{name}.{RandomNumberGenerator.GetHexString(SecretLength, true)}.{Base64Url.EncodeToString(authority.RawData)}";
 
     /// <summary>Returns null for another kind of token.</summary>
     public static string? NameOf(string token) =>
@@ -22,11 +23,15 @@ internal static class ClusterToken
     {
         try
         {
-            return NameOf(token) is null ? null : X509CertificateLoader.LoadCertificate(Base64Url.DecodeFromChars(token.Split('.')[^1]));
+            string[] parts = token.Split('.');
+            if (NameOf(token) is not null)
+                return X509CertificateLoader.LoadCertificate(Base64Url.DecodeFromChars(parts[^1]));
+            // In quotes, or without its beginning, it would pass for a token that needs no TLS. Each certificate begins with "MII".
+            return parts is [.., { Length: SecretLength }, ['M', 'I', 'I', ..]] ? throw new FormatException() : null;
         }
         catch (Exception e) when (e is FormatException or CryptographicException)
         {
-            throw new InvalidDataException($"{file}: the token is damaged; expected the whole line that galectl tokens create printed", e);
+            throw new InvalidDataException($"{file}: the token is damaged; expected exactly what galectl tokens create printed", e);
         }
     }
 }

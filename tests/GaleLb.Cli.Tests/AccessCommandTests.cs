@@ -40,6 +40,16 @@ public sealed class AccessCommandTests : IDisposable
     }
 
     [Fact]
+    public void Token_DamagedAtItsBeginning_DoesNotPassForOneOfAFile()
+    {
+        string token = ClusterToken.Create("a", new ClusterKey(ClusterKey.Create()).Authority);
+
+        foreach (string damaged in (string[])[$"\"{token}\"", token[1..], $"Bearer {token}"])
+            damaged.Invoking(text => ClusterToken.AuthorityOf(text, "file")).Should().Throw<InvalidDataException>();
+        ClusterToken.AuthorityOf("of.a.file", "file").Should().BeNull();
+    }
+
+    [Fact]
     public async Task Create_OnAReplica_SendsTheLocalTokenAndPrintsOnlyTheNewOne()
     {
         await using ReplicaDouble replica = await ReplicaDouble.StartAsync();

@@ -281,7 +281,7 @@ internal sealed class ApiClient : IDisposable
         + "closed the connection"
             + (address.Scheme == Uri.UriSchemeHttps
                 ? "; it may have rejected the certificate of --cert"
-                : "; a gale-lb with certificates expects https://, except on loopback"),
+                : "; a gale-lb with certificates expects https://, except on loopback, and one with a cluster key --token-file"),
         _ => e.Message,
     };
 

@@ -143,7 +143,7 @@ internal sealed class GlobalOptions
         string? serverName = null;
         if (authority is not null && FileOf(parsed, _ca, CaVariable) is null)
         {
-            tls = ClientTls.Trusting([authority], key is null ? "the token" : "the cluster key");
+            tls = ClientTls.Trusting([authority], key is null ? "the token, which may be of a former key" : "the cluster key");
             tls.ClientCertificateContext = key is null ? null : SslStreamCertificateContext.Create(key.Issue([]), null, offline: true);
             serverName = KeyNames.ServerName(KeyNames.IdOf(authority.PublicKey));
         }

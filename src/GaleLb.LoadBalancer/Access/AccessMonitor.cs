@@ -36,12 +36,19 @@ internal sealed class AccessMonitor : PeriodicWork
 
     public IEnumerable<Finding> Read()
     {
+        TokenRecord[] foreign = [.. _state().Tokens.Values.Where(one => one.Key != _tls.Name && one.Key != _tls.Change?.Former?.Name)];
+        if (foreign.Length > 0 && _hasCaughtUp())
+        {
+            string names = Finding.Some(foreign.Select(token => $"{token.Name} of the key {token.Key}"));
+            yield return new(FindingCode.TokenOfOtherKey, $"this replica uses {_tls.Name}, and refuses these tokens: {names}");
+        }
+
         if (_tls.Change is not { } change)
             yield break;
         if (!change.Fallbacks.Any())
         {
             string stale = _hasCaughtUp() ? "" : $". If it was reopened without this replica, delete {_path} and restart";
-            yield return new(FindingCode.SecurityLeftover, $"the change of security is finished, but the file still allows one{stale}");
+            yield return new(FindingCode.SecurityLeftover, $"the change of security is finished, but this replica was started for one{stale}");
             yield break;
         }
 

@@ -167,7 +167,10 @@ internal static class FindingCode
         "When no replica gets any, run: galectl security finish");
     public static readonly string SecurityLeftover = Define(
         "security_leftover", Note, Replica, "`accept_plain` or `former_cluster_key` has no effect any more",
-        "Remove accept_plain and former_cluster_key, and restart; or begin another change with: galectl security reopen");
+        "Remove accept_plain and former_cluster_key before its next start; for another change, run: galectl security reopen");
+    public static readonly string TokenOfOtherKey = Define(
+        "token_of_other_key", Risk, Replica, "tokens belong to a key that a replica lacks, as after a restore",
+        "Give their callers new tokens, and revoke these");
     public static readonly string LocalTokenMissing = Define(
         "local_token_missing", Risk, Replica, "a replica cannot leave its token for `sudo galectl`",
         "Let gale-lb write that directory, and restart it");

@@ -37,6 +37,8 @@ internal sealed class AccessApi(
 
     private IResult List()
     {
+        if (tokens is { HasCaughtUp: false })
+            return Problem.NoLeader("This replica does not know the tokens until it has caught up with a leader.");
         ClusterState state = states.State;
         TokensDocument all = new()
         {
@@ -84,7 +86,7 @@ internal sealed class AccessApi(
         ];
         return force || obstacles.Length == 0 || states.State.Access.SecuredBy == credentials
             ? new SetSecuredBy(credentials)
-            : throw Refused($"{string.Join("; ", obstacles)}. Try again when that has changed, or set force to shut them out", "force");
+            : throw Refused($"{string.Join("; ", obstacles)}. Try again a minute after the last change; force shuts them out", "force");
     }
 
     private long NodesWith(string token) => Reports().Sum(member => member.Report?.NodeTokens.GetValueOrDefault(token) ?? 0);

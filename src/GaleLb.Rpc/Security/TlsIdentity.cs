@@ -86,7 +86,12 @@ public sealed class TlsIdentity
     {
         if (certificate is not X509Certificate2 leaf)
             return "it shows no certificate";
-        string otherName = KeyId is null ? $"it does not name {host}" : $"the cluster key here is {KeyId}";
+        string otherName = (KeyId, CertificateContext) switch
+        {
+            (null, _) => $"it does not name {host}",
+            (_, null) => $"the token is of the cluster key {KeyId}; create a new one",
+            _ => $"the cluster key here is {KeyId}",
+        };
         string? fault = errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
             ? otherName
             : Check(leaf, Offered(chain), _time.GetUtcNow(), ServerUsage).Fault;

@@ -8,7 +8,8 @@ namespace GaleLb.State.Access;
 /// <param name="SecuredBy">The credentials with which the last change of security was finished; empty for none.</param>
 public sealed record AccessState(ImmutableSortedDictionary<string, TokenRecord> Tokens, bool HasRevoked, string SecuredBy)
 {
-    public static readonly AccessState Empty = new(ImmutableSortedDictionary.Create<string, TokenRecord>(StringComparer.Ordinal), false, "");
+    public static readonly AccessState Empty =
+        new(ImmutableSortedDictionary.Create<string, TokenRecord>(StringComparer.Ordinal), false, "");
 
     /// <summary>Compares by value.</summary>
     public bool Equals(AccessState? other) =>

@@ -21,18 +21,22 @@ internal sealed class ScriptedApiServer : IAsyncDisposable
     private readonly ConcurrentDictionary<string, Channel<ApiExchange>> _requests = new();
     private readonly WebApplication _application;
 
-    private ScriptedApiServer(X509Certificate2 certificate)
+    private ScriptedApiServer(X509Certificate2? certificate)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listener => listener.UseHttps(
-            new HttpsConnectionAdapterOptions
-            {
-                ServerCertificate = certificate,
-                ClientCertificateMode = ClientCertificateMode.AllowCertificate,
-                ClientCertificateValidation = (_, _, _) => true,
-                HandshakeTimeout = Limit,
-                OnAuthenticate = (_, tls) => tls.CertificateChainPolicy = OfflineChainPolicy.TrustingNobody(),
-            })));
+        HttpsConnectionAdapterOptions https = new()
+        {
+            ServerCertificate = certificate,
+            ClientCertificateMode = ClientCertificateMode.AllowCertificate,
+            ClientCertificateValidation = (_, _, _) => true,
+            HandshakeTimeout = Limit,
+            OnAuthenticate = (_, tls) => tls.CertificateChainPolicy = OfflineChainPolicy.TrustingNobody(),
+        };
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listener =>
+        {
+            if (certificate is not null)
+                listener.UseHttps(https);
+        }));
         _application = builder.Build();
         _application.Run(async context =>
         {
@@ -45,9 +49,9 @@ internal sealed class ScriptedApiServer : IAsyncDisposable
 
     public Uri Address => new(_application.Urls.Single());
 
-    public static async Task<ScriptedApiServer> StartAsync(X509Certificate2? certificate = null)
+    public static async Task<ScriptedApiServer> StartAsync(X509Certificate2? certificate = null, bool hasTls = true)
     {
-        ScriptedApiServer server = new(certificate ?? TestAuthority.Issue("server", TestAuthority.Root));
+        ScriptedApiServer server = new(hasTls ? certificate ?? TestAuthority.Issue("server", TestAuthority.Root) : null);
         await server._application.StartAsync();
         return server;
     }

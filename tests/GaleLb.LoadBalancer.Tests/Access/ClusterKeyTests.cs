@@ -35,7 +35,7 @@ public sealed class ClusterKeyTests : IAsyncLifetime
         ClusterKey ours = ClusterKey.Read(_lb.Key("a")), theirs = ClusterKey.Read(_lb.Key("b"));
 
         await _lb.Awaiting(lb => lb.JoinAsync(ClusterToken.Create("a", theirs.Authority))).Should().ThrowAsync<RpcException>()
-            .WithMessage($"*with cluster key {ours.Id} is not accepted: the cluster key here is {theirs.Id}*");
+            .WithMessage($"*with cluster key {ours.Id} is not accepted: the token is of the cluster key {theirs.Id}*");
 
         (await _lb.Refused.Task).Should().Match($"it has the cluster key {theirs.Id}*this replica has {ours.Id}");
     }

@@ -69,6 +69,7 @@ public sealed class TokenTests : IAsyncLifetime
         _lb.Security.HasCaughtUp = () => false;
 
         (await TryAsync()).Should().Equal(200, 404, 200);
+        (await _lb.Api.GetAsync("tokens?consistency=local")).Being(503);
         _lb.Api.Authorize(token);
         (await TryAsync()).Should().Equal(200, 503, 503);
         await _lb.Awaiting(lb => lb.JoinAsync(node)).Should().ThrowAsync<RpcException>().WithMessage("*has not caught up*");
@@ -100,10 +101,19 @@ public sealed class TokenTests : IAsyncLifetime
         await ended();
     }
 
+    [Fact]
+    public async Task Token_OfAnotherKey_IsAFinding()
+    {
+        await _lb.CreateAsync("ours", "node");
+        _lb.Api.Replica.Apply(new AddToken(new("restored", "node", "lost", "")));
+
+        _lb.Security.ReadFindings().Single().Message.Should().EndWith("refuses these tokens: restored of the key lost");
+    }
+
     /// <summary>Reads, removes a group that does not exist, and creates a token.</summary>
     private async Task<int[]> TryAsync() =>
     [
-        (await _lb.Api.GetAsync("tokens")).Status, (await _lb.Api.SendAsync("DELETE", "groups/shop")).Status,
+        (await _lb.Api.GetAsync("nodes")).Status, (await _lb.Api.SendAsync("DELETE", "groups/shop")).Status,
         (await _lb.Api.SendAsync("POST", "tokens", """{"name":"next","role":"operator"}""")).Status,
     ];
 }
