@@ -86,7 +86,7 @@
 
 - name: Check that a new cluster key shuts out nobody
   ansible.builtin.assert:
-    that: lb_keeps_key | bool if lb_had_key | bool else gale_security.accept_plain | default(false) | bool
+    that: (lb_keeps_key | bool if lb_had_key | bool else gale_security.accept_plain | default(false) | bool)
     fail_msg: >-
       {{ inventory_hostname }} runs {{ 'with another' if lb_had_key | bool else 'without a' }} cluster key, and was left as it is.
       To change that, set {{ 'gale_former_cluster_key_file' if lb_had_key | bool else 'gale_security: {accept_plain: true}' }} too;
@@ -111,7 +111,7 @@
 
 - name: Check that nothing is taken away that callers still need
   ansible.builtin.assert:
-    that: (lb_stays_open or 'security_changing' not in lb_health.stdout) if 'cluster_key' in lb_security else lb_may_leave
+    that: ((lb_stays_open or 'security_changing' not in lb_health.stdout) if 'cluster_key' in lb_security else lb_may_leave)
     fail_msg: >-
       {{ inventory_hostname }} was left as it is:
       {{ 'run galectl security finish before you remove accept_plain or the former key' if 'cluster_key' in lb_security else
