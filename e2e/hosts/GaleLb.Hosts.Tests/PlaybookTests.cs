@@ -214,6 +214,10 @@ public sealed class PlaybookTests(HostCluster cluster)
             var play = await cluster.PlayAsync(Nodes, "-e", """{"gale_node_forwarding": {"mode": "l3"}}""");
 
             play.ExitCode.Should().Be(0, play.Output);
+            // The service has bypassed the nodes that could not yet decapsulate, until a probe passes.
+            await Eventually.HoldsAsync("the ring has all nodes", async () =>
+                (await cluster.Replicas[0].RunAsync("galectl ring tunnelled")) is var ring
+                && cluster.Nodes.All(node => ring.Contains(node.ShortName, StringComparison.Ordinal)));
             (await client.RunAsync($"for _ in $(seq 40); do curl -s --max-time 4 http://{Service}:{way.Port}/ || echo none; done"))
                 .Split('\n', StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal)
                 .Should().BeEquivalentTo(cluster.Nodes.Select(node => node.ShortName));
