@@ -220,6 +220,8 @@ public sealed class ReplicaTests(HostCluster cluster)
             await Task.WhenAll(lost.Select(replica => replica.RunAsync("systemctl start gale-lb")));
             await Eventually.HoldsAsync("the others have bootstrapped a cluster that serves", TimeSpan.FromSeconds(60), async () =>
                 (await Task.WhenAll(lost.Select(r => r.IsReadyAsync()))).All(r => r));
+            // The tokens were lost with the log.
+            (await cluster.PlayAsync("ansible/playbooks/node.yml")).ExitCode.Should().Be(0);
             await HostCluster.WaitForRoutableAsync(cluster.Nodes.Length, TimeSpan.FromSeconds(60), lost);
         });
         pages.Should().HaveCountGreaterThan(100).And.OnlyContain(
