@@ -40,6 +40,18 @@ public sealed class AccessCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Token_OnLoopback_NeedsNoTls()
+    {
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+        replica.Answer("GET /api/v1/tokens", """{"tokens":[]}""");
+        await File.WriteAllTextAsync($"{_folder}/token", ClusterToken.Create("a", new ClusterKey(ClusterKey.Create()).Authority));
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "--token-file", $"{_folder}/token", "tokens");
+
+        run.Output.Should().StartWith("no tokens");
+    }
+
+    [Fact]
     public void Token_DamagedAtItsBeginning_DoesNotPassForOneOfAFile()
     {
         string token = ClusterToken.Create("a", new ClusterKey(ClusterKey.Create()).Authority);

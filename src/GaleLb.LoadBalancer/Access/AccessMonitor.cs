@@ -36,6 +36,8 @@ internal sealed class AccessMonitor : PeriodicWork
 
     public IEnumerable<Finding> Read()
     {
+        if (Callers.RefusesNodes)
+            yield return new(FindingCode.NodeTokenRefused, "this replica refuses the tokens of nodes; its log has their addresses");
         TokenRecord[] foreign = [.. _state().Tokens.Values.Where(one => one.Key != _tls.Name && one.Key != _tls.Change?.Former?.Name)];
         if (foreign.Length > 0 && _hasCaughtUp())
         {
@@ -48,7 +50,7 @@ internal sealed class AccessMonitor : PeriodicWork
         if (!change.Fallbacks.Any())
         {
             string stale = _hasCaughtUp() ? "" : $". If it was reopened without this replica, delete {_path} and restart";
-            yield return new(FindingCode.SecurityLeftover, $"the change of security is finished, but this replica was started for one{stale}");
+            yield return new(FindingCode.SecurityLeftover, $"this replica was started for a change that is finished{stale}");
             yield break;
         }
 

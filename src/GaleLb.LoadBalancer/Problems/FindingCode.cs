@@ -168,6 +168,8 @@ internal static class FindingCode
     public static readonly string SecurityLeftover = Define(
         "security_leftover", Note, Replica, "`accept_plain` or `former_cluster_key` has no effect any more",
         "Remove accept_plain and former_cluster_key before its next start; for another change, run: galectl security reopen");
+    public static readonly string NodeTokenRefused = Define(
+        "node_token_refused", Risk, Replica, "a node calls with an unknown or revoked token", "Give them valid tokens, or stop them");
     public static readonly string TokenOfOtherKey = Define(
         "token_of_other_key", Risk, Replica, "tokens belong to a key that a replica lacks, as after a restore",
         "Give their callers new tokens, and revoke these");

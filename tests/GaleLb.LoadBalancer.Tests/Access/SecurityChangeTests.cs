@@ -44,6 +44,7 @@ public sealed class SecurityChangeTests : IAsyncLifetime
     public async Task Finish_OutlastsARestartAndTheNextKey_UntilItIsReopened()
     {
         await _lb.StartAsync(FromPlain);
+        await _lb.JoinAsync(await _lb.CreateAsync("present", "node"));
         (await FinishAsync()).Being(409)["detail"].Should().Contain("has only just started");
         await _lb.ReviewAsync(seconds: 10);
         (await FinishAsync()).Being(200);
@@ -125,6 +126,18 @@ public sealed class SecurityChangeTests : IAsyncLifetime
 
         string[] Refusals() =>
             [peers.Check(call).Detail, _lb.Security.Nodes.Check(call).Detail, _lb.Security.Api.Refuse(call.Request)?.Message ?? ""];
+    }
+
+    [Fact]
+    public async Task TokenOfTheFile_CountsOnlyWithoutTls()
+    {
+        await File.WriteAllTextAsync($"{_lb.Folder}/tokens", "old");
+        await _lb.StartAsync(FromPlain with { NodeTokenFile = $"{_lb.Folder}/tokens" });
+
+        await _lb.ConnectAsync(tls: null, "old");
+
+        await _lb.Awaiting(lb => lb.ConnectAsync(tls: null)).Should().ThrowAsync<RpcException>();
+        await _lb.Awaiting(lb => lb.ConnectAsync(lb.Security.Tls, "old")).Should().ThrowAsync<RpcException>();
     }
 
     [Fact]
