@@ -164,7 +164,8 @@ e2e_hosts() {
 			step "$playbook-2 has what it built" "hosts-built-$playbook" has_built "$playbook"
 		done
 	fi
-	run_tests "${options[@]}" "$suite"
+	# One test runs thirteen playbooks.
+	GALE_HANG_TIMEOUT=25m run_tests "${options[@]}" "$suite"
 	totals
 }
 
