@@ -147,7 +147,8 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
         Unit("gale-lb")["BindPaths"].Should().Equal(pinPath);
         Unit("gale-lb")["Requires"].Should().Equal("gale-lb-pins.service");
         Unit("gale-lb-pins")["StartLimitIntervalSec"].Should().Equal(Unit("gale-lb")["StartLimitIntervalSec"], "it is started as often");
-        Unit("gale-lb-pins")["ExecStart"].Should().Equal($"/bin/mkdir -p -m 0700 {pinPath}", $"/bin/chown -R gale-lb:gale-lb {pinPath}");
+        Unit("gale-lb-pins")["ExecStart"].Where(command => command.Contains("/sys/fs/bpf", StringComparison.Ordinal))
+            .Should().Equal($"/bin/mkdir -p -m 0700 {pinPath}", $"/bin/chown -R gale-lb:gale-lb {pinPath}");
     }
 
     [Fact]

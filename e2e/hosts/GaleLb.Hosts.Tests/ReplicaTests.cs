@@ -158,6 +158,8 @@ public sealed class ReplicaTests(HostCluster cluster)
             .Replace("checks_before_routing = 3", "checks_before_routing = 7", StringComparison.Ordinal);
         await spare.RunAsync("mkdir /var/lib/gale-lb && mount -t tmpfs tmpfs /var/lib/gale-lb");
         await spare.InstallAsync("gale-lb");
+        var key = await replica.RunAsync("[ ! -f /etc/gale-lb/cluster.key ] || cat /etc/gale-lb/cluster.key");
+        await spare.RunAsync($"echo '{key}' >/etc/gale-lb/cluster.key");
         await spare.RunAsync(
             $"set -e; echo {Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(configuration))} | base64 -d >/etc/gale-lb/lb.toml; "
             + "systemctl start gale-lb");
