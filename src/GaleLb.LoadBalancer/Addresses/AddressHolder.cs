@@ -257,7 +257,7 @@ internal sealed class AddressHolder(
         if (!ReferenceEquals(state.Services, _services) || !ReferenceEquals(state.Addresses, _assigned))
         {
             (_services, _assigned) = (state.Services, state.Addresses);
-            _addresses = [.. OnlySources ? ServiceAddresses.Sources(state) : ServiceAddresses.AndSources(state)];
+            _addresses = [.. OnlySources ? ServiceAddresses.Sources(state) : ServiceAddresses.Moving(state)];
         }
 
         ServiceAddressLease[] leases = new ServiceAddressLease[_addresses.Length];

@@ -39,7 +39,7 @@ internal sealed class AddressApi(
         return Results.Json(
             states.Describe(state, new AddressesDocument
             {
-                Addresses = [.. ServiceAddresses.AndSources(state).Select(a => Describe(a.Value, FindAssignment(a.Key)))],
+                Addresses = [.. ServiceAddresses.Moving(state).Select(a => Describe(a.Value, FindAssignment(a.Key)))],
                 FailoverTimeMs = state.FailoverTimes.InForce.Milliseconds,
             }),
             RestJson.Answers.AddressesDocument);

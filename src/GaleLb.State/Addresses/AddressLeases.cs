@@ -331,7 +331,7 @@ public sealed partial class AddressLeases
         if (ReferenceEquals(state.Services, _servicesOf) && ReferenceEquals(state.Addresses, _addressesOf))
             return;
         (_servicesOf, _addressesOf) = (state.Services, state.Addresses);
-        _addresses = ServiceAddresses.AndSources(state);
+        _addresses = ServiceAddresses.Moving(state);
         _servicesAt = ServiceAddresses.ServicesAt(state);
         _needsSourcesAtHome = ServiceAddresses.NeedSourcesAtHome(state);
         _withoutSource = [.. state.Addresses.Values.Where(a => a.IsSource && a.Holder != a.Home).Select(a => a.Home)];

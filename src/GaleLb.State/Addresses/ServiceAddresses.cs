@@ -10,7 +10,7 @@ namespace GaleLb.State.Addresses;
 public static class ServiceAddresses
 {
     /// <summary>All addresses that move between replicas: also the NAT source addresses.</summary>
-    public static ImmutableSortedDictionary<IpKey, IPAddress> AndSources(ClusterState state) =>
+    public static ImmutableSortedDictionary<IpKey, IPAddress> Moving(ClusterState state) =>
         Of(state).SetItems(Sources(state));
 
     /// <summary>The NAT source addresses that move between replicas.</summary>
