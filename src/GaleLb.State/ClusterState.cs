@@ -70,6 +70,9 @@ public sealed record ClusterState
 
     public PoolState Pools { get; init; } = PoolState.Empty;
 
+    /// <summary>The sections of floating addresses that are in effect, in the order of their names.</summary>
+    public ImmutableArray<FloatingDefinition> Floating { get; init; } = [];
+
     /// <summary>The sources of nodes: those of the files, and those of groups.</summary>
     public IEnumerable<NodeSource> Sources => OwnedSources.Select(owned => owned.Source);
 
@@ -161,6 +164,8 @@ public sealed record ClusterState
     /// <summary>Returns the ETag of a group, or that of the settings if the name is empty; zero if there is no such group.</summary>
     public LogIndex LastChangeOfOwner(string group) =>
         group.Length == 0 ? SettingsLastChange : Groups.GetValueOrDefault(group)?.LastChange ?? LogIndex.Zero;
+
+    public FloatingDefinition? FindFloating(IPAddress address) => Floating.FirstOrDefault(one => one.Addresses.Contains(address));
 
     public NodeRecord? FindNode(string name) => Nodes.GetValueOrDefault(name);
 

@@ -20,6 +20,8 @@ public static class NameRules
 
     public static string? CheckService(string name) => Check("service", name, ServiceNameMax);
 
+    public static string? CheckFloating(string name) => Check("section", name, ShortNameMax);
+
     /// <summary>The name is part of a URL, in which "." and ".." have another meaning.</summary>
     public static string? CheckToken(string name) =>
         name.StartsWith('.') ? "a token name does not begin with '.'" : Check("token", name, ShortNameMax);

@@ -152,6 +152,9 @@ public static class StateVersions
     /// <summary>Tokens in the log, and the end of a change of security.</summary>
     public const uint Tokens = 9;
 
+    /// <summary>Addresses without a service, which follow checks of the replicas' own machines.</summary>
+    public const uint FloatingAddresses = 9;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -180,6 +183,7 @@ public static class StateVersions
         (ConnectionLog, "log_connections of services"),
         (ProbeSwitch, "probes = false"),
         (Tokens, "galectl tokens, and galectl security finish"),
+        (FloatingAddresses, "floating addresses"),
         (SecondAddresses, "nodes with an address of each IP version"),
         (HostNames, "host of nodes"),
         (ReservedPools, "auto_assign and namespaces of pools"),

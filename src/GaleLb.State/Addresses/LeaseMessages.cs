@@ -30,6 +30,8 @@ public sealed record LeaseRequest(
 
     /// <summary>That of the requester's file; null if its release does not read <see cref="LeaseAnswer.Duration"/>.</summary>
     public FailoverTime? FailoverTime { get; init; }
+
+    public ImmutableSortedDictionary<string, FloatingOffer> Floating { get; init; } = FloatingOffer.None;
 }
 
 /// <summary>The leader's answer.</summary>

@@ -60,6 +60,8 @@ public sealed record ReplicaFitness(
     /// <inheritdoc cref="LeaseRequest.Networks"/>
     public PublicNetworks? Networks { get; init; }
 
+    public ImmutableSortedDictionary<string, FloatingOffer> Floating { get; init; } = FloatingOffer.None;
+
     /// <summary>The service addresses about which it has something to say.</summary>
     public ImmutableSortedDictionary<IPAddress, AddressAccess> Addresses { get; init; } =
         ImmutableSortedDictionary.Create<IPAddress, AddressAccess>(IpKey.Order);

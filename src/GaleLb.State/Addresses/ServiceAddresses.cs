@@ -9,9 +9,11 @@ namespace GaleLb.State.Addresses;
 /// <summary>The addresses that services name. Those of <em>self</em> belong to one replica each and never move.</summary>
 public static class ServiceAddresses
 {
-    /// <summary>All addresses that move between replicas: also the NAT source addresses.</summary>
+    /// <summary>All addresses that move between replicas: also the NAT source addresses, and the floating ones.</summary>
     public static ImmutableSortedDictionary<IpKey, IPAddress> Moving(ClusterState state) =>
-        Of(state).SetItems(Sources(state));
+        Of(state).SetItems(Sources(state)).SetItems(Floating(state).Select(address => KeyValuePair.Create(IpKey.Of(address), address)));
+
+    public static IEnumerable<IPAddress> Floating(ClusterState state) => state.Floating.SelectMany(one => one.Addresses);
 
     /// <summary>The NAT source addresses that move between replicas.</summary>
     public static ImmutableSortedDictionary<IpKey, IPAddress> Sources(ClusterState state) =>

@@ -10,6 +10,7 @@ namespace GaleLb.State.Commands;
 /// version <see cref="StateVersions.AddressFailover"/> on.
 /// </summary>
 /// <param name="Epoch">The assignment that this one replaces; zero: the address has none. The command has no effect on any other.</param>
+/// <param name="To">None if no replica may have a floating address.</param>
 /// <param name="Term">
 /// The term in which the leader decided this. An entry of another term has no effect, since what the leader knew of leases may be out of
 /// date.

@@ -26,7 +26,8 @@ internal static class DefinitionFormats
         .Field(tag: 2, ListOf<ServiceDefinition>(Service, ForwardingTable.ServicesMax), s => s.Services, (s, v) => s with { Services = v })
         .Field(tag: 3, ListOf<NodeDefinition>(Definition, ForwardingTable.NodesMax), s => s.Nodes, (s, v) => s with { Nodes = v })
         .Field(tag: 4, ListOf<NodeSource>(Source, NodeSource.SourcesMax), s => s.Sources, (s, v) => s with { Sources = v })
-        .Field(tag: 5, ListOf<AddressPool>(PoolFormat.Pool, AddressPool.PoolsMax), s => s.Pools, (s, v) => s with { Pools = v });
+        .Field(tag: 5, ListOf<AddressPool>(PoolFormat.Pool, AddressPool.PoolsMax), s => s.Pools, (s, v) => s with { Pools = v })
+        .WithFloating(tag: 6, s => s.Floating, (s, v) => s with { Floating = v });
 
     public static ClusterSettings Settings(this scoped ref FieldCodec codec, ClusterSettings? value) =>
         codec.IsTagged ? codec.Tagged(SettingsFields, value) : UntaggedSettings.Settings(ref codec, value);

@@ -18,7 +18,7 @@ internal static class StateFields
             new("state_version", Text(state.StateVersion)),
             new("cluster_id", state.ClusterId.ToString()),
             new("hash_seed", Text(state.HashSeed)),
-            .. SettingsDigest.List(new ClusterSettings(state.NodeHealth, []) { Pools = state.Pools.Defined }),
+            .. SettingsDigest.List(new ClusterSettings(state.NodeHealth, []) { Pools = state.Pools.Defined, Floating = state.Floating }),
             .. state.Pools.Assigned.Values.Select(a => new Setting($"assigned.{a.Address.ToAddress()}", $"{a.Key} of group {a.Group}")),
             .. state.Access.Tokens.Values.Select(token => new Setting($"tokens.{token.Name}", token.Role)),
             .. SettingsDigest.List(state.Baseline).Select(s => s with { Key = "baseline." + s.Key }),

@@ -20,12 +20,16 @@ public enum TextForm
 
     /// <summary>The name of a file in the directory of secrets.</summary>
     SecretFile,
+    UnitName,
+    ProcessName,
 }
 
 public sealed class TextKind(TextForm form) : KeyKind<string>(static (scoped ref codec, text) => codec.Text(text))
 {
     public const int LengthMax = 1024;
     public const string SecretFileExpected = "the name of a file in secrets_directory, without a path";
+    public const string UnitExpected = "the name of one systemd unit such as \"nginx\"";
+    public const string ProcessExpected = "the name of a process such as \"nginx\", without a path";
 
     public TextForm Form { get; } = form;
 
@@ -33,11 +37,19 @@ public sealed class TextKind(TextForm form) : KeyKind<string>(static (scoped ref
     public static bool IsFileName(string text) =>
         text.Length is > 0 and <= 255 && text[0] != '.' && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
 
+    /// <summary>systemctl takes such a text neither as an option nor as a pattern or a path.</summary>
+    public static bool IsUnitName(string text) =>
+        text.Length is > 0 and <= 255 && text[0] != '-' && text.All(c => char.IsAsciiLetterOrDigit(c) || @":-_.\@".Contains(c));
+
+    public static bool IsProcessName(string text) => text.Length is > 0 and <= 255 && text.All(c => c is >= ' ' and <= '~' and not '/');
+
     public override string? FindFault(string value) => Form switch
     {
         TextForm.Free when value.Length > LengthMax => $"at most {LengthMax} characters expected",
         TextForm.Free when !IsUnicode(value) => "Unicode text expected; this text contains half of a surrogate pair",
         TextForm.SecretFile when !IsFileName(value) => $"{SecretFileExpected}, expected; not \"{value}\"",
+        TextForm.UnitName when !IsUnitName(value) => $"{UnitExpected} expected",
+        TextForm.ProcessName when !IsProcessName(value) => $"{ProcessExpected}, expected",
         _ => null,
     };
 

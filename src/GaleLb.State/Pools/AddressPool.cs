@@ -4,7 +4,7 @@ using GaleLb.State.Nodes;
 namespace GaleLb.State.Pools;
 
 /// <summary>Addresses that groups can claim for their services.</summary>
-public sealed record AddressPool(string Name, ImmutableArray<AddressRange> Ranges)
+public sealed record AddressPool(string Name, ImmutableArray<AddressRange> Ranges) : Settings.INamedSection
 {
     public const int PoolsMax = 64;
     public const int RangesMax = 64;

@@ -16,6 +16,8 @@ public sealed class AddressUsers(ClusterState state, IReadOnlyDictionary<IpKey, 
         .SelectMany(service => service.Addresses.Select(address => (Key: IpKey.Of(address), Service: service)))
         .ToLookup(pair => pair.Key, pair => pair.Service);
 
+    private SortedSet<IpKey> Floating => field ??= [.. Addresses.ServiceAddresses.Floating(state).Select(IpKey.Of)];
+
     /// <summary>Describes a machine's address, as "the address of node 'a'"; null if no machine is known to have it.</summary>
     public string? FindMachine(IpKey address)
     {
@@ -23,14 +25,19 @@ public sealed class AddressUsers(ClusterState state, IReadOnlyDictionary<IpKey, 
             return machine;
         if (state.Addresses.GetValueOrDefault(address) is { IsSource: true } source)
             return $"the source address of replica {source.Home}";
+        if (Floating.Contains(address))
+            return $"the floating address '{state.FindFloating(address.ToAddress())!.Name}'";
         if (NodesFrom(address).FirstOrDefault() is { Node: { } name } node && node.Address == address)
             return $"the address of node '{name}'";
         return null;
     }
 
+    /// <summary>Whether a service has the address, or it floats.</summary>
+    public bool Moves(IPAddress address) => Services.Contains(IpKey.Of(address)) || Floating.Contains(IpKey.Of(address));
+
     /// <summary>Returns the addresses of machines in a pool.</summary>
     public IEnumerable<IpKey> MachinesIn(AddressPool pool) => machines.Keys.Order()
-        .Concat(state.Addresses.Where(pair => pair.Value.IsSource).Select(pair => pair.Key)).Where(pool.Contains)
+        .Concat(state.Addresses.Where(pair => pair.Value.IsSource).Select(pair => pair.Key)).Concat(Floating).Where(pool.Contains)
         .Concat(pool.Ranges.SelectMany(range => NodesFrom(range.First).Select(node => node.Address).TakeWhile(range.Contains)))
         .Distinct();
 

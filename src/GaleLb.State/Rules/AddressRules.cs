@@ -40,9 +40,10 @@ internal static class AddressRules
             return t.Stale($"the leader of term {command.Term} decided this, and the entry is of term {t.Term}");
         if ((present?.Epoch ?? LogIndex.Zero) != command.Epoch)
             return t.Stale($"{command.Address} was assigned at index {present?.Epoch ?? LogIndex.Zero}, not at {command.Epoch}");
-        if (command.To.IsNone)
+        bool floats = t.State.FindFloating(command.Address) is not null;
+        if (command.To.IsNone && !floats)
             return t.Invalid("to", "the id of a replica expected");
-        if (present is not { IsSource: true } && !ServiceAddresses.Has(t.State, command.Address))
+        if (present is not { IsSource: true } && !floats && !ServiceAddresses.Has(t.State, command.Address))
             return t.NotFound($"no service has the address {command.Address}");
         if (command is { Reason: AssignmentReason.First, Machine: > 0 } && present?.Holder == command.To)
         {
@@ -54,6 +55,12 @@ internal static class AddressRules
         AddressAssignment next = new(
             command.Address, t.Index, command.To, MemberId.None, command.Reason, t.Index, present?.Home ?? MemberId.None);
         t.State = t.State with { Addresses = t.State.Addresses.SetItem(key, next with { Machine = command.Machine }) };
+        if (command.To.IsNone)
+        {
+            t.Record(EventKind.AddressReleased, command.Address.ToString(), TextCode.NoReplicaPasses);
+            return t.Ok();
+        }
+
         t.Record(
             EventKind.AddressAssigned, command.Address.ToString(),
             new(TextCode.AssignedTo, $"{command.To}", Describe(command.Reason, present?.Holder ?? MemberId.None)));
@@ -77,7 +84,12 @@ internal static class AddressRules
                 : new(TextCode.AlreadyMoving, $"{command.Address}", $"{command.To}"));
         }
 
-        t.State = t.State with { Addresses = t.State.Addresses.SetItem(key, present with { Next = next, LastChange = t.Index }) };
+        foreach (IpKey moved in t.State.FindFloating(command.Address)?.Addresses.Select(IpKey.Of) ?? [key])
+        {
+            if (t.State.Addresses.GetValueOrDefault(moved) is { } one)
+                t.State = t.State with { Addresses = t.State.Addresses.SetItem(moved, one with { Next = next, LastChange = t.Index }) };
+        }
+
         t.Record(
             EventKind.AddressMoveRequested, command.Address.ToString(), new(TextCode.MoveRequested, $"{present.Holder}", $"{command.To}"));
         return t.Ok(next.IsNone
@@ -114,6 +126,8 @@ internal static class AddressRules
                 return t.Conflict($"{address} is the source address of {present.Home}, so it cannot be that of {command.Home}");
         }
 
+        if (FloatingRules.CheckUse(t, command.Addresses, "addresses") is { } floats)
+            return floats;
         if (PoolRules.CheckUse(t, command.Addresses, owner: "", "addresses") is { } ofGroup)
             return ofGroup;
         ImmutableSortedSet<IpKey> wanted = [.. command.Addresses.Select(IpKey.Of)];
@@ -134,9 +148,10 @@ internal static class AddressRules
         return t.Ok();
     }
 
-    /// <summary>Rejects a service at a NAT source address, or at one that is assigned to another group; null if it has none.</summary>
+    /// <summary>Rejects a service at a source or floating address, or at one of another group; null if it has none.</summary>
     public static CommandAnswer? CheckService(Transition t, ServiceDefinition service, string field) =>
-        CheckSources(t, service, field) ?? PoolRules.CheckUse(t, service.Addresses, service.Group, field);
+        CheckSources(t, service, field) ?? PoolRules.CheckUse(t, service.Addresses, service.Group, field)
+        ?? FloatingRules.CheckUse(t, service.Addresses, field);
 
     /// <summary>Rejects a service at a NAT source address; null if it has none.</summary>
     public static CommandAnswer? CheckSources(Transition t, ServiceDefinition service, string field)
@@ -150,15 +165,15 @@ internal static class AddressRules
         return null;
     }
 
-    /// <summary>Removes the assignments of addresses that no service has any more.</summary>
-    public static void Release(Transition t)
+    /// <summary>Removes the assignments of addresses that neither float nor have a service any more.</summary>
+    public static void Release(Transition t, ClusterState before)
     {
-        if (t.State.Addresses.IsEmpty || !t.HasChangedServices)
+        if (t.State.Addresses.IsEmpty || (!t.HasChangedServices && t.State.Floating == before.Floating))
             return;
-        ImmutableSortedDictionary<IpKey, IPAddress> used = ServiceAddresses.Of(t.State);
+        ImmutableSortedDictionary<IpKey, IPAddress> used = ServiceAddresses.Moving(t.State);
         foreach ((IpKey key, AddressAssignment assigned) in t.State.Addresses)
         {
-            if (used.ContainsKey(key) || assigned.IsSource)
+            if (used.ContainsKey(key))
                 continue;
             t.State = t.State with { Addresses = t.State.Addresses.Remove(key) };
             t.Record(EventKind.AddressReleased, assigned.Address.ToString(), TextCode.NoServiceUsesIt);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
@@ -23,10 +24,14 @@ internal static class BaselineRules
             return owned;
         ClusterSettings old = t.State.Baseline;
         DefinitionChange change = FindChange(t.State, command) with { FormerFile = old };
-        ImmutableArray<AddressPool> pools = PoolRules.After(
-            t.State, command.Settings, ((command as ReloadSettings)?.Edited ?? command.Settings).Pools,
-            command is ApplySettings { Prune: true });
+        ClusterSettings wanted = (command as ReloadSettings)?.Edited ?? command.Settings;
+        bool prunes = command is ApplySettings { Prune: true };
+        ImmutableArray<AddressPool> pools = PoolRules.After(t.State, command.Settings, wanted.Pools, prunes);
+        ImmutableArray<FloatingDefinition> floating = FloatingRules.After(t.State, command.Settings, wanted.Floating, prunes);
         bool changes = !change.IsEmpty || !old.IsSameAs(command.Settings) || !pools.SequenceEqual(t.State.Pools.Defined);
+        changes |= floating != t.State.Floating;
+        // A service of this file can take an address that has floated so far.
+        t.State = t.State with { Floating = floating };
         if (changes && (PoolRules.Check(t, pools) ?? Change(t, command, change, pools)) is { } refusal)
             return refusal;
         if (changes || command is ReloadSettings)
@@ -86,7 +91,7 @@ internal static class BaselineRules
             NodeHealth = next.NodeHealth,
             SettingsLastChange = t.Index,
         };
-        return change.CarryOut(t, force);
+        return change.CarryOut(t, force) ?? FloatingRules.Check(t, t.State);
     }
 
     /// <summary>Records the files of all members. One without a record has had the baseline so far.</summary>

@@ -30,6 +30,7 @@ internal static class ClusterRules
             NodeHealth = command.Settings.NodeHealth,
             Baseline = command.Settings,
             Pools = PoolState.Empty with { Defined = PoolRules.After(t.State, command.Settings) },
+            Floating = FloatingRules.After(t.State, command.Settings),
             SettingsLastChange = t.Index,
         };
         t.Record(EventKind.ClusterFounded, command.ClusterId.ToString(), new(TextCode.ServiceCount, command.Settings.Services.Length));
@@ -127,6 +128,7 @@ internal static class ClusterRules
         {
             Baseline = settings,
             Pools = t.State.Pools with { Defined = PoolRules.After(t.State, settings) },
+            Floating = FloatingRules.After(t.State, settings),
             Staged = null,
             NodeHealth = settings.NodeHealth,
             SettingsLastChange = t.Index,
@@ -209,6 +211,10 @@ internal static class ClusterRules
                 return taken;
         }
 
+        IEnumerable<ServiceDefinition> kept = t.State.Services.Values.Select(s => s.Definition)
+            .Where(s => Find(settings, s.Name) is { } next ? !IsNewOrChanged(old, next) : Find(old, s.Name) is null);
+        if (FloatingRules.Check(t, FloatingRules.After(t.State, settings), changed.Concat(kept), t.State.Pools) is { } used)
+            return used;
         if (CheckNodes(t, settings, changed) is { } refusal)
             return refusal;
         int rows = settings.Services.Sum(s => s.Rows);

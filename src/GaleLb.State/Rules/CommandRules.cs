@@ -27,7 +27,7 @@ public static class CommandRules
         CommandAnswer answer = CheckIfMatch(transition, envelope) ?? Run(transition, envelope.Command);
         HeldChangeRules.ReleasePorts(transition);
         LastNodeRules.Apply(transition, state);
-        AddressRules.Release(transition);
+        AddressRules.Release(transition, state);
         ServiceIdRules.Follow(transition);
         transition.AssignRings(state);
         if (transition.HasChangedServices || envelope.Command is RestoreState)

@@ -13,15 +13,10 @@ namespace GaleLb.State.Rules;
 /// <summary>Changes the pools with the files, and assigns their addresses to groups.</summary>
 internal static class PoolRules
 {
-    /// <summary>Returns the pools that are in effect after a change of the baseline. Those that only a backup has brought stay.</summary>
-    /// <param name="wanted">The pools that the change sets.</param>
-    /// <param name="prunes">Whether those of a backup leave too.</param>
+    /// <inheritdoc cref="NamedSections.After"/>
     public static ImmutableArray<AddressPool> After(
         ClusterState state, ClusterSettings next, IEnumerable<AddressPool> wanted, bool prunes = false) =>
-    [
-        .. wanted.Concat(state.Pools.Defined.Where(pool => Has(next, pool) || !(prunes || Has(state.Baseline, pool))))
-            .DistinctBy(pool => pool.Name, StringComparer.Ordinal).OrderBy(pool => pool.Name, StringComparer.Ordinal),
-    ];
+        NamedSections.After(state.Pools.Defined, state.Baseline.Pools, next.Pools, wanted, prunes);
 
     /// <summary>Returns the same for staged settings, which set only the pools that they change.</summary>
     public static ImmutableArray<AddressPool> After(ClusterState state, ClusterSettings next) =>
@@ -107,8 +102,6 @@ internal static class PoolRules
         t.State = t.State with { Pools = pools with { Freed = pools.Freed.RemoveAll(freed => pools.Assigned.ContainsKey(freed.Address)) } };
         return null;
     }
-
-    private static bool Has(ClusterSettings settings, AddressPool pool) => settings.Pools.Any(other => other.Name == pool.Name);
 
     private static void Record(Transition t, EventKind kind, PoolAssignment assigned) =>
         t.Record(kind, assigned.Address.ToAddress().ToString(), new(TextCode.PoolAddress, assigned.Key, assigned.Group, assigned.Pool));

@@ -25,7 +25,7 @@ internal static class RestoreRules
         try
         {
             ClusterState saved = command.Read();
-            return Check(t, saved, command.Force) ?? Restore(t, saved);
+            return Check(t, saved, command.Force) ?? FloatingRules.Check(t, saved) ?? Restore(t, saved);
         }
         catch (InvalidDataException error)
         {
@@ -95,6 +95,7 @@ internal static class RestoreRules
             Groups = next.Groups,
             Bindings = next.Bindings,
             Pools = next.Pools,
+            Floating = next.Floating,
             Access = AccessRules.Restore(present.Access, saved.Access),
             Rings = next.Rings,
             Nodes = next.Nodes,
@@ -118,6 +119,7 @@ internal static class RestoreRules
             .. present.Baseline.Services.Where(s => !s.Equals(next.FindService(s.Name)?.Definition)).Select(s => $"services.{s.Name}"),
             .. present.Baseline.Nodes.Where(n => !n.Equals(next.FindNode(n.Name)?.Definition)).Select(n => $"nodes.{n.Name}"),
             .. present.Baseline.Pools.Except(next.Pools.Defined).Select(pool => $"pools.{pool.Name}"),
+            .. present.Baseline.Floating.Except(next.Floating).Select(floating => $"floating.{floating.Name}"),
         ];
         if (unlike.Length > 0)
             text = new(TextCode.RestoredUnlikeFiles, text, string.Join(", ", unlike));

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.State.Addresses;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
@@ -19,11 +20,14 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
 
     public ImmutableArray<AddressPool> Pools { get; init; } = [];
 
+    public ImmutableArray<FloatingDefinition> Floating { get; init; } = [];
+
     internal bool HasNodes => !Nodes.IsEmpty || !Sources.IsEmpty;
 
     /// <summary>The first state version that can store these settings.</summary>
-    public uint StateVersionMin =>
-        Math.Max(Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1), Pools.IsEmpty ? 1 : Pools.Max(p => p.StateVersionMin));
+    public uint StateVersionMin => Math.Max(
+        Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1),
+        Math.Max(Pools.IsEmpty ? 1 : Pools.Max(p => p.StateVersionMin), Floating.IsEmpty ? 1 : StateVersions.FloatingAddresses));
 
     private uint NodesVersionMin => Nodes.Select(n => n.StateVersionMin).Concat(Sources.Select(s => s.StateVersionMin)).Max();
 
@@ -47,6 +51,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
             Nodes = [.. Nodes.Where(n => stateVersion >= n.StateVersionMin)],
             Sources = [.. Sources.Where(s => stateVersion >= s.StateVersionMin)],
             Pools = [.. Pools.Where(p => stateVersion >= p.StateVersionMin)],
+            Floating = stateVersion >= StateVersions.FloatingAddresses ? Floating : [],
         };
     }
 
@@ -74,7 +79,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
                     return ($"services.{Services[i].Name}.port", $"service {Services[j].Name} is already at {where}");
             }
         }
-        return CheckNodes(mayNameOthers) ?? AddressPool.Check(Pools);
+        return CheckNodes(mayNameOthers) ?? AddressPool.Check(Pools) ?? FloatingDefinition.Check(Floating);
     }
 
     private (string Field, string Message)? CheckNodes(bool mayNameOthers)

@@ -42,6 +42,8 @@ public static class SettingsDigest
             AddAll($"nodes.{node.Name}.", NodeKeys.Defined.DigestOf(node).Concat(NodeKeys.Parameters.DigestOf(node)));
         foreach (NodeSource source in settings.Sources)
             AddAll($"nodes.{source.Name}.", NodeKeys.Source.DigestOf(source).Concat(NodeKeys.Parameters.DigestOf(source)));
+        foreach (Addresses.FloatingDefinition floating in settings.Floating)
+            AddAll($"floating.{floating.Name}.", FloatingKeys.All.DigestOf(floating));
         foreach (AddressPool pool in settings.Pools)
         {
             Add($"pools.{pool.Name}.addresses", string.Join(',', pool.Ranges));

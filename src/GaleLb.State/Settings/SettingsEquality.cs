@@ -24,6 +24,7 @@ public static class SettingsEquality
             Nodes = [.. settings.Nodes.OrderBy(node => node.Name, StringComparer.Ordinal)],
             Sources = [.. settings.Sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
             Pools = [.. settings.Pools.OrderBy(pool => pool.Name, StringComparer.Ordinal)],
+            Floating = [.. settings.Floating.OrderBy(floating => floating.Name, StringComparer.Ordinal)],
         });
         return writer.ToArray();
     }

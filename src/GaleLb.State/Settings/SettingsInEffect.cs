@@ -23,6 +23,7 @@ public static class SettingsInEffect
             ],
             Sources = [.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
             Pools = group.Length == 0 ? state.Pools.Defined : [],
+            Floating = group.Length == 0 ? state.Floating : [],
         };
     }
 

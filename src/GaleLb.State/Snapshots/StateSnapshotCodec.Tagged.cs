@@ -44,7 +44,8 @@ public static partial class StateSnapshotCodec
         .Field(tag: 7, new KeyKind<FailoverTimes>(FailoverTimes.Fields), s => s.FailoverTimes, (s, v) => s with { FailoverTimes = v })
         .Field(tag: 8, ServiceIds, s => s.ServiceIdsFree, (s, v) => s with { ServiceIdsFree = v })
         .Field(tag: 9, FileDigests, s => s.FormerFiles, (s, v) => s with { FormerFiles = v })
-        .Field(tag: 10, new KeyKind<AccessState>(AccessState.Fields), s => s.Access, (s, v) => s with { Access = v });
+        .Field(tag: 10, new KeyKind<AccessState>(AccessState.Fields), s => s.Access, (s, v) => s with { Access = v })
+        .WithFloating(tag: 11, s => s.Floating, (s, v) => s with { Floating = v });
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
 

@@ -98,6 +98,8 @@ public static partial class StateSnapshotCodec
         if (codec.StateVersion >= StateVersions.AddressFailover)
         {
             int addressesMax = ForwardingTable.AddressesMaxIn(codec.StateVersion) + SourcesMax;
+            if (codec.StateVersion >= StateVersions.FloatingAddresses)
+                addressesMax += Addresses.FloatingDefinition.AddressesMax;
             state = state with { Addresses = codec.Map(value?.Addresses, addressesMax, 38, Address, a => IpKey.Of(a.Address)) };
         }
 

@@ -70,6 +70,7 @@ internal static class CurrentTexts
         TextCode.TokenRevoked => "revoked",
         TextCode.SecurityFinished => "the change is finished: calls without TLS, or with a former key, are refused",
         TextCode.SecurityReopened => "accept_plain and former_cluster_key have an effect again",
+        TextCode.NoReplicaPasses => "no replica passes its checks",
         TextCode.GroupBound => "bound to the controller {0}",
         TextCode.PoolAddress => "{0} of group {1}, pool {2}",
 

@@ -186,4 +186,7 @@ public enum TextCode : byte
     TokenRevoked = 231,
     SecurityFinished = 232,
     SecurityReopened = 233,
+
+    // Floating addresses.
+    NoReplicaPasses = 234,
 }
