@@ -77,6 +77,8 @@ public sealed partial class AddressLeases
         _asked.Clear();
         _configured.Clear();
         _machines.Clear();
+        _offers.Clear();
+        _canWrite = false;
         _granted.Clear();
         _closed.Clear();
         _earlierLeaderAt.Clear();
@@ -105,6 +107,7 @@ public sealed partial class AddressLeases
         _asked[request.From] = (now, request.TakesAddresses, request.OnlySources);
         _configured[request.From] = request.FailoverTime ?? FailoverTime.Default;
         _machines[request.From] = request.Machine;
+        _offers[request.From] = request.Floating;
         FollowNetworks(request, now);
         if (now > _answeredAt + Silence)
             _answersSince = now;
@@ -136,7 +139,11 @@ public sealed partial class AddressLeases
             bool leavesAsSource = assigned.Home == request.From ? ownSourcesLeave : sourcesLeave;
             if (_networks.AreSeveral && !assigned.IsSource)
                 isLeaving = GivesWay(request, assigned.Address, now);
-            if (IsWanted(assigned, now) || (assigned.IsSource ? leavesAsSource : isLeaving))
+            bool leaves = assigned.IsSource ? leavesAsSource : isLeaving;
+            bool isRecalled = _floatingAt.TryGetValue(key, out FloatingDefinition? floating)
+                ? ChoiceFor(state, floating, now).To != request.From
+                : IsWanted(assigned, now) || leaves;
+            if (isRecalled)
                 recalled.Add(held);
         }
 
@@ -165,8 +172,9 @@ public sealed partial class AddressLeases
             if (!isDue || !IsFree(key, now))
                 continue;
             AssignmentReason reason = ReasonToAssign(key, present);
-            MemberId to = ChooseHolder(key, present, load, now);
-            if (to.IsNone)
+            bool floats = _floatingAt.ContainsKey(key);
+            MemberId? chosen = floats ? ChooseFloatingHolder(state, key, present, now) : ChooseHolder(key, present, load, now);
+            if (chosen is not { } to || (to.IsNone && !floats))
                 continue;
             if (present is not null)
                 _closed[key] = (present.Epoch, reason);
@@ -184,17 +192,19 @@ public sealed partial class AddressLeases
     /// </summary>
     public ImmutableArray<MoveAddress> FindBetterHolders(ClusterState state, Func<Membership> members, TimeSpan now)
     {
-        if (!_asked.Keys.Any(m => FitnessOf(m).IsImpaired))
+        bool isAnyImpaired = _asked.Keys.Any(m => FitnessOf(m).IsImpaired);
+        if (!isAnyImpaired && state.Floating.IsEmpty)
             return [];
         Membership membership = members();
-        if (membership.Voters.Count(v => FitnessOf(v).IsCurrent) < membership.Quorum)
+        _canWrite = membership.Voters.Count(v => FitnessOf(v).IsCurrent) >= membership.Quorum;
+        if (!_canWrite || !isAnyImpaired)
             return [];
         Follow(state, now);
         Dictionary<MemberId, int> load = Load(state);
         ImmutableArray<MoveAddress>.Builder moves = ImmutableArray.CreateBuilder<MoveAddress>();
         foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
         {
-            if (assigned.IsSource || IsWanted(assigned, now) || IsClosed(key, assigned.Epoch))
+            if (!_servicesAt.Contains(key) || IsWanted(assigned, now) || IsClosed(key, assigned.Epoch))
                 continue;
             MemberId[] better =
             [
@@ -278,7 +288,7 @@ public sealed partial class AddressLeases
     {
         if (request.TakesAddresses && KeepsSourcesWhileDrained(request.From))
             return true;
-        return !request.OnlySources && state.Addresses.Any(a => !a.Value.IsSource && HasClients(a.Key, a.Value));
+        return !request.OnlySources && state.Addresses.Any(a => _servicesAt.Contains(a.Key) && HasClients(a.Key, a.Value));
 
         bool HasClients(IpKey key, AddressAssignment assigned) =>
             assigned.Holder == request.From || _inTransit.GetValueOrDefault(key).From == request.From;
@@ -328,6 +338,7 @@ public sealed partial class AddressLeases
     {
         _drained = state.DrainedMembers;
         FollowTimes(state);
+        FollowFloating(state);
         if (ReferenceEquals(state.Services, _servicesOf) && ReferenceEquals(state.Addresses, _addressesOf))
             return;
         (_servicesOf, _addressesOf) = (state.Services, state.Addresses);
