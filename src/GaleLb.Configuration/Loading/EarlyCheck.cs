@@ -14,6 +14,7 @@ internal sealed class EarlyCheck
         (LoadBalancerSchema.Services, ForwardingTable.ServicesMax),
         (LoadBalancerSchema.Nodes, ForwardingTable.NodesMax - 1 + NodeSource.SourcesMax),
         (LoadBalancerSchema.Pools.Section, AddressPool.PoolsMax),
+        (LoadBalancerSchema.Floating.Section, State.Addresses.FloatingDefinition.SectionsMax),
     ];
 
     /// <summary>How many sections of each kind have been checked.</summary>

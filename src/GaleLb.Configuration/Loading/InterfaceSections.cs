@@ -23,6 +23,15 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
         publicSide.Get(LoadBalancerSchema.PublicInterface.WithoutQuorum))
     { FurtherNames = PublicNames[1..] };
 
+    /// <summary>Whether the section of the public interface has a key of its own service.</summary>
+    public bool NamesService => ServiceKeys.Any(publicSide.IsWritten);
+
+    private ConfigurationKey[] ServiceKeys =>
+    [
+        ClientsPortKey, LoadBalancerSchema.PublicInterface.Addresses,
+        LoadBalancerSchema.PublicInterface.Forwarding, LoadBalancerSchema.PublicInterface.Protocols,
+    ];
+
     private ImmutableArray<string> PublicNames =>
         publicSide.Get(isLocal ? LoadBalancerSchema.Local.ClientsInterfaceName : LoadBalancerSchema.PublicInterface.InterfaceName);
 
@@ -99,7 +108,7 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
     }
 
     /// <summary>Checks what failover needs: service addresses that belong to no replica, and packet programs.</summary>
-    public void CheckFailover(ImmutableArray<ServiceSection> services, SectionValues quorum, SectionValues dataPlane)
+    public void CheckFailover(ImmutableArray<ServiceSection> services, SectionValues quorum, SectionValues dataPlane, bool hasFloating)
     {
         ConfigurationKey<AddressFailover> key = LoadBalancerSchema.PublicInterface.Failover;
         AddressFailover failover = publicSide.Get(key);
@@ -123,7 +132,7 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
                 + "\"none\"");
         }
 
-        if (!services.IsEmpty && services.All(s => s.Options.Addresses.IsEmpty && !s.Section.IsWrong(s.AddressesKey)))
+        if (!hasFloating && !services.IsEmpty && services.All(s => s.Options.Addresses.IsEmpty && !s.Section.IsWrong(s.AddressesKey)))
         {
             // Commands and groups can add such services later. But the service of this section is hardly meant to be the only one.
             Action<ConfigurationKey, string> report = services[0].Section == publicSide ? publicSide.Error : publicSide.Warn;
@@ -151,12 +160,7 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
 
     public void WarnOfReplacedService(ImmutableArray<ServiceSection> services)
     {
-        ConfigurationKey[] replaced =
-        [
-            ClientsPortKey, LoadBalancerSchema.PublicInterface.Addresses,
-            LoadBalancerSchema.PublicInterface.Forwarding, LoadBalancerSchema.PublicInterface.Protocols,
-        ];
-        foreach (ConfigurationKey key in replaced.Where(publicSide.IsGiven))
+        foreach (ConfigurationKey key in ServiceKeys.Where(publicSide.IsGiven))
         {
             string effect = key == LoadBalancerSchema.PublicInterface.Addresses && FindUnusedAddresses(services) is [_, ..] unused
                 ? $", so no replica answers at {string.Join(", ", unused)}; move the key into a service"

@@ -63,7 +63,8 @@ internal static class NodeReader
     }
 
     private static void CheckHealthCheck(SectionValues check) =>
-        CheckOneOf(check, "tcp, http and exec", NodeSchema.HealthCheck.Tcp, NodeSchema.HealthCheck.Http, NodeSchema.HealthCheck.Exec);
+        CheckOneOf(check, "tcp, http, exec, unit and process", NodeSchema.HealthCheck.Tcp, NodeSchema.HealthCheck.Http,
+            NodeSchema.HealthCheck.Exec, NodeSchema.HealthCheck.Unit, NodeSchema.HealthCheck.Process);
 
     private static void CheckForwarding(SectionValues forwarding, SectionValues loadBalancer)
     {

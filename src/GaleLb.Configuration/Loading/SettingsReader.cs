@@ -16,7 +16,8 @@ internal static class SettingsReader
         TomlEntry[] own = [.. root.Entries.Where(entry => OwnSections.All.Any(section => section.Name == entry.Key))];
         if (isOfGroup)
         {
-            foreach (TomlEntry entry in root.Entries.Where(e => own.Contains(e) || e.Key is FileEntry.Health or FileEntry.Pools))
+            string[] shared = [FileEntry.Health, FileEntry.Pools, FileEntry.Floating];
+            foreach (TomlEntry entry in root.Entries.Where(e => own.Contains(e) || shared.Contains(e.Key)))
             {
                 report.Error(entry.Position, entry.Key, "is not for a group; expected [[services]] and [[nodes]] only");
             }

@@ -69,6 +69,11 @@ public sealed record HealthCheckOptions
     public TimeSpan Interval { get; init; }
     public TimeSpan Timeout { get; init; }
     public int Fall { get; init; } = 1;
+    public string Unit { get; init; } = "";
+    public string Process { get; init; } = "";
+
+    /// <summary>Whether the check uses no network.</summary>
+    public bool IsOfMachine => !Exec.IsEmpty || Unit.Length > 0 || Process.Length > 0;
 }
 
 /// <summary>Where gale-node reads the load that it reports. At most one is given; by default, it counts connections.</summary>

@@ -56,6 +56,8 @@ internal static class KeyReaders
         TextForm.NodePattern => TextKinds.BackupNode,
         TextForm.DnsName => NetworkKinds.DnsName,
         TextForm.HostName => NetworkKinds.HostName,
+        TextForm.UnitName => TextKinds.UnitName,
+        TextForm.ProcessName => TextKinds.ProcessName,
         TextForm.FilePath => TextKinds.FilePath,
         TextForm.SecretFile => CheckDialogueKinds.SecretFile,
         _ => CheckDialogueKinds.Text,

@@ -22,7 +22,7 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<int> EstablishedFlows = Section.Key("established_flows",
             ValueKinds.Integer(1024, 33_554_432), "262144", (o, v) => o with { EstablishedFlows = (uint)v },
             "Maximum number of connections. gale-lb allocates their memory at start. If the table is full, new connections are refused "
-            + "and counted.");
+            + "and counted. A file with floating addresses, but without the keys services and pools, has a default of 4096.");
 
         public static readonly ConfigurationKey<int> HalfOpenFlows = Section.Key("half_open_flows", ValueKinds.Integer(1024, 33_554_432),
             "65536", (o, v) => o with { HalfOpenFlows = (uint)v },

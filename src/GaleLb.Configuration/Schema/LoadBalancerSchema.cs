@@ -19,6 +19,8 @@ internal static partial class LoadBalancerSchema
         Limits,
         Nodes,
         Pools.Section,
+        Floating.Section,
+        Floating.CheckTable,
     ];
 
     private static long Ms(TimeSpan duration) => (long)duration.TotalMilliseconds;

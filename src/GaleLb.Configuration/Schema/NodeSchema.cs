@@ -53,7 +53,8 @@ internal static class NodeSchema
     public static class HealthCheck
     {
         public static readonly ConfigurationSection<HealthCheckOptions> Section = new("health_check",
-            "Health check of the local service, with one of tcp, http and exec. While it fails, the node gets no new connections.");
+            "Health check of the local service, with one of tcp, http, exec, unit and process. While it fails, the node gets no new "
+            + "connections.");
 
         public static readonly ConfigurationKey<TcpCheckTarget?> Tcp = Section.Key("tcp", CheckKinds.Tcp, "service_port, when known",
             (o, v) => o with { Tcp = v }, "Port, or address and port, to which a TCP connection must succeed.");
@@ -63,6 +64,12 @@ internal static class NodeSchema
 
         public static readonly ConfigurationKey<ImmutableArray<string>> Exec = Section.Key("exec", CheckKinds.Exec, "none",
             (o, v) => o with { Exec = v }, "Program that must exit with code 0.");
+
+        public static readonly ConfigurationKey<string> Unit = Section.Key("unit", TextKinds.UnitName, "none",
+            (o, v) => o with { Unit = v }, "Unit of systemd that must be active.");
+
+        public static readonly ConfigurationKey<string> Process = Section.Key("process", TextKinds.ProcessName, "none",
+            (o, v) => o with { Process = v }, "Name of a process that must exist.");
 
         public static readonly ConfigurationKey<TimeSpan> Interval = Section.Key("interval", ValueKinds.Duration("100ms", "1h"), "\"2s\"",
             (o, v) => o with { Interval = v }, "Interval between checks.");

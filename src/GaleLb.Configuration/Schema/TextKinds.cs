@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Toml;
+using GaleLb.State.Keys;
 using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Schema;
@@ -30,6 +31,10 @@ internal static class TextKinds
     /// <summary>The name of a backup node, or its beginning followed by <c>*</c>.</summary>
     public static readonly ValueKind<string> BackupNode = Text(
         "the name of a node, or the beginning of one followed by '*'", t => ServiceDefinition.CheckBackupNode(t) is null);
+
+    public static readonly ValueKind<string> UnitName = Text(TextKind.UnitExpected, TextKind.IsUnitName);
+
+    public static readonly ValueKind<string> ProcessName = Text(TextKind.ProcessExpected, TextKind.IsProcessName);
 
     public static readonly ValueKind<string> Argument = Text("text", t => !t.Contains('\0', StringComparison.Ordinal));
 

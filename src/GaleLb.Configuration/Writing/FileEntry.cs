@@ -13,6 +13,7 @@ public sealed record FileEntry(string Section, string Name, ImmutableArray<Setti
     public const string Services = "services";
     public const string Nodes = "nodes";
     public const string Pools = "pools";
+    public const string Floating = "floating";
 
     /// <summary>Identifies the entry in a file: "services.web".</summary>
     public string Path => Name.Length == 0 ? Section : $"{Section}.{Name}";

@@ -18,7 +18,7 @@ public static class SettingsEntries
     public static ImmutableArray<FileEntry> Of(ClusterSettings settings) =>
     [
         Of(settings.NodeHealth), .. settings.Services.Select(Of), .. settings.Nodes.Select(Of), .. settings.Sources.Select(Of),
-        .. settings.Pools.Select(Of),
+        .. settings.Pools.Select(Of), .. settings.Floating.Select(Of),
     ];
 
     public static FileEntry Of(AddressPool pool) => new(FileEntry.Pools, pool.Name, new KeyList()
@@ -36,6 +36,9 @@ public static class SettingsEntries
         .Duration(Keys.NodeHealth.FlowGrace, health.FlowGraceMs)
         .Duration(Keys.NodeHealth.ForgetAfter, health.ForgetAfterMs)
         .Keys);
+
+    public static FileEntry Of(State.Addresses.FloatingDefinition floating) =>
+        new(FileEntry.Floating, floating.Name, [.. KeyValues.Of(FloatingKeys.All, floating)]);
 
     public static FileEntry Of(ServiceDefinition service) =>
         new(FileEntry.Services, service.Name, [.. KeyValues.Of(ServiceKeys.All, service)]);

@@ -22,6 +22,7 @@ public sealed record SettingsMerge(ClusterSettings Edited, ClusterSettings Whole
         {
             Services = Read([.. merged[FileEntry.Services]], replica).Services,
             Pools = Read([.. merged[FileEntry.Pools]], replica).Pools,
+            Floating = Read([.. merged[FileEntry.Floating]], replica).Floating,
             NodeHealth = merged.Contains(FileEntry.Health) ? Read([.. merged[FileEntry.Health]], replica).NodeHealth : target.NodeHealth,
         };
         HashSet<(string, string)> replaced = [.. changes.Select(change => (change.Entry.Section, change.Entry.Name))];
@@ -31,6 +32,7 @@ public sealed record SettingsMerge(ClusterSettings Edited, ClusterSettings Whole
             Nodes = [.. target.Nodes.Where(n => !replaced.Contains((FileEntry.Nodes, n.Name))), .. edited.Nodes],
             Sources = [.. target.Sources.Where(s => !replaced.Contains((FileEntry.Nodes, s.Name))), .. edited.Sources],
             Pools = [.. target.Pools.Where(p => !replaced.Contains((FileEntry.Pools, p.Name))), .. edited.Pools],
+            Floating = [.. target.Floating.Where(f => !replaced.Contains((FileEntry.Floating, f.Name))), .. edited.Floating],
         });
     }
 
