@@ -53,7 +53,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     {
         HealthCheckOptions settings = options.HealthCheck;
         _advice.Use(services, own);
-        bool isFixed = settings.Http is not null || !settings.Exec.IsEmpty;
+        bool isFixed = settings.Http is not null || settings.IsOfMachine;
         ImmutableArray<PortTarget> ports = isFixed ? [] : CheckPlan.Ports(options, services, own);
         ImmutableArray<IPAddress> addresses = [own, .. NodeServiceAddresses.Wanted(options, services)];
         ImmutableArray<PortRange> proxyPorts = CheckPlan.ProxyPorts(options, services);
@@ -91,7 +91,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         IServiceCheck check = settings switch
         {
             { Http: { } target } => new HttpServiceCheck(target, probe, _proxyPorts),
-            { Exec.IsEmpty: false } => new ExecServiceCheck(settings.Exec),
+            { IsOfMachine: true } => new MachineServiceCheck(settings),
             // Without ports, as with UDP services that have no check, the node counts as serving while it runs.
             _ => new PortServiceCheck(_ports, probe, _proxyPorts)
             {

@@ -54,7 +54,7 @@ internal sealed class ServerAdvice(NodeOptions options, Func<string, IEnumerable
         if (hidden.Count > 0 && !_isLocal)
             yield return $"the server of {Names(hidden)} listens only on loopback, where clients cannot reach it";
         string[] ignored = [.. _services.Where(service => service.Protocol == "udp" && !CheckPlan.HasCheck(service)).Select(s => s.Name)];
-        if (ignored.Length > 0 && options.HealthCheck is { Tcp: null, Http: null, Exec.IsEmpty: true })
+        if (ignored.Length > 0 && options.HealthCheck is { Tcp: null, Http: null, IsOfMachine: false })
             yield return $"the UDP service {Names(ignored)} has no check, so it gets datagrams even if its server has stopped";
     }
 

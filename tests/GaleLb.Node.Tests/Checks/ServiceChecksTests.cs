@@ -175,28 +175,28 @@ public sealed class ServiceChecksTests : IDisposable
 
     [Fact]
     public async Task Exec_ExitsWithZero_Passes() =>
-        (await CheckAsync(new ExecServiceCheck(["/bin/true"]))).Should().Be(ServiceReport.Serving);
+        (await CheckAsync(Exec(["/bin/true"]))).Should().Be(ServiceReport.Serving);
 
     [Fact]
     public async Task Exec_ExitsOtherwise_FailsWithTheCode()
     {
-        ServiceReport report = await CheckAsync(new ExecServiceCheck(["/bin/sh", "-c", "echo words; exit 3"]));
+        ServiceReport report = await CheckAsync(Exec(["/bin/sh", "-c", "echo words; exit 3"]));
 
         report.Should().Match<ServiceReport>(r => r.Status == ServingStatus.NotServing && r.Detail == "/bin/sh exited with 3");
     }
 
     [Fact]
     public async Task Exec_MuchOutput_DoesNotStopIt() =>
-        (await CheckAsync(new ExecServiceCheck(["/bin/sh", "-c", "head -c 1000000 /dev/zero"]))).Should().Be(ServiceReport.Serving);
+        (await CheckAsync(Exec(["/bin/sh", "-c", "head -c 1000000 /dev/zero"]))).Should().Be(ServiceReport.Serving);
 
     /// <summary>The background process keeps the output open for longer than the timeout of a check.</summary>
     [Fact]
     public async Task Exec_LeavesAProcessBehind_Passes() =>
-        (await CheckAsync(new ExecServiceCheck(["/bin/sh", "-c", "sleep 90 & exit 0"]))).Should().Be(ServiceReport.Serving);
+        (await CheckAsync(Exec(["/bin/sh", "-c", "sleep 90 & exit 0"]))).Should().Be(ServiceReport.Serving);
 
     [Fact]
     public async Task Exec_NoSuchProgram_FailsAndNamesIt() =>
-        (await CheckAsync(new ExecServiceCheck(["/nonexistent/check"]))).Detail.Should().StartWith("/nonexistent/check cannot be run");
+        (await CheckAsync(Exec(["/nonexistent/check"]))).Detail.Should().StartWith("/nonexistent/check cannot be run");
 
     [Fact]
     public async Task Exec_Cancelled_IsKilled()
@@ -205,7 +205,7 @@ public sealed class ServiceChecksTests : IDisposable
         string pipe = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
         using (Process make = Process.Start("mkfifo", pipe))
             await make.WaitForExitAsync();
-        Task<ServiceReport> check = new ExecServiceCheck(["/bin/sh", "-c", $"echo $$ > {pipe}; exec cat /dev/zero"])
+        Task<ServiceReport> check = Exec(["/bin/sh", "-c", $"echo $$ > {pipe}; exec cat /dev/zero"])
             .CheckAsync(cancel.Token);
         // Opening a pipe for reading waits until it is also open for writing.
         using Process program = Process.GetProcessById(int.Parse(await File.ReadAllTextAsync(pipe), CultureInfo.InvariantCulture));
@@ -232,4 +232,6 @@ public sealed class ServiceChecksTests : IDisposable
 
     private static Task<ServiceReport> CheckAsync(IServiceCheck check) =>
         check.CheckAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60));
+
+    private static MachineServiceCheck Exec(string[] command) => new(new() { Exec = [.. command] });
 }

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Diagnostics;
 
-namespace GaleLb.Node.Checks;
+namespace GaleLb.Checks;
 
 /// <summary>Runs a program without a shell. A cancelled run kills the program and all processes that it has started.</summary>
-internal static class CheckProgram
+public static class CheckProgram
 {
     /// <summary>Returns the exit code of a program and discards its output.</summary>
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
