@@ -80,6 +80,8 @@ static __always_inline int held_packet(struct __sk_buff *skb)
 	lease = bpf_map_lookup_elem(&address_leases, &packet->key.destination);
 	if (likely(!lease) && !is_fixed_source(&packet->key.destination))
 		return TC_ACT_UNSPEC;
+	if (lease && lease->flags & GALE_LEASE_FLOATING)
+		return TC_ACT_UNSPEC;
 	/* A node of an L2 service has the address on its loopback interface. */
 	if (skb->pkt_type != PACKET_HOST || machine_has(&packet->key.destination))
 		return TC_ACT_UNSPEC;

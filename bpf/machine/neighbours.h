@@ -66,6 +66,9 @@ static __always_inline int is_held_at(const struct gale_config *settings, const 
 	kept = bpf_map_lookup_elem(&keep_until, &zero);
 	if (!lease || !kept || lease_is_silent(lease))
 		return 0;
+	/* The kernel has this one, and answers itself. */
+	if (lease->flags & GALE_LEASE_FLOATING)
+		return 0;
 	/* gale-lb has died. On an interface, the address would have expired. */
 	if (now > lease->until_ns && now > *kept)
 		return 0;

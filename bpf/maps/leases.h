@@ -17,6 +17,7 @@ enum gale_lease_flag {
 	GALE_LEASE_ON_LOOPBACK = 64,  /* released, but on lo for an L2 node. Connections are balanced until this machine claims it */
 	GALE_LEASE_HIDDEN = 128,      /* released, but the kernel would answer ARP for it on lo. Fenced until this machine claims it */
 	GALE_LEASE_RELAYED = 512,     /* not held, and without a link here. claimed_ns is the private MAC address of the holder */
+	GALE_LEASE_FLOATING = 1024,   /* a floating address. It is on the interface of its holder, also on a shared machine */
 };
 
 /* Value of address_leases (HASH by address). It has every address that moves, also while another replica holds it. */

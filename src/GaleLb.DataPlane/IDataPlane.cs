@@ -158,6 +158,9 @@ public interface IDataPlane : IDisposable
     /// </summary>
     void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases);
 
+    /// <summary>Attaches the programs that floating addresses need, from now on. Returns why they are missing; null if not.</summary>
+    string? FenceFloating() => null;
+
     /// <summary>
     /// Puts service addresses where a local routing daemon finds and announces them, until their leases are over. Called several times a
     /// second, also if nothing has changed.

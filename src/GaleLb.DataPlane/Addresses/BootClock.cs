@@ -3,7 +3,7 @@ using GaleLb.DataPlane.Native;
 namespace GaleLb.DataPlane.Addresses;
 
 /// <summary>CLOCK_BOOTTIME, which the packet programs compare leases with. It includes the time while the machine is suspended.</summary>
-internal static class BootClock
+public static class BootClock
 {
     public static unsafe TimeSpan Now
     {

@@ -185,7 +185,7 @@ internal sealed partial class MovingAddresses : IDisposable
         {
             TimeSpan now = BootClock.Now;
             _isShared = isShared;
-            foreach (NeighbourKey moving in isShared ? Interfaces : [])
+            foreach (NeighbourKey moving in Interfaces.Where(one => isShared && !Floats(one.Address)))
                 _addresses.Remove(moving.Ifindex, moving.Address);
             foreach ((GaleAddress address, Held mine) in _held)
             {
@@ -230,7 +230,8 @@ internal sealed partial class MovingAddresses : IDisposable
                 Volatile.Write(ref _known, Known.Union(leases.Select(l => l.Address)));
                 foreach (GaleAddress gone in _written.Keys.Except(keys).ToArray())
                 {
-                    problem ??= Release(gone);
+                    string? refusal = Release(gone);
+                    problem ??= refusal;
                     _maps.AddressLeases.Delete(gone);
                     _written.Remove(gone);
                 }
@@ -344,7 +345,7 @@ internal sealed partial class MovingAddresses : IDisposable
 
         bool keepsAfterExpiry = _flags.HasFlag(GaleLeaseFlag.Keep) && !isClaimed;
         if (!isHeld || (now > lease.Until && !keepsAfterExpiry))
-            return Release(address);
+            return lease.IsFloating ? ReleaseFloating(address, lease, segment, now) : Release(address);
         if (_held.TryGetValue(address, out Held? elsewhere) && elsewhere.Segment != segment && Release(address) is { } refusal)
             return refusal;
         if (!_held.TryGetValue(address, out Held? mine))
@@ -359,7 +360,7 @@ internal sealed partial class MovingAddresses : IDisposable
             ExpectCopies(now);
         try
         {
-            if (!_isShared)
+            if (!_isShared || lease.IsFloating)
                 Keep(segment, lease.Address, now);
             // Without a lease, a source address may be another replica's, which has not been heard here yet.
             if ((now <= lease.Until || !lease.IsSource) && mine.Announcements.IsDue(now, isClaimed))
@@ -374,6 +375,8 @@ internal sealed partial class MovingAddresses : IDisposable
 
     private GaleLease ToMapValue(GaleAddress address, ServiceAddressLease lease, TimeSpan now)
     {
+        if (lease.IsFloating)
+            return new GaleLease { UntilNs = (ulong)lease.Until.Ticks * 100, Flags = _flags | GaleLeaseFlag.Floating };
         GaleLeaseFlag flags = _flags | (lease.IsSource ? GaleLeaseFlag.Source : GaleLeaseFlag.None);
         if (lease.Until > TimeSpan.Zero)
         {
@@ -434,14 +437,6 @@ internal sealed partial class MovingAddresses : IDisposable
         if (!_held.Remove(address, out Held? mine))
             return null;
         mine.Segment.Watch?.History.Release(address.ToIPAddress());
-        try
-        {
-            _addresses.Remove(mine.Segment.Ifindex, address.ToIPAddress());
-            return null;
-        }
-        catch (BpfException e)
-        {
-            return e.Message;
-        }
+        return Remove(mine.Segment, address.ToIPAddress());
     }
 }

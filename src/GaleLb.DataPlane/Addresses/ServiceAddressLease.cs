@@ -12,4 +12,7 @@ public readonly record struct ServiceAddressLease(IPAddress Address, TimeSpan Un
     /// The private address of the holder, if this replica has no link to the network of the service address. Answers of nodes go there.
     /// </summary>
     public IPAddress? Relay { get; init; }
+
+    /// <summary>Servers of this machine use the address, and nothing is forwarded.</summary>
+    public bool IsFloating { get; init; }
 }

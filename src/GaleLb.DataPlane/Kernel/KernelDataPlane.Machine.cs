@@ -18,6 +18,8 @@ public sealed partial class KernelDataPlane
     private volatile string[] _machineWarnings = [];
     private volatile HashSet<IPAddress> _onLoopback = [];
     private bool _shouldShare;
+    private volatile bool _shouldFence;
+    private volatile string? _unfenced;
 
     /// <summary>The machine should be shared, and has the filters for that.</summary>
     private volatile bool _isShared;
@@ -34,6 +36,19 @@ public sealed partial class KernelDataPlane
                 return;
             _shouldShare = isShared;
             PrepareMachine();
+        }
+    }
+
+    public string? FenceFloating()
+    {
+        if (_shouldFence)
+            return _unfenced;
+        lock (_gate)
+        {
+            if (_stopping)
+                return "gale-lb stops";
+            AttachFence();
+            return _unfenced;
         }
     }
 
@@ -56,6 +71,8 @@ public sealed partial class KernelDataPlane
     {
         string? unshared = _shouldShare ? Attempt("this machine cannot be shared", PrepareSharing) : null;
         _isShared = _shouldShare && unshared is null;
+        if (_shouldFence || _moving is { HasFloating: true })
+            AttachFence();
         string?[] warnings =
         [
             unshared,
@@ -64,6 +81,12 @@ public sealed partial class KernelDataPlane
             Attempt("nodes on this machine cannot answer", RouteFixedSources),
         ];
         _machineWarnings = [.. warnings.OfType<string>()];
+    }
+
+    private void AttachFence()
+    {
+        _unfenced = Attempt("floating addresses cannot be fenced", () => _machineFilters.AttachFence(_machineRequests));
+        _shouldFence = true;
     }
 
     private void PrepareSharing()
@@ -89,7 +112,7 @@ public sealed partial class KernelDataPlane
         _nextHops.SetLocalIfindex(localIfindex);
         _clientRoutes.ShareMachine(_isShared);
         FixedSources.RemoveRoutes(_pins, _machineRequests, except: localIfindex);
-        _machineFilters.DetachUnused(_shouldShare);
+        _machineFilters.DetachUnused(_shouldShare, _shouldFence);
         _sharing = (_shouldShare, _isShared);
     }
 

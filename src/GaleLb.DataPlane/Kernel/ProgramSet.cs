@@ -72,13 +72,14 @@ internal sealed class ProgramSet(
         rollback.OnFailure(() => created.ForEach(PinDirectory.Remove));
         KeptPrograms kept = new(pins, rollback);
         string[] common = [GaleObject.XdpPass, GaleObject.TcPrivate, GaleObject.Sweep, GaleObject.End];
-        string[] onlyInTc = [GaleObject.TcPublic, GaleObject.TcLoopback, GaleObject.TcTurn, GaleObject.TcHeld];
+        string[] onlyInTc =
+            [GaleObject.TcPublic, GaleObject.TcLoopback, GaleObject.TcTurn, GaleObject.TcHeld, GaleObject.FenceIn, GaleObject.FenceOut];
         bool hasXdp = options.PublicHook == PublicHook.Xdp;
         ImmutableArray<BpfProgram> programs = kept.Load(obj, hasXdp ? [.. common, GaleObject.XdpPublic] : [.. common, .. onlyInTc]);
         ImmutableArray<BpfProgram> inTc = hasXdp ? LoadBehind() : programs[common.Length..];
         ProgramSet loaded = new(
             new KernelMaps(obj, pins), programs[common.Length], hasXdp ? inTc[0] : null, programs[0], programs[1], programs[2],
-            programs[3], new MachinePrograms(inTc[1], inTc[2], inTc[3]), former, movesFlows);
+            programs[3], new MachinePrograms(inTc[1], inTc[2], inTc[3], inTc[4], inTc[5]), former, movesFlows);
         kept.RemoveOthers();
         return loaded;
 

@@ -18,6 +18,9 @@ public static class GaleObject
     /// <summary>For clients and nodes on the replica's own machine. Only the object for TC without tracing has them.</summary>
     public const string TcLoopback = "gale_tc_loopback", TcTurn = "gale_tc_turn", TcHeld = "gale_tc_held";
 
+    /// <summary>For floating addresses. Only the object for TC without tracing has them.</summary>
+    public const string FenceIn = "gale_fence_in", FenceOut = "gale_fence_out";
+
     /// <summary>Removes expired flows, one slot per run. It is not attached, but run by <see cref="Flows.FlowSweeper"/>.</summary>
     public const string Sweep = "gale_sweep";
 

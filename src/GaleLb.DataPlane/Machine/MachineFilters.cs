@@ -18,16 +18,24 @@ internal sealed class MachineFilters(
     /// <summary>After the filters of <see cref="TcFilter"/>.</summary>
     private const uint IngressPriority = 0x6c63, EgressPriority = 0x6c64;
 
-    private readonly record struct Filter(TcHook Hook, uint Handle)
-    {
-        public uint Priority => Hook.Point == TcAttachPoint.Ingress ? IngressPriority : EgressPriority;
+    /// <summary>Ahead of them.</summary>
+    private const uint FencePriority = 0x6c60;
 
-        public string Mark => $"{MarkPrefix}{Hook.Ifindex}-{(int)Hook.Point}-{Handle}";
+    private readonly record struct Filter(TcHook Hook, uint Handle, bool IsFence)
+    {
+        public uint Priority => (IsFence, Hook.Point) switch
+        {
+            (true, _) => FencePriority,
+            (_, TcAttachPoint.Ingress) => IngressPriority,
+            _ => EgressPriority,
+        };
+
+        public string Mark => $"{MarkPrefix}{Hook.Ifindex}-{(int)Hook.Point}-{Handle}{(IsFence ? "-1" : "")}";
 
         public static Filter OfMark(string mark)
         {
             int[] numbers = [.. mark[MarkPrefix.Length..].Split('-').Select(n => int.Parse(n, CultureInfo.InvariantCulture))];
-            return new Filter(new TcHook(numbers[0], (TcAttachPoint)numbers[1]), (uint)numbers[2]);
+            return new Filter(new TcHook(numbers[0], (TcAttachPoint)numbers[1]), (uint)numbers[2], IsFence: numbers.Length > 3);
         }
     }
 
@@ -39,6 +47,9 @@ internal sealed class MachineFilters(
         PublicLinks.WithoutDeleted(publicLinks).Append(privateLink).Where(side => !side.IsHeaderless).DistinctBy(side => side.Ifindex)
             .SelectMany(side => new[] { At(side, TcAttachPoint.Ingress, programs.Held), At(side, TcAttachPoint.Egress, programs.Turn) });
 
+    private IEnumerable<Placement> OfFence =>
+        PublicLinks.WithoutDeleted(publicLinks).Concat([privateLink, loopback]).DistinctBy(side => side.Ifindex).SelectMany(FenceAt);
+
     /// <summary>Removes all filters that the marks name.</summary>
     public static void DetachAll(PinDirectory pins) => Detach(pins, pins.Marks(MarkPrefix).Select(Filter.OfMark));
 
@@ -48,9 +59,12 @@ internal sealed class MachineFilters(
     /// <inheritdoc cref="Attach"/>
     public void AttachShared(NetlinkSocket netlink) => Attach(OfSharedMachine, netlink);
 
-    public void DetachUnused(bool isShared)
+    /// <inheritdoc cref="Attach"/>
+    public void AttachFence(NetlinkSocket netlink) => Attach(OfFence, netlink);
+
+    public void DetachUnused(bool isShared, bool hasFence)
     {
-        Placement[] used = isShared ? [OfLoopback, .. OfSharedMachine] : [OfLoopback];
+        Placement[] used = [OfLoopback, .. isShared ? OfSharedMachine : [], .. hasFence ? OfFence : []];
         Detach(pins, pins.Marks(MarkPrefix).Select(Filter.OfMark).Except(used.Select(placement => placement.Filter)));
     }
 
@@ -87,6 +101,12 @@ internal sealed class MachineFilters(
         }
     }
 
-    private Placement At(Link device, TcAttachPoint point, BpfProgram program) =>
-        new(device, new Filter(new TcHook(device.Ifindex, point), (uint)publicLinks.Min(link => link.Ifindex)), program);
+    private Placement[] FenceAt(Link device) =>
+    [
+        At(device, TcAttachPoint.Ingress, programs.FenceIn, isFence: true),
+        At(device, TcAttachPoint.Egress, programs.FenceOut, isFence: true),
+    ];
+
+    private Placement At(Link device, TcAttachPoint point, BpfProgram program, bool isFence = false) =>
+        new(device, new Filter(new TcHook(device.Ifindex, point), (uint)publicLinks.Min(link => link.Ifindex), isFence), program);
 }
