@@ -61,6 +61,8 @@ gale_lb() {
 	put 644 "$root/configs/lb.toml" etc/gale-lb/lb.toml
 	put 644 "$here/gale-lb/gale-lb.service" "usr/lib/systemd/system/gale-lb.service"
 	put 644 "$here/gale-lb/gale-lb-pins.service" usr/lib/systemd/system/gale-lb-pins.service
+	put 644 "$here/gale-lb/gale-lb-programs.socket" usr/lib/systemd/system/gale-lb-programs.socket
+	put 644 "$here/gale-lb/gale-lb-programs.service" usr/lib/systemd/system/gale-lb-programs.service
 	put 644 "$here/gale-lb/gale-lb-addresses.service" usr/lib/systemd/system/gale-lb-addresses.service
 	put 644 "$here/gale-lb/gale-lb-backup.service" usr/lib/systemd/system/gale-lb-backup.service
 	put 644 "$here/gale-lb/gale-lb-backup.timer" usr/lib/systemd/system/gale-lb-backup.timer

@@ -13,7 +13,10 @@ field() { dpkg-deb -f "$1" "$2"; }
 scripts() { # NAME
 	local units=() disable=
 	case $1 in
-	gale-lb) units=(gale-lb-backup.timer gale-lb-addresses.service gale-lb.service) ;;
+	gale-lb)
+		units=(gale-lb-backup.timer gale-lb-addresses.service gale-lb.service gale-lb-programs.service)
+		disable="systemctl --quiet disable --now ${units[*]} gale-lb-programs.socket"
+		;;
 	gale-node) units=(gale-node.service) ;;
 	gale-kube) units=("'gale-kube@*.service'") disable="systemctl stop ${units[*]}; systemctl --quiet disable gale-kube@.service" ;;
 	*) return 0 ;;

@@ -51,6 +51,9 @@ internal sealed class SystemdNotifier : IDisposable
 
     public string? Stopping() => Send("STOPPING=1\nSTATUS=stopping");
 
+    /// <summary>Asks for this much time from now on for the start or stop.</summary>
+    public string? ExtendTimeout(TimeSpan time) => Send($"EXTEND_TIMEOUT_USEC={(long)time.TotalMicroseconds}");
+
     /// <summary>Resets the watchdog. Call it well within <see cref="WatchdogTimeout"/>.</summary>
     public string? Alive() => Send("WATCHDOG=1");
 

@@ -1,9 +1,9 @@
-using System.Runtime.InteropServices;
+using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>Reads a small text file whose path may lead to anything: a pipe, a device, a huge file, or a file system that hangs.</summary>
-internal sealed partial class RegularFile(string path, TimeProvider time)
+internal sealed class RegularFile(string path, TimeProvider time)
 {
     public const int BytesMax = 64 << 10;
 
@@ -35,10 +35,7 @@ internal sealed partial class RegularFile(string path, TimeProvider time)
 
     private string Read()
     {
-        const int currentDirectory = -100, wantsType = 1, typeBits = 0xf000, regular = 0x8000;
-        if (statx(currentDirectory, path, 0, wantsType, out FileStatus status) != 0)
-            throw new SourceException($"{path}: {Marshal.GetLastPInvokeErrorMessage()}");
-        if ((status.Mode & typeBits) != regular)
+        if (!FileStatus.Of(path).IsRegular)
             throw new SourceException($"{path} is not a regular file");
         using FileStream file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         using MemoryStream content = new();
@@ -52,16 +49,5 @@ internal sealed partial class RegularFile(string path, TimeProvider time)
         content.Position = 0;
         using StreamReader text = new(content);
         return text.ReadToEnd();
-    }
-
-    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int statx(int directory, string path, int flags, uint mask, out FileStatus status);
-
-    /// <summary><c>struct statx</c>, which is the same on all architectures.</summary>
-    [StructLayout(LayoutKind.Explicit, Size = 256)]
-    private struct FileStatus
-    {
-        [FieldOffset(28)]
-        public ushort Mode;
     }
 }
