@@ -33,10 +33,23 @@ internal static class FindingCode
         "l2_unreached", Risk, Replica, "L2 cannot reach a node; an outage if it reaches none",
         "Put the node on the replicas' segment, or use L4 or L3", seconds: 3);
     public static readonly string AddressUnserved = Define(
-        "address_unserved", Outage, Leader, "no replica holds or announces a service address", seconds: 5);
+        "address_unserved", Outage, Leader, "no replica holds or announces a service or floating address", seconds: 5);
     public static readonly string AddressConflict = Define(
         "address_conflict", Outage, Replica,
         "[another machine](../operations/failover.md#address-conflicts) answers for a service address");
+    public static readonly string FloatingStandbyFails = Define(
+        "floating_standby_fails", Note, Replica, "a replica without a [floating address](../operations/floating.md) fails its checks",
+        "That is normal if only a primary passes; otherwise repair the server");
+    public static readonly string FloatingHolderFails = Define(
+        "floating_holder_fails", Risk, Replica, "a replica keeps a floating address although it fails its checks", "Repair the server",
+        seconds: 5);
+    public static readonly string FloatingUnchecked = Define(
+        "floating_unchecked", Risk, Replica, "the checks of a floating address cannot run, or have not passed since a change", seconds: 5);
+    public static readonly string FloatingProgramFailed = Define(
+        "floating_program_failed", Risk, Replica, "the last `on_hold` or `on_release` has failed", "See journalctl -u gale-lb-programs");
+    public static readonly string FlowTableSmall = Define(
+        "flow_table_small", Risk, Replica, "a replica that has started only for floating addresses has services",
+        "Put the services, or services = [], into its file, and restart it");
 
     // Checks and sources of nodes.
     public static readonly string ChangePending = Define(

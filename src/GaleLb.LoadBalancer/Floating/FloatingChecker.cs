@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.Checks;
+using GaleLb.DataPlane;
+using GaleLb.Executable;
+using GaleLb.LoadBalancer.Programs;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State.Addresses;
+using GaleLb.State.Health;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Floating;
+
+/// <summary>Runs the checks of floating addresses on this machine.</summary>
+/// <param name="own">This replica's address in the quorum.</param>
+internal sealed class FloatingChecker(
+    FloatingHolder holder, Func<ImmutableArray<FloatingDefinition>> defined, IDataPlane dataPlane, ServiceProbe probe, ProgramLink runner,
+    IPAddress own, TimeProvider time, ILogger<FloatingChecker> log)
+    : PeriodicWork(TimeSpan.FromMilliseconds(100), time, log, Work.Checks)
+{
+    private readonly Dictionary<string, (FloatingCheck Check, long At, Task Run)> _last = new(StringComparer.Ordinal);
+
+    /// <summary>Completes when the checks that run now have their results.</summary>
+    internal Task Running => Task.WhenAll(_last.Values.Select(last => last.Run));
+
+    protected override ValueTask RoundAsync(CancellationToken stop)
+    {
+        if (defined().IsEmpty)
+            return ValueTask.CompletedTask;
+        string? unfenced = dataPlane.FenceFloating();
+        holder.IsFenced = unfenced is null;
+        foreach (string name in defined().Select(one => one.Name).Union(_last.Keys).ToArray())
+        {
+            if (holder.PlanCheck(name) is not { } check)
+                _last.Remove(name);
+            else if (unfenced is not null)
+                holder.Record(check, new(CheckOutcome.Unreached, unfenced));
+            else if (IsDue(check))
+                _last[name] = (check, Time.GetTimestamp(), RunAsync(check, stop));
+        }
+
+        return ValueTask.CompletedTask;
+    }
+
+    private bool IsDue(FloatingCheck check)
+    {
+        if (!_last.TryGetValue(check.Definition.Name, out (FloatingCheck Check, long At, Task Run) last))
+            return true;
+        // Rounds are not exactly one interval apart.
+        double waited = Time.GetElapsedTime(last.At).TotalMilliseconds + (IntervalMs / 2.0);
+        return last.Run.IsCompleted && (last.Check != check || waited >= check.Definition.CheckInForce.IntervalMs);
+    }
+
+    private async Task RunAsync(FloatingCheck check, CancellationToken stop)
+    {
+        FloatingDefinition floating = check.Definition;
+        TimeSpan timeout = TimeSpan.FromMilliseconds(floating.CheckInForce.TimeoutMs);
+        CheckResult result = CheckResult.Passed;
+        try
+        {
+            if (floating.CheckInForce.Port != 0 && check.IsOfServer)
+                result = await ProbeAsync(floating, timeout, stop);
+            if (result.Outcome == CheckOutcome.Passed && floating.NeedsRunner)
+            {
+                MachineCheck whole = new(floating.Name, floating.Unit, floating.Process, floating.HasPrograms, check.IsOfServer, timeout);
+                result = await runner.CheckAsync(check.IsOfServer ? whole : whole with { Unit = "", Process = "" }, stop);
+            }
+        }
+        catch (Exception error)
+        {
+            result = new(CheckOutcome.Unreached, $"the check cannot run: {error.Message}");
+        }
+
+        if (!stop.IsCancellationRequested)
+            holder.Record(check, result);
+    }
+
+    private async Task<CheckResult> ProbeAsync(FloatingDefinition floating, TimeSpan timeout, CancellationToken stop)
+    {
+        ServiceCheck check = floating.CheckInForce;
+        if (probe.Secrets.FindFault(check) is { } fault)
+            return new(CheckOutcome.Unreached, fault);
+        using TimeLimit limit = new(timeout, Time, stop);
+        IPEndPoint server = new(floating.StartsWithAddress ? floating.Addresses[0] : own, check.Port);
+        CheckResult result = await probe.RunAsync(new(check, server), limit.Token);
+        if (result.Outcome == CheckOutcome.Passed)
+            return result;
+        // No network lies in between, so silence is a failure. A full database, or one that refuses the login, shows no role.
+        bool isBlocked = result.Login is LoginOutcome.Full or LoginOutcome.Refused;
+        return result with { Outcome = isBlocked ? CheckOutcome.Unreached : CheckOutcome.Failed };
+    }
+}

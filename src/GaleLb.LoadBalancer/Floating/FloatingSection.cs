@@ -1,0 +1,151 @@
+using System.Collections.Immutable;
+using GaleLb.Checks;
+using GaleLb.State.Addresses;
+
+namespace GaleLb.LoadBalancer.Floating;
+
+/// <summary>One time for which this replica has the addresses of a section.</summary>
+internal sealed class Tenure(ulong epoch, TimeSpan since)
+{
+    public ulong Epoch { get; } = epoch;
+
+    public TimeSpan Since { get; } = since;
+
+    public ImmutableArray<AddressEpoch> Addresses { get; set; } = [];
+
+    public TimeSpan Until { get; set; }
+
+    /// <summary>It stays set if the programs leave the section: on_release would otherwise stop the server of the holder.</summary>
+    public bool HasPrograms { get; set; }
+
+    /// <summary>When on_release was asked for. From then on, the addresses are given up in any case.</summary>
+    public TimeSpan? LeavesSince { get; set; }
+
+    public bool IsReleased { get; set; }
+}
+
+/// <summary>What one run of the checks is about.</summary>
+/// <param name="IsOfServer">False only to find out whether the programs could run, because the server lacks its address.</param>
+internal sealed record FloatingCheck(FloatingDefinition Definition, Tenure? Tenure, bool IsOfServer);
+
+/// <summary>Turns this replica's results for one section of floating addresses into its offer. Pure, and not thread-safe.</summary>
+internal sealed class FloatingSection(FloatingDefinition definition)
+{
+    /// <summary>Checks that cannot run move nothing for so long, as while their runner restarts.</summary>
+    internal static readonly TimeSpan ObstacleTime = TimeSpan.FromSeconds(10);
+
+    /// <summary>The pause before a server that needs the address is tried again.</summary>
+    internal static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(5);
+
+    private bool _hasResult;
+    private bool? _passes;
+
+    /// <summary>The number of results in a row that contradict <see cref="_passes"/>.</summary>
+    private int _streak;
+
+    /// <summary>The checks have changed under the holder, and have not passed since. The mistake may be in them.</summary>
+    private bool _isOnTrial;
+    private string _failure = "";
+    private (string Reason, TimeSpan Since)? _obstacle;
+    private TimeSpan? _failedAt;
+
+    public FloatingDefinition Definition { get; private set; } = definition;
+
+    public Tenure? Tenure { get; private set; }
+
+    /// <summary>Why the checks say nothing about the server; null if they do.</summary>
+    public string? Doubt => _obstacle?.Reason
+        ?? (_isOnTrial && _passes == false ? $"the checks have not passed since they were changed: {_failure}" : null);
+
+    public void Follow(FloatingDefinition next)
+    {
+        if (ChecksOf(next) != ChecksOf(Definition))
+            DoubtChecks();
+        Definition = next;
+
+        static (string, string, string, bool) ChecksOf(FloatingDefinition one) =>
+            (one.CheckInForce.ToString(), one.Unit, one.Process, one.StartsWithAddress);
+    }
+
+    /// <summary>Called when the checks may have changed.</summary>
+    public void DoubtChecks() => _isOnTrial |= Tenure is not null && _passes == true;
+
+    /// <param name="held">The leases of the section's addresses that this replica uses. They may have expired.</param>
+    public void Hold(IReadOnlyList<HeldAddress> held, TimeSpan now)
+    {
+        if (Tenure is { } last && (now > last.Until + FloatingDefinition.Grace || !held.Any(one => last.Addresses.Contains(one.Address))))
+            End(now);
+        if (!held.Any(one => one.Until >= now))
+            return;
+        Tenure ??= Begin(held.Max(one => one.Address.Epoch.Value), now);
+        Tenure.Addresses = [.. held.Select(one => one.Address)];
+        Tenure.Until = held.Max(one => one.Until);
+        Tenure.HasPrograms |= Definition.HasPrograms;
+    }
+
+    public FloatingCheck PlanCheck(TimeSpan now) => Definition.StartsWithAddress
+        ? new(Definition, Tenure, Tenure is { LeavesSince: null } tenure && tenure.Until >= now)
+        : new(Definition, null, IsOfServer: true);
+
+    /// <param name="result"><see cref="CheckOutcome.Unreached"/> if a check could not run.</param>
+    public void Record(FloatingCheck check, CheckResult result, TimeSpan now)
+    {
+        if (check != PlanCheck(now))
+            return;
+        _hasResult = true;
+        _obstacle = result.Outcome == CheckOutcome.Unreached ? (result.Detail, _obstacle?.Since ?? now) : null;
+        if (_obstacle is not null || !check.IsOfServer)
+            return;
+        bool passed = result.Outcome == CheckOutcome.Passed;
+        if (passed)
+            (_isOnTrial, _failedAt) = (false, null);
+        else
+            _failure = result.Detail;
+        bool isStarting = _passes is null && now < check.Tenure?.Since + TimeSpan.FromMilliseconds(Definition.StartTimeMs);
+        if (isStarting && !passed)
+            return;
+        _streak = passed == _passes ? 0 : _streak + 1;
+        if (_passes is null || _streak >= (passed ? Definition.CheckInForce.Rise : Definition.CheckInForce.Fall))
+            (_passes, _streak) = (passed, 0);
+    }
+
+    /// <summary>Returns what the checks say, and why they do not pass.</summary>
+    public (Suitability Suitability, string Detail) Judge(TimeSpan now)
+    {
+        if (!_hasResult)
+            return (Suitability.Unknown, "");
+        if (_obstacle is var (reason, since))
+            return (now < since + ObstacleTime ? Suitability.Unknown : WithoutEvidence(), reason);
+        if (Definition.StartsWithAddress && Tenure is null && _failedAt is { } failedAt)
+            return (now < failedAt + RetryTime ? Suitability.Refuses : Suitability.Retries, _failure);
+        if (_passes != false || (Definition.StartsWithAddress && Tenure is null))
+            return (Suitability.Passes, "");
+        if (_isOnTrial)
+            return (WithoutEvidence(), _failure);
+        return (Definition.StaysIfAllFail ? Suitability.LastResort : Suitability.Refuses, _failure);
+    }
+
+    /// <summary>A holder gives way only to a server that is known to work. None that needs the address is.</summary>
+    private Suitability WithoutEvidence() => (Tenure, Definition) switch
+    {
+        (not null, { StartsWithAddress: true }) => Suitability.Unknown,
+        (not null, { StaysIfAllFail: true }) => Suitability.LastResort,
+        _ => Suitability.Yields,
+    };
+
+    private Tenure Begin(ulong epoch, TimeSpan now)
+    {
+        // Without a result, the address was in use before this section existed.
+        _isOnTrial = !_hasResult;
+        if (Definition.StartsWithAddress)
+            _passes = null;
+        return new Tenure(epoch, now);
+    }
+
+    private void End(TimeSpan now)
+    {
+        (Tenure, _isOnTrial) = (null, false);
+        if (_passes == false && Definition.StartsWithAddress)
+            _failedAt = now;
+    }
+}
