@@ -9,13 +9,19 @@ public sealed record AddressesDocument : AnswerDocument
 }
 
 /// <summary>
-/// A service address, or a NAT source address that moves as well. Without a holder, no replica uses it through `failover`. The epoch is the
-/// log index of its assignment; a later holder has a higher one.
+/// A service address, a floating address, or a NAT source address that moves. Without a holder, no replica uses it through `failover`. The
+/// epoch is the log index of its assignment; a later holder has a higher one.
 /// </summary>
 public sealed record AddressDocument
 {
     public string Address { get; set; } = "";
     public IReadOnlyList<string> Services { get; set; } = [];
+
+    /// <summary>Of a floating address: the name of its section.</summary>
+    public string? Floating { get; set; }
+
+    /// <summary>Of a floating address: the results of the replicas that could hold it, as far as they answer.</summary>
+    public IReadOnlyList<FloatingCheckDocument>? Checks { get; set; }
 
     /// <summary>Of a NAT source address: id of the replica that opens connections from it. Another holder only continues them.</summary>
     public string? SourceOf { get; set; }
@@ -39,4 +45,17 @@ public sealed record AddressDocument
 
     /// <summary>The last change; for If-Match.</summary>
     public ulong? Index { get; set; }
+}
+
+/// <summary>What the checks of a floating address say on one replica.</summary>
+public sealed record FloatingCheckDocument
+{
+    /// <summary>The address of the replica.</summary>
+    public string Replica { get; set; } = "";
+
+    /// <summary>One of passes, fails, unknown, and standby: the server needs the address before it can be checked.</summary>
+    public string Result { get; set; } = "";
+
+    /// <summary>Why the replica does not pass.</summary>
+    public string? Detail { get; set; }
 }

@@ -26,7 +26,7 @@ internal static class AddressesCommand
             HelpName = "PROGRAM",
         };
         Command command = globals.Handle(
-            new Command("addresses", "Show service addresses and the replicas that hold them") { local, program },
+            new Command("addresses", "Show moving addresses and the replicas that hold them") { local, program },
             (call, parsed, cancellation) => parsed.GetValue(program) is { } path
                 ? ExecuteAsync(path, globals.Environment, call, cancellation)
                 : call.ShowAsync(
@@ -95,9 +95,9 @@ internal static class AddressesCommand
 
     private static Command Move(GlobalOptions globals)
     {
-        Argument<string> address = new("ADDRESS") { Description = "The service address" };
+        Argument<string> address = new("ADDRESS") { Description = "The service address, or any address of a floating section" };
         Argument<string> replica = new("REPLICA") { Description = "The replica's id or IP, as `galectl cluster` shows them" };
-        return globals.HandleWrite(new Command("move", "Move a service address to another replica") { address, replica }, parsed =>
+        return globals.HandleWrite(new Command("move", "Move an address to another replica") { address, replica }, parsed =>
         {
             string text = parsed.GetRequiredValue(address);
             return AddressText.TryParse(text, out IPAddress? moved)
@@ -106,6 +106,26 @@ internal static class AddressesCommand
                     new HolderRequest(parsed.GetRequiredValue(replica)), CliJson.Default.HolderRequest)
                 : throw new UsageException($"ADDRESS: \"{text}\" is not an IP address; expected a value like 203.0.113.10");
         });
+    }
+
+    private static void WriteChecks(AddressDocument[] sections, ApiCall call)
+    {
+        if (sections.Length == 0)
+        {
+            return;
+        }
+
+        TextTable table = new("FLOATING", "REPLICA", "CHECKS", "DETAIL");
+        foreach (AddressDocument section in sections)
+        {
+            foreach (FloatingCheckDocument check in section.Checks ?? [])
+            {
+                table.Add(Quantity.OrDash(section.Floating), check.Replica, check.Result, Quantity.OrDash(check.Detail));
+            }
+        }
+
+        call.Output.WriteLine("");
+        table.Write(call.Output);
     }
 
     private static void Write(AddressesDocument document, ApiCall call)
@@ -124,10 +144,16 @@ internal static class AddressesCommand
                 address.Next is { } next ? $"moving to {next}" : Quantity.OrDash(address.Reason),
                 address.Epoch?.ToString(CultureInfo.InvariantCulture) ?? "-",
                 address.LastClientAgoMs is { } ago ? $"{Quantity.Milliseconds(ago)} ago" : "-",
-                address.SourceOf is { } home ? $"source of {home}" : string.Join(", ", address.Services));
+                address switch
+                {
+                    { SourceOf: { } home } => $"source of {home}",
+                    { Floating: { } name } => $"floating {name}",
+                    _ => string.Join(", ", address.Services),
+                });
         }
 
         table.Write(call.Output);
+        WriteChecks([.. document.Addresses.Where(address => address.Checks is [_, ..]).DistinctBy(address => address.Floating)], call);
         if (document.FailoverTimeMs is { } time && time != FailoverTime.Default.Milliseconds)
         {
             call.Output.WriteLine($"failover_time in force: {DurationText.Format(TimeSpan.FromMilliseconds(time))}");

@@ -5,6 +5,7 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Executable;
+using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
@@ -44,13 +45,15 @@ internal sealed class AddressHolder(
     /// What the last request was about, if the leader answers the same one along with heartbeats. Otherwise, and when anything has changed,
     /// this replica calls it.
     /// </summary>
-    private (MemberId Leader, bool Takes, object Assigned, PublicNetworks? Networks)? _renewed;
+    private (MemberId Leader, bool Takes, object Assigned, PublicNetworks? Networks, object Offers)? _renewed;
     private long _renewedAt;
     private ClusterNetworks _networks = ClusterNetworks.None;
     private long? _handedOverAt;
     private ImmutableSortedDictionary<string, ServiceRecord>? _services;
     private ImmutableSortedDictionary<IpKey, AddressAssignment>? _assigned;
     private ImmutableArray<KeyValuePair<IpKey, IPAddress>> _addresses = [];
+    private ImmutableArray<FloatingDefinition> _definitions = [];
+    private HashSet<IPAddress> _floating = [];
     private bool _hasBeenReady;
     private IPAddress[] _logged = [];
 
@@ -81,6 +84,9 @@ internal sealed class AddressHolder(
 
     public Func<FitnessView> Fitness { get; init; } = static () => FitnessView.Empty;
 
+    /// <summary>Null if this replica takes no floating addresses.</summary>
+    public FloatingHolder? Floating { get; init; }
+
     private FailoverTime Granted => machine.State.FailoverTimes.Granted;
 
     /// <summary>The first answer comes with the second heartbeat.</summary>
@@ -106,6 +112,9 @@ internal sealed class AddressHolder(
     {
         _isStopping = true;
         Wake();
+        // Without a leader, nothing is recalled, and on_release runs when this process has gone.
+        for (long since = Time.GetTimestamp(); Time.GetElapsedTime(since) < Floating?.ReleaseTime && replica.Status.LeaderContact;)
+            await Task.Delay(Granted.Interval, Time);
         if (_hasBeenReady)
             await Task.WhenAny(_released.Task, Task.Delay(timeout, Time));
         if (_isHandingOver && replica.Status.LeaderContact)
@@ -131,15 +140,17 @@ internal sealed class AddressHolder(
         if (!_isApplied)
             Apply(_held);
         ReplicaStatus status = replica.Status;
+        ImmutableSortedDictionary<string, FloatingOffer> offers = Floating?.Offer(isReady(), _isStopping) ?? FloatingOffer.None;
         LeaseRequest request = _held.Ask(takes, status.Term, replica.SinceLeaderBefore(status.Term)) with
         {
             OnlySources = OnlySources,
             Machine = MachineToken,
             Networks = networks,
+            Floating = offers,
             FailoverTime = configured ?? FailoverTime.Default,
         };
         object assigned = machine.State.Addresses;
-        bool isSame = _renewed == (status.Leader, takes, assigned, networks) && _held.IsSettled && !_isStopping;
+        bool isSame = _renewed == (status.Leader, takes, assigned, networks, offers) && _held.IsSettled && !_isStopping;
         // Before the request leaves: the lease counts from here.
         TimeSpan asked = dataPlane.LeaseClock;
         LeaseAnswer? answer = isSame && status.Role == RaftRole.Leader ? leader.AnswerAtOnce(request, leader.Now) : null;
@@ -158,14 +169,14 @@ internal sealed class AddressHolder(
             if (answer is null && status.Role == RaftRole.Leader)
                 answer = leader.AnswerAtOnce(request, called, Granted.Lease);
             bool isRepeated = answer is { Recalled.IsEmpty: true } && (answer.AnswersHeartbeats || status.Role == RaftRole.Leader);
-            _renewed = isRepeated ? (status.Leader, takes, assigned, networks) : null;
+            _renewed = isRepeated ? (status.Leader, takes, assigned, networks, offers) : null;
             _renewedAt = Time.GetTimestamp();
             if (isRepeated)
                 Heartbeats?.Ask(status.Leader, request with { Returned = [], SinceEarlierLeader = null });
         }
 
         if (answer is not null)
-            _held.Answered(request, KeepSources(answer, isLeaving), asked);
+            _held.Answered(request, KeepSources(Floating?.AwaitPrograms(answer) ?? answer, isLeaving), asked);
         _isHandingOver |= _isStopping && !_held.IsSettled;
         // Nobody has an address from when it is given up here until its new holder announces it.
         if (!_held.IsSettled && Flush is not null)
@@ -254,10 +265,13 @@ internal sealed class AddressHolder(
     private void Apply(HeldAddresses? held)
     {
         State.ClusterState state = machine.State;
-        if (!ReferenceEquals(state.Services, _services) || !ReferenceEquals(state.Addresses, _assigned))
+        if (!ReferenceEquals(state.Services, _services) || !ReferenceEquals(state.Addresses, _assigned) || state.Floating != _definitions)
         {
-            (_services, _assigned) = (state.Services, state.Addresses);
-            _addresses = [.. OnlySources ? ServiceAddresses.Sources(state) : ServiceAddresses.Moving(state)];
+            (_services, _assigned, _definitions) = (state.Services, state.Addresses, state.Floating);
+            _floating = [.. ServiceAddresses.Floating(state)];
+            // Until a replica has passed its checks, a floating address is not fenced: keepalived may still serve it.
+            IEnumerable<IpKey> unassigned = _floating.Select(IpKey.Of).Except(state.Addresses.Keys);
+            _addresses = [.. OnlySources ? ServiceAddresses.Sources(state) : ServiceAddresses.Moving(state).RemoveRange(unassigned)];
         }
 
         ServiceAddressLease[] leases = new ServiceAddressLease[_addresses.Length];
@@ -265,10 +279,11 @@ internal sealed class AddressHolder(
         {
             (IpKey key, IPAddress address) = _addresses[i];
             AddressAssignment? assigned = state.Addresses.GetValueOrDefault(key);
-            leases[i] = new ServiceAddressLease(
-                address, held?.Until(key) ?? TimeSpan.Zero, assigned is { IsSource: true }, assigned?.Epoch.Value ?? 0)
+            TimeSpan until = held?.Until(key) is { } granted && MayUse(address) ? granted : TimeSpan.Zero;
+            leases[i] = new ServiceAddressLease(address, until, assigned is { IsSource: true }, assigned?.Epoch.Value ?? 0)
             {
                 Relay = FindRelay(assigned),
+                IsFloating = _floating.Contains(address),
             };
         }
 
@@ -276,6 +291,8 @@ internal sealed class AddressHolder(
         dataPlane.HoldAddresses(leases);
         _isApplied = true;
         LogExpired(leases);
+        if (_floating.Count > 0)
+            Floating?.Hold(FindFloating(leases));
         IPAddress[] used = [.. leases.Where(l => l.Until > TimeSpan.Zero).Select(l => l.Address)];
         if (used.SequenceEqual(_logged))
             return;
@@ -283,6 +300,20 @@ internal sealed class AddressHolder(
         Log.LogInformation(
             "{Kind} addresses on this replica: {Addresses}", OnlySources ? "Source" : "Service",
             used.Length == 0 ? "none" : string.Join(", ", (object[])used));
+    }
+
+    private bool MayUse(IPAddress address) =>
+        !_floating.Contains(address) || _logged.Contains(address) || Floating?.MayBegin(address) == true;
+
+    /// <summary>The epochs are those of the leases, which can be ahead of the state. An address can be kept beyond its lease.</summary>
+    private Dictionary<IPAddress, HeldAddress> FindFloating(ServiceAddressLease[] leases)
+    {
+        HashSet<IPAddress> applied = [.. leases.Where(l => l.IsFloating && l.Until > TimeSpan.Zero).Select(l => l.Address)];
+        ImmutableArray<IPAddress> inUse = dataPlane.HeldAddresses;
+        TimeSpan now = dataPlane.LeaseClock;
+        return _held.All.Where(one => applied.Contains(one.Address.Address)).ToDictionary(
+            one => one.Address.Address,
+            one => one.Until < now && inUse.Contains(one.Address.Address) ? one with { Until = now + Granted.Lease } : one);
     }
 
     private void LogExpired(ServiceAddressLease[] next)

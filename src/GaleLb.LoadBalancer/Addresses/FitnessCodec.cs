@@ -18,6 +18,7 @@ internal static class FitnessCodec
         Current = fitness.IsCurrent,
         Outdated = fitness.IsOutdated,
         PublicLinks = { NetworksCodec.Write(fitness.Networks) },
+        Floating = { OffersCodec.Write(fitness.Floating, withDetails: true) },
         Services = { fitness.Services.Select(Write) },
         Addresses = { fitness.Addresses.Select(Write) },
     };
@@ -31,6 +32,7 @@ internal static class FitnessCodec
             new LogIndex(introduction.KernelIndex))
         {
             Networks = NetworksCodec.Read(message.PublicLinks),
+            Floating = OffersCodec.Read(message.Floating),
             Addresses = message.Addresses.Where(a => Read(a.Address) is not null).DistinctBy(a => a.Address)
                 .ToImmutableSortedDictionary(a => Read(a.Address)!, Read, IpKey.Order),
         };

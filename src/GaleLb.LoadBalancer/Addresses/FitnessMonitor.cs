@@ -48,6 +48,8 @@ internal sealed class FitnessMonitor(
     /// <inheritdoc cref="ReplicaFitness.Addresses"/>
     public Func<ImmutableSortedDictionary<IPAddress, AddressAccess>?> ReadAccess { get; init; } = static () => null;
 
+    public Floating.FloatingHolder? Floating { get; init; }
+
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         ReplicaStatus now = status();
@@ -65,6 +67,7 @@ internal sealed class FitnessMonitor(
         {
             Networks = ReadNetworks(_view.Networks.AreSeveral),
             Addresses = ReadAccess() ?? ReplicaFitness.Unknown.Addresses,
+            Floating = Floating?.Offers ?? FloatingOffer.None,
         };
         ClusterState state = ReadState();
         FitnessView view = new(now.Self, own, others)

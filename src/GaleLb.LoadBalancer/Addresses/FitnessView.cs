@@ -53,6 +53,9 @@ internal sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableD
     /// <summary>What a replica says of itself, whether it is drained or not.</summary>
     public ReplicaFitness Reported(MemberId member) => member == Self ? Own : Others.GetValueOrDefault(member, ReplicaFitness.Unknown);
 
+    public FloatingOffer OfferOf(MemberId member, FloatingDefinition floating) =>
+        Reported(member).Floating.GetValueOrDefault(floating.Name);
+
     /// <summary>The fitness for comparisons, in which a drained replica replaces no other.</summary>
     public ReplicaFitness Of(MemberId member) =>
         Drained.Contains(member) ? Reported(member) with { TakesAddresses = false } : Reported(member);

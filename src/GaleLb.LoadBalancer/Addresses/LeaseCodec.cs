@@ -22,6 +22,7 @@ internal static class LeaseCodec
             OnlySources = request.OnlySources,
             FailoverTimeMs = request.FailoverTime?.Milliseconds ?? 0,
             PublicLinks = { NetworksCodec.Write(request.Networks) },
+            Floating = { OffersCodec.Write(request.Floating, withDetails: false) },
         };
         message.Returned.AddRange(request.Returned.Select(Write));
         // Rounded down: the leader must not take the earlier leader for longer gone than it is.
@@ -37,6 +38,7 @@ internal static class LeaseCodec
     {
         Machine = message.Machine,
         Networks = NetworksCodec.Read(message.PublicLinks),
+        Floating = OffersCodec.Read(message.Floating),
         FailoverTime = new FailoverTime(message.FailoverTimeMs) is { IsValid: true } time ? time : null,
     };
 

@@ -62,9 +62,18 @@ internal sealed class MachineAddresses(
             return null;
         // A replica that has just given up a service address can still report it as its own.
         AddressUsers users = UsersIn(state);
-        return service.Addresses.FirstOrDefault(a => users.FindMachine(a) is not null && !users.Services.Contains(IpKey.Of(a))) is { } taken
+        return service.Addresses.FirstOrDefault(a => users.FindMachine(a) is not null && !users.Moves(a)) is { } taken
             ? $"{taken} is {users.FindMachine(taken)}, and with failover a replica would answer for it; expected an address that no "
             + "machine has"
+            : null;
+    }
+
+    /// <summary>Returns why a section cannot get an address that does not move yet; null if it can.</summary>
+    public string? FindObstacle(ClusterState state, State.Addresses.FloatingDefinition floating)
+    {
+        AddressUsers users = UsersIn(state);
+        return floating.Addresses.FirstOrDefault(a => !users.Moves(a) && users.FindMachine(a) is not null) is { } taken
+            ? $"{taken} is {users.FindMachine(taken)}; expected an address that no machine has. If keepalived has it, stop that first"
             : null;
     }
 

@@ -58,6 +58,9 @@ internal sealed class FileReloader(
     /// <summary>Whether the log is applied as far as it was committed at the start.</summary>
     public Func<bool> HasCaughtUp { get; init; } = static () => true;
 
+    /// <summary>Called after each reload that has succeeded.</summary>
+    public Action Reloaded { get; init; } = static () => { };
+
     /// <summary>Applies what has changed in the file since the cluster last took it.</summary>
     public Task<ReloadResult> ReloadAsync(CancellationToken stop) => ReloadAsync(requiresChecks: false, stop);
 
@@ -79,6 +82,8 @@ internal sealed class FileReloader(
                 Log.LogInformation("Reload of {File}: {Line}", path, line);
             if (_failure is not null)
                 Log.LogError("Reload of {File} failed: {Reason}", path, _failure);
+            else
+                Reloaded();
             await CompareAsync(stop);
             return _failure is null
                 ? new(true, [.. lines, .. _findings.Select(finding => finding.Message)])

@@ -13,6 +13,8 @@ internal static class UnservedAddresses
     {
         // The file of a witness need not say that addresses move.
         bool isKnownToMove = view.Reports.Any(report => report.Served is not null);
+        if (!isKnownToMove && view.Reports.Any(report => report.Forwards))
+            return Each(ServiceAddresses.Floating(state), "No replica moves addresses. Restart them with failover = \"arp\".");
         if (!isKnownToMove || view.ForwardingMembers == 0 || view.Reports.Any(report => report is { Forwards: true, Served: null }))
             return [];
         HashSet<IPAddress> served = [.. view.Reports.SelectMany(report => report.Served ?? Enumerable.Empty<IPAddress>())];
@@ -22,7 +24,17 @@ internal static class UnservedAddresses
         string message = view.HasLeader
             ? "No replica holds or announces the address. Check /readyz and the public link of each replica."
             : "No replica within reach holds or announces the address, because there is no leader. Restore the quorum.";
-        return ServiceAddresses.Of(state).Values.Except(served.Concat(state.WithdrawnAddresses))
-            .Select(address => new Finding(FindingCode.AddressUnserved, message) { Subject = address.ToString() });
+        string ofFloating = view.HasLeader
+            ? "No replica holds the floating address. galectl addresses shows their checks. If a server needs the address to "
+                + "start, set start_time."
+            : message;
+        return
+        [
+            .. Each(ServiceAddresses.Of(state).Values.Except(served.Concat(state.WithdrawnAddresses)), message),
+            .. Each(ServiceAddresses.Floating(state).Except(served), ofFloating),
+        ];
     }
+
+    private static IEnumerable<Finding> Each(IEnumerable<IPAddress> addresses, string message) =>
+        addresses.Select(address => new Finding(FindingCode.AddressUnserved, message) { Subject = address.ToString() });
 }

@@ -1,10 +1,13 @@
+using GaleLb.Checks;
 using GaleLb.Configuration.Options;
 using GaleLb.Consensus;
 using GaleLb.DataPlane.Copies;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.Programs;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
@@ -31,6 +34,8 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly AddressAnnouncer? _announcer;
     private readonly FitnessMonitor _fitness;
     private readonly WithdrawalLeader _withdrawals;
+    private readonly ProgramLink? _programs;
+    private readonly FloatingChecker? _checker;
     private FlowSender? _sender;
     private volatile Readout? _ready;
     private bool _canRoute;
@@ -42,6 +47,17 @@ internal sealed class AddressModule : IAsyncDisposable
         (_cluster, _plane, _time) = (cluster, plane, time);
         plane.DataPlane.FollowReplicas(() => ReplicaMachines.Of(
             cluster.Replica.Status.Membership, cluster.Replica.Self, cluster.Network.Directory, cluster.PeerHandshake.LocalMachine()));
+        if (options.Failover == AddressFailover.Arp && !plane.Options.IsWitness)
+        {
+            System.Net.IPAddress own = cluster.Identity.Endpoint.Address;
+            Floating = new FloatingHolder(
+                own, () => cluster.Machine.State.Floating, () => plane.DataPlane.LeaseClock, logging.CreateLogger<FloatingHolder>());
+            _programs = new ProgramLink(Floating, ProgramConnection.DefaultDirectory, time, logging.CreateLogger<ProgramLink>());
+            ServiceProbe probe = new(new CheckSecrets(cluster.File.Started.Security.SecretsDirectory), time);
+            _checker = new FloatingChecker(
+                Floating, () => cluster.Machine.State.Floating, plane.DataPlane, probe, _programs, own, time,
+                logging.CreateLogger<FloatingChecker>());
+        }
         _fitness = new FitnessMonitor(
             () => cluster.Replica.Status, () => plane.Tables.View, cluster.Network,
             () => Paths is null ? ReplicaFitness.Unknown.Services : Paths.ReadReach(), TakesClients, time,
@@ -50,6 +66,7 @@ internal sealed class AddressModule : IAsyncDisposable
             ReadState = () => cluster.Machine.State,
             ReadNetworks = plane.DataPlane.ReadPublicNetworks,
             ReadAccess = () => Paths?.PublicSide?.Access,
+            Floating = Floating,
         };
         cluster.PeerHandshake.Fitness = () => FitnessCodec.Write(Fitness.Own);
         Leader = new AddressLeader(
@@ -117,6 +134,7 @@ internal sealed class AddressModule : IAsyncDisposable
             OnlySources = options.Failover == AddressFailover.Bgp,
             IsWitness = plane.Options.IsWitness,
             Heartbeats = Heartbeats,
+            Floating = Floating,
             MachineToken = cluster.PeerHandshake.Machine?.Token ?? 0,
             Fitness = () => Fitness,
         };
@@ -126,6 +144,9 @@ internal sealed class AddressModule : IAsyncDisposable
 
     /// <summary>Null if this replica watches no paths.</summary>
     public PathWatcher? Paths { get; init; }
+
+    /// <inheritdoc cref="AddressHolder.Floating"/>
+    public FloatingHolder? Floating { get; }
 
     public AddressLeader Leader { get; }
 
@@ -144,7 +165,14 @@ internal sealed class AddressModule : IAsyncDisposable
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
-        new PeriodicWork?[] { _fitness, _withdrawals, _sender, _holder, _announcer, Idle }.OfType<PeriodicWork>();
+        new PeriodicWork?[] { _fitness, _withdrawals, _sender, _holder, _announcer, Idle, _programs, _checker }.OfType<PeriodicWork>();
+
+    public IEnumerable<Finding> ReadFloatingFindings()
+    {
+        bool lacksRoom = _cluster.File.Started.HasSmallFlowTable && _plane.Forwards && !_cluster.Machine.State.Services.IsEmpty;
+        string? small = lacksRoom ? $"the flow table has room for only {_plane.Options.EstablishedFlows} connections" : null;
+        return [.. Floating?.ReadFindings() ?? [], .. Finding.Each(FindingCode.FlowTableSmall, small)];
+    }
 
     public void Start()
     {
@@ -170,10 +198,8 @@ internal sealed class AddressModule : IAsyncDisposable
     {
         await _withdrawals.DisposeAsync();
         await _fitness.DisposeAsync();
-        if (_holder is not null)
-            await _holder.DisposeAsync();
-        if (_announcer is not null)
-            await _announcer.DisposeAsync();
+        foreach (PeriodicWork part in new PeriodicWork?[] { _holder, _announcer, _checker, _programs }.OfType<PeriodicWork>())
+            await part.DisposeAsync();
         await StopSendingAsync();
     }
 

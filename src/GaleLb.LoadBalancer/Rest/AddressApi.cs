@@ -51,16 +51,34 @@ internal sealed class AddressApi(
         {
             Address = address.ToString(),
             Services = [.. services[IpKey.Of(address)]],
+            Floating = state.FindFloating(address)?.Name,
+            Checks = state.FindFloating(address) is { } floating ? [.. DescribeChecks(floating, members, assigned?.Holder)] : null,
             Holder = assigned is null or { Holder.IsNone: true } ? null : assigned.Holder.ToString(),
             SourceOf = assigned is { IsSource: true } ? assigned.Home.ToString() : null,
             HolderAddress = assigned is null ? null : members.Find(assigned.Holder)?.Address,
             Next = assigned is null or { Next.IsNone: true } ? null : assigned.Next.ToString(),
             Epoch = assigned?.Epoch.Value,
-            Reason = assigned is null ? null : Word(assigned.Reason),
+            Reason = assigned is null or { Holder.IsNone: true, IsSource: false } ? null : Word(assigned.Reason),
             IsHere = here.Contains(address),
             LastClientAgoMs = (long?)all.Min(one => one.Addresses.GetValueOrDefault(address).Idle)?.TotalMilliseconds,
             Index = assigned?.LastChange.Value,
         };
+    }
+
+    private IEnumerable<FloatingCheckDocument> DescribeChecks(FloatingDefinition floating, Membership members, MemberId? holder)
+    {
+        foreach (Member member in members.Members.OrderBy(member => member.Address, StringComparer.Ordinal))
+        {
+            if (!fitness().Reported(member.Id).Floating.TryGetValue(floating.Name, out FloatingOffer offer))
+                continue;
+            string result = offer.Suitability switch
+            {
+                Suitability.Passes => floating.StartsWithAddress && member.Id != holder ? "standby" : "passes",
+                Suitability.Unknown or Suitability.Yields => "unknown",
+                _ => "fails",
+            };
+            yield return new() { Replica = member.Address, Result = result, Detail = offer.Detail.Length > 0 ? offer.Detail : null };
+        }
     }
 
     private MoveAddress Move(string text, HolderRequest body)
@@ -73,9 +91,13 @@ internal sealed class AddressApi(
             throw Problem.Invalid("replica", $"a replica that can hold addresses expected; {member.Id} at {member.Address} is a witness");
         if (states.State.DrainedMembers.Contains(member.Id))
             throw Problem.Invalid("replica", $"a replica that is not drained expected; first: galectl cluster undrain {member.Id}");
-        if (ServiceAddresses.Has(states.State, address) && NetworkWarnings.FindObstacle(fitness().Networks, member.Id, address) is { } lack)
+        FloatingDefinition? floating = states.State.FindFloating(address);
+        bool isPublic = floating is not null || ServiceAddresses.Has(states.State, address);
+        if (isPublic && NetworkWarnings.FindObstacle(fitness().Networks, member.Id, address) is { } lack)
             throw Problem.Invalid("replica", $"a replica in the network of {address} expected; {member.Id} at {member.Address} {lack}");
-        if (IsServedWorse(IpKey.Of(address), member.Id))
+        if (floating is not null && FindFailure(floating, member.Id) is { } failure)
+            throw Problem.Invalid("replica", $"a replica that passes the checks of {floating.Name} expected; {member.Address}: {failure}");
+        if (floating is null && IsServedWorse(IpKey.Of(address), member.Id))
         {
             throw Problem.Invalid(
                 "replica",
@@ -85,6 +107,17 @@ internal sealed class AddressApi(
         return member.Id == replica.Self || network.Directory.Find(member.Id) is { } peer && network.IsReachable(peer)
             ? new MoveAddress(address, member.Id)
             : throw Problem.Invalid("replica", $"a replica that responds expected; {member.Id} at {member.Address} does not");
+    }
+
+    /// <summary>Returns why the leader would not give floating addresses to a replica; null if it would.</summary>
+    private string? FindFailure(FloatingDefinition floating, MemberId member)
+    {
+        FitnessView view = fitness();
+        FloatingOffer offer = view.OfferOf(member, floating);
+        Suitability best = view.Others.Keys.Append(view.Self).Max(one => view.OfferOf(one, floating).Suitability);
+        if (offer.Suitability >= Suitability.Retries || (offer.Suitability, best) is (Suitability.LastResort, Suitability.LastResort))
+            return null;
+        return offer.Detail.Length > 0 ? offer.Detail : "it has reported no result";
     }
 
     /// <summary>Whether the leader would move a service address back from this replica.</summary>

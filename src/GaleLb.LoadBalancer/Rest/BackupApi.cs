@@ -89,5 +89,6 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
         {
             Nodes = [.. state.Nodes.Values.Select(node => node.Definition).OfType<NodeDefinition>()],
             Pools = state.Pools.Defined,
+            Floating = state.Floating,
         };
 }

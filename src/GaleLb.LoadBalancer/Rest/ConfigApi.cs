@@ -82,6 +82,8 @@ internal sealed class ConfigApi(
         List<string> warnings = [.. file.Warnings.Select(warning => warning.ToString())];
         if (bytes > ConfigurationFile.BytesMax)
             warnings.Add($"{BodyName}: {ExportWarnings.TooLargeForReplicas}");
+        if (file.Options is { Programs.IsEmpty: false })
+            warnings.Add($"{BodyName}: exec, on_hold and on_release are not applied; each replica takes them from its file at a reload");
         RequestOptions options = RequestOptions.Read(request, prune, RequestOptions.RequireChecks);
         ClusterSettings settings = Require(file);
         await runner.RequireVersionAsync(StateVersions.AppliedFiles, request);
@@ -131,6 +133,8 @@ internal sealed class ConfigApi(
             throw Problem.TooNew($"services.{left.Name}");
         if (held.Pools.Length < settings.Pools.Length)
             throw Problem.TooNew("pools");
+        if (held.Floating.Length < settings.Floating.Length)
+            throw Problem.TooNew("floating");
         return held.Nodes.Length == settings.Nodes.Length && held.Sources.Length == settings.Sources.Length
             ? new StageSettings(held)
             : throw Problem.TooNew("nodes");
@@ -160,7 +164,7 @@ internal sealed class ConfigApi(
     {
         byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
         ClusterSettings staged = Require(ConfigurationFile.ReadLoadBalancer(BodyName, body));
-        return obstacles.FindTakenPort(staged) ?? obstacles.FindInPools(staged) ?? obstacles.FindOnBalancers(staged)
+        return obstacles.FindTakenPort(staged) ?? obstacles.FindMachineAddress(staged) ?? obstacles.FindOnBalancers(staged)
             ?? await runner.CarryOutAsync(request, _ => Stage(staged));
     }
 }

@@ -17,7 +17,7 @@ internal sealed class DefinitionObstacles(
     public Problem? Find(ClusterSettings settings) =>
         settings.Services.Select(Find).Concat(settings.Nodes.Select(node => Find(node, isOfOperator: true)))
             .FirstOrDefault(problem => problem is not null)
-        ?? FindTakenPort(settings) ?? FindInPools(settings);
+        ?? FindTakenPort(settings) ?? FindMachineAddress(settings);
 
     /// <summary>Returns the first service of a file that takes a group's port at a replica's own address; null if none does.</summary>
     public Problem? FindTakenPort(ClusterSettings settings) => settings.Services
@@ -25,8 +25,9 @@ internal sealed class DefinitionObstacles(
         .FirstOrDefault(problem => problem is not null);
 
     /// <inheritdoc cref="Find(ClusterSettings)"/>
-    public Problem? FindInPools(ClusterSettings settings) => machines.FindObstacle(state(), settings) is { } obstacle
-        ? Problem.Invalid($"pools.{obstacle.Pool}.addresses", obstacle.Reason) : null;
+    public Problem? FindMachineAddress(ClusterSettings settings) => machines.FindObstacle(state(), settings) is { } obstacle
+        ? Problem.Invalid($"pools.{obstacle.Pool}.addresses", obstacle.Reason)
+        : settings.Floating.Select(Find).FirstOrDefault(problem => problem is not null);
 
     /// <summary>Returns why a node on a balancer's machine could not work after a whole file is applied; null if all could.</summary>
     /// <param name="prunes">Whether what commands have defined is removed.</param>
@@ -70,4 +71,7 @@ internal sealed class DefinitionObstacles(
             ? Problem.Invalid($"nodes.{node.Name}.second_ip", ofSecond)
             : null;
     }
+
+    private Problem? Find(State.Addresses.FloatingDefinition floating) =>
+        machines.FindObstacle(state(), floating) is { } reason ? Problem.Invalid($"floating.{floating.Name}.addresses", reason) : null;
 }

@@ -55,12 +55,32 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
     {
         if (member.Id == parts.Replica.Self ? parts.Identity.IsWitness : parts.Network.Directory.IsWitness(member.Id))
             return Problem.Invalid("id", $"a replica that serves clients expected; {member.Id} at {member.Address} is a witness");
-        if (options.Force || parts.Machine.State.DrainedMembers.Contains(member.Id) || HasSuccessor(member.Id))
+        if (options.Force || parts.Machine.State.DrainedMembers.Contains(member.Id))
+            return null;
+        if (parts.Machine.State.Floating.FirstOrDefault(floating => WouldStay(floating, member.Id)) is { } staying)
+        {
+            return new Problem(
+                StatusCodes.Status409Conflict, "Refused",
+                $"the floating address '{staying.Name}' would stay on {member.Address}, because no other replica passes its checks "
+                + "(galectl addresses); move it or its primary first, or set force to drain the rest", "force");
+        }
+
+        if (HasSuccessor(member.Id))
             return null;
         return new Problem(
             StatusCodes.Status409Conflict, "Refused",
             $"no other replica can serve the clients of {member.Address}; start, repair or undrain one, or set force to do it anyway",
             "force");
+    }
+
+    private bool WouldStay(FloatingDefinition floating, MemberId member)
+    {
+        (ClusterState state, FitnessView view) = (parts.Machine.State, fitness());
+        bool isLastResort = view.OfferOf(member, floating).Suitability == Suitability.LastResort;
+        Suitability needed = isLastResort ? Suitability.LastResort : Suitability.Passes;
+        IEnumerable<MemberId> others = view.Others.Keys.Append(view.Self).Except([member, .. state.DrainedMembers]);
+        return state.Addresses.GetValueOrDefault(State.Nodes.IpKey.Of(floating.Addresses[0]))?.Holder == member
+            && !others.Any(other => view.OfferOf(other, floating).Suitability >= needed);
     }
 
     private bool HasSuccessor(MemberId member)
@@ -86,8 +106,12 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
         text += IsRouted ? ", and withdraw its routes" : $", and hand over {string.Join(", ", held)}";
         if (!HasSuccessor(member.Id))
             text += " once another replica is ready";
+        if (ServiceAddresses.Floating(parts.Machine.State).Any(address => held.Contains(address.ToString())))
+            text += "; open connections to floating addresses would end";
         bool isCopied = parts.Machine.State.Addresses.Values.Any(a => a.Home == member.Id);
-        return isCopied ? text : $"{text}; open L4 connections would end, because it has no source_addresses that move";
+        return isCopied || parts.Machine.State.Services.IsEmpty
+            ? text
+            : $"{text}; open L4 connections would end, because it has no source_addresses that move";
     }
 
     /// <summary>Returns what is left to do at the end of the time; null if nothing is.</summary>

@@ -23,7 +23,7 @@ export function withHolder(address) {
 
 /** Nothing if the cluster assigns no address, as when routers or another program decide. */
 export function addressSection() {
-  const assigned = addresses.filter(({ epoch }) => epoch !== null);
+  const assigned = addresses.filter(({ epoch, floating }) => epoch !== null || floating);
   if (assigned.length === 0) return null;
   const holders = [...new Set(assigned.map((one) => one.holder_address ?? ""))].sort(compare);
   return h(
@@ -31,7 +31,7 @@ export function addressSection() {
     { key: "addresses", "aria-labelledby": "addresses" },
     h("h2", { id: "addresses" }, "Addresses"),
     table(
-      ["Held by", "Service addresses", "Source addresses"],
+      ["Held by", assigned.some((one) => one.floating) ? "Service and floating addresses" : "Service addresses", "Source addresses"],
       holders.map((holder) => row(holder, assigned.filter((one) => (one.holder_address ?? "") === holder))),
     ),
   );
@@ -50,13 +50,15 @@ function row(holder, held) {
 }
 
 /** @param {Address} address */
-function line({ address, services, source_of: home, holder, next }) {
+function line({ address, services, source_of: home, holder, next, floating, checks }) {
+  const failing = (checks ?? []).filter((check) => check.detail);
   const names = services.length > 5 ? `${services.length} services` : services.join(", ");
   return h(
     "p",
     { key: address },
     `${address} `,
-    h("small", null, home && home !== holder ? `for ${member(home)?.address ?? home}` : names),
+    h("small", null, home && home !== holder ? `for ${member(home)?.address ?? home}` : (floating ?? names)),
+    failing.map((check) => h("small", { key: check.replica }, ` · ${check.replica}: ${check.detail}`)),
     next && [" ", badge(`moves to ${member(next)?.address ?? next}`, "warn")],
   );
 }
