@@ -20,7 +20,7 @@ internal sealed class AccessApi(
         routes.Map(ApiEndpoints.CreateToken, CreateAsync);
         routes.Map(ApiEndpoints.RevokeToken, (request, name) => RunAsync(request, options => Revoke(name, options.Force)));
         routes.Map(ApiEndpoints.FinishSecurity, request => RunAsync(request, options => Finish(options.Force)));
-        routes.Map(ApiEndpoints.ReopenSecurity, request => RunAsync(request, _ => new SetSecuredBy("")));
+        routes.Map(ApiEndpoints.ReopenSecurity, request => RunAsync(request, options => Reopen(options.Force)));
     }
 
     private static Problem Refused(string detail, string? field = null) => new(StatusCodes.Status409Conflict, "Refused", detail, field);
@@ -69,10 +69,27 @@ internal sealed class AccessApi(
         return await runner.RunAsync(request, build);
     }
 
-    private RevokeToken Revoke(string name, bool force) => !force && NodesWith(name) is > 0 and var nodes
-        ? throw Refused(
-            $"the nodes that use the token ({nodes}) would lose their clients; restart them with another one, or set force", "force")
-        : new RevokeToken(name);
+    private RevokeToken Revoke(string name, bool force)
+    {
+        if (force)
+            return new RevokeToken(name);
+        if (NodesWith(name) is > 0 and var nodes)
+        {
+            throw Refused(
+                $"the nodes that use the token ({nodes}) would lose their clients; restart them with another one, or set force", "force");
+        }
+
+        return states.State.Access.Tokens.GetValueOrDefault(name)?.Role == TokenRecord.NodeRole && FindSilent() is { } silent
+            ? throw Refused($"nodes may use the token at replica {silent}, which does not report; try again later, or set force", "force")
+            : new RevokeToken(name);
+    }
+
+    /// <summary>A member that misses this entry would refuse the others once they have gone back.</summary>
+    private SetSecuredBy Reopen(bool force) => !force && states.State.Access.SecuredBy.Length > 0 && FindSilent() is { } silent
+        ? throw Refused($"replica {silent} cannot be reached, and would stay closed; start or remove it, or set force", "force")
+        : new SetSecuredBy("");
+
+    private string? FindSilent() => Reports().Skip(1).FirstOrDefault(member => member.Report is null).Address;
 
     private SetSecuredBy Finish(bool force)
     {

@@ -105,6 +105,22 @@ public sealed class TokenTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task RevokeAndReopen_WhileAMemberIsMissing_NeedForceIfTheyMayShutSomebodyOut()
+    {
+        await _lb.CreateAsync("a", "node");
+        await _lb.CreateAsync("b", "operator");
+        _lb.Api.Replica.Membership = _lb.Api.Replica.Membership.With(new(new(2), "10.98.2.2:9090", State.Log.MemberRole.Voter));
+        (await _lb.Api.SendAsync("POST", "security/finish?force=true")).Being(200);
+
+        (await _lb.Api.SendAsync("DELETE", "tokens/b")).Being(200);
+        foreach ((string method, string path) in new[] { ("DELETE", "tokens/a"), ("POST", "security/reopen") })
+        {
+            (await _lb.Api.SendAsync(method, path)).Being(409)["detail"].Should().Contain("replica 10.98.2.2:9090");
+            (await _lb.Api.SendAsync(method, $"{path}?force=true")).Being(200);
+        }
+    }
+
+    [Fact]
     public async Task Token_OfAnotherKey_IsAFinding()
     {
         await _lb.CreateAsync("ours", "node");
