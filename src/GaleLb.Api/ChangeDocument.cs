@@ -8,7 +8,7 @@ public sealed record ChangeDocument
     [OneOf("added", "changed", "removed")]
     public string Action { get; set; } = "";
 
-    [OneOf("service", "node", "source", "pool", "node_health")]
+    [OneOf("service", "node", "source", "pool", "floating", "node_health")]
     public string Kind { get; set; } = "";
 
     /// <summary>Empty for node_health.</summary>

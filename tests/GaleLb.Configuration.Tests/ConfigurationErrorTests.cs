@@ -215,6 +215,8 @@ public sealed class ConfigurationErrorTests
         { "health_check", "http", "'127.0.0.1:80'", "is not one; expected an address such as \"http://127.0.0.1:8080/health\"" },
         { "health_check", "http", "'ftp://127.0.0.1'", "is not one; expected an address such as" },
         { "health_check", "exec", "'/bin/true'", "\"/bin/true\" is a string; expected a program and its arguments" },
+        { "health_check", "unit", "'web*'", "\"web*\" is not one; expected the name of one systemd unit" },
+        { "health_check", "process", "'/bin/web'", "\"/bin/web\" is not one; expected the name of a process" },
         { "health_check", "exec", "[]", "[] names no program" },
         { "health_check", "exec", "['/bin/true', 1]", "[1]: 1 is an integer; expected text" },
         { "health_check", "interval", "'10ms'", "\"10ms\" is out of range; expected a duration from \"100ms\" to \"1h\"" },
@@ -252,7 +254,7 @@ public sealed class ConfigurationErrorTests
     [Fact]
     public void Tables_EveryKeyOfTheirSections_HasAWrongValue()
     {
-        string[] leftOut = ["local", "services", "services.check", "services.client_limits", "nodes", "pools"];
+        string[] leftOut = ["local", "services", "services.check", "services.client_limits", "nodes", "pools", "floating"];
 
         Tested(WrongLoadBalancerValues).Should().Contain(Keys(LoadBalancerSchema.Sections.Where(s => !leftOut.Contains(s.Name))));
         Tested(WrongNodeValues).Should().Contain(Keys(NodeSchema.Sections));

@@ -45,8 +45,8 @@ internal static class ConfigurationReference
         foreach (ConfigurationSection section in sections)
         {
             text.Append(section.Name.Length > 0 ? $"\n### `{section.Header}`\n" : "");
-            text.Append($"\n{Wrap(section.Description + DescribeShared(section.Keys))}\n");
-            text.Append("| Key | Expected | Default | Meaning |\n|---|---|---|---|\n");
+            text.Append($"\n{Wrap(section.Description + DescribeShared(section.Keys))}");
+            text.Append(section.Keys.Count > 0 ? "\n| Key | Expected | Default | Meaning |\n|---|---|---|---|\n" : "");
             foreach (ConfigurationKey key in section.Keys)
             {
                 string defaultText = key.HasLiteralDefault ? $"`{key.DefaultText}`" : key.DefaultText ?? "**required**";

@@ -446,7 +446,7 @@ public sealed class ConfigurationRuleTests
             "node.toml", "load_balancer.addresses = [{ ip = '10.0.0.1' }]\n[health_check]\nhttp = 'http://127.0.0.1/'\ntcp = 80\n"u8);
 
         result.Errors.Should().ContainSingle().Which.ToString().Should().Be(
-            "node.toml:3:8: health_check.http: cannot be combined with tcp; expected one of tcp, http and exec");
+            "node.toml:3:8: health_check.http: cannot be combined with tcp; expected one of tcp, http, exec, unit and process");
     }
 
     [Fact]

@@ -177,10 +177,13 @@ public sealed class SettingsWriterTests
     public void Write_EveryKeyOfTheSchema_IsWritten()
     {
         string text = SettingsWriter.Write(Sample.ToClusterSettings(), Sample);
-        string[] written = [.. SettingsEntries.Of(Sample.ToClusterSettings()).SelectMany(e => e.Keys.Select(k => $"{e.Section}.{k.Key}"))];
+        ClusterSettings all = Sample.ToClusterSettings() with { Floating = FloatingSectionsTests.Sample.Floating };
+        string[] written = [.. SettingsEntries.Of(all).SelectMany(e => e.Keys.Select(k => $"{e.Section}.{k.Key}"))];
 
         LoadBalancerSchema.Sections.Except(OwnSections.All).SelectMany(section => section.Keys.Select(key => $"{section.Name}.{key.Name}"))
-            .Except(written).Should().BeEquivalentTo("services.name", "nodes.name", "nodes.other_services", "pools.name");
+            .Except(written).Should().BeEquivalentTo(
+                "services.name", "nodes.name", "nodes.other_services", "pools.name", "floating.name",
+                "floating.exec", "floating.on_hold", "floating.on_release");
         text.Should().Contain("services = [\"cache\", \"web\"]\nother_services = [\"elsewhere\"]\n")
             .And.Contain("checks_timeout = \"1m30s\"");
     }

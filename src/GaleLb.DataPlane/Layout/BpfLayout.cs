@@ -906,7 +906,6 @@ public enum GaleLeaseFlag : uint
     Hidden = 128,
     /// <summary>not held, and without a link here. claimed_ns is the private MAC address of the holder</summary>
     Relayed = 512,
-
     /// <summary>a floating address. It is on the interface of its holder, also on a shared machine</summary>
     Floating = 1024,
 }

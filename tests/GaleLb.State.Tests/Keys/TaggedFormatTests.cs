@@ -57,7 +57,10 @@ public sealed class TaggedFormatTests
         BodyOf(new StageSettings(new(new(), []))).Should().Be("00");
         BodyOf(command).Should().Be($"02{one}00" + $"03{one}0000" + $"04{one}0000" + $"05{one}01007000000000" + "00");
         BodyOf(new StageSettings(Decode(Encode(command)))).Should().Be(BodyOf(command));
-        typeof(ClusterSettings).GetProperties().Count(p => p.CanWrite).Should().Be(5, "each property needs a field in DefinitionFormats");
+        typeof(ClusterSettings).GetProperties().Count(p => p.CanWrite).Should().Be(6, "each property needs a field in DefinitionFormats");
+        FloatingKeys.All.Stored.Select(key => $"{key.Tag} {key.Name}").Should().Equal(
+            "1 name", "2 addresses", "3 prefer", "4 failback", "5 unit", "6 process", "7 check", "8 if_all_fail", "9 start_time",
+            "10 programs", "11 program_timeout");
     }
 
     [Theory]

@@ -47,6 +47,8 @@ internal sealed class TextHistory
             history.Do(RestoreState.Of(Cluster.Bootstrapped().State, force: true));
         if (version >= StateVersions.Tokens)
             history.ChangeAccess();
+        if (version >= StateVersions.FloatingAddresses)
+            history.ReleaseFloating();
         return history._cluster.State;
     }
 
@@ -57,6 +59,13 @@ internal sealed class TextHistory
         Do(new SetSecuredBy("next"));
         Do(new SetSecuredBy(""));
         Do(RestoreState.Of(saved, force: true));
+    }
+
+    private void ReleaseFloating()
+    {
+        IPAddress address = IPAddress.Parse("192.0.2.234");
+        Do(new ApplySettings(_cluster.State.Baseline with { Floating = [new("front", [address])] }, [], Prune: false, Force: true));
+        Do(new AssignAddress(address, default, default, default, new(1)));
     }
 
     private void RenameServices()
