@@ -48,8 +48,8 @@ public sealed class AddressModuleTests : IAsyncLifetime
 
     [Theory]
     [InlineData(AddressFailover.None, false, false, "")]
-    [InlineData(AddressFailover.Arp, false, false, "AddressHolder")]
-    [InlineData(AddressFailover.Arp, true, false, "FlowSender AddressHolder")]
+    [InlineData(AddressFailover.Arp, false, false, "AddressHolder ProgramLink FloatingChecker")]
+    [InlineData(AddressFailover.Arp, true, false, "FlowSender AddressHolder ProgramLink FloatingChecker")]
     [InlineData(AddressFailover.Bgp, false, false, "AddressAnnouncer")]
     [InlineData(AddressFailover.Bgp, true, false, "FlowSender AddressHolder AddressAnnouncer")]
     [InlineData(AddressFailover.Bgp, false, true, "AddressHolder")]

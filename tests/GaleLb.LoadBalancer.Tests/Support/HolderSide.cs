@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.State;
@@ -36,9 +37,11 @@ internal sealed class HolderSide : IAsyncDisposable
         _network = new PeerNetwork(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
         CommandProposer proposer = new(Replica, _network, Machine, Time);
         Leader = new(Replica, Machine, proposer, Time, NullLogger<AddressLeader>.Instance);
+        Floating = new(identity.Endpoint.Address, () => Machine.State.Floating, () => DataPlane.LeaseClock, HolderLog);
         Holder = new AddressHolder(Replica, Machine, Leader, _network, DataPlane, () => IsReady, Time, HolderLog)
         {
             OnlySources = onlySources,
+            Floating = Floating,
             Sources = new SourceAddresses(SoleReplica.Id, [.. sources], IsMember, proposer, Time, Log),
         };
         ServiceDefinition service = new("vip", [Vip], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80);
@@ -55,6 +58,8 @@ internal sealed class HolderSide : IAsyncDisposable
     public MemoryDataPlane DataPlane { get; }
 
     public AddressLeader Leader { get; }
+
+    public FloatingHolder Floating { get; }
 
     public AddressHolder Holder { get; }
 
