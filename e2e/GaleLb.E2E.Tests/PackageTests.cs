@@ -44,6 +44,7 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
         [
             "/etc/gale-lb/lb.toml", "/usr/bin/gale-lb", "/usr/lib/sysctl.d/50-gale-lb.conf", "/usr/lib/systemd/system/gale-lb.service",
             "/usr/lib/systemd/system/gale-lb-pins.service", "/usr/lib/systemd/system/gale-lb-addresses.service",
+            "/usr/lib/systemd/system/gale-lb-programs.socket", "/usr/lib/systemd/system/gale-lb-programs.service",
             "/usr/lib/systemd/system/gale-lb-backup.service", "/usr/lib/systemd/system/gale-lb-backup.timer",
             "/usr/lib/sysusers.d/gale-lb.conf", "/usr/share/bash-completion/completions/gale-lb", "/usr/share/doc/gale-lb/changelog.gz",
             "/usr/share/doc/gale-lb/copyright", "/usr/share/gale-lb/monitoring/alerts.yml", "/usr/share/gale-lb/monitoring/grafana.json",

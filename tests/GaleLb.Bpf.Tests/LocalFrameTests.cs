@@ -119,6 +119,41 @@ public sealed class LocalFrameTests(PacketRig xdp, BehindXdpRig tc) : IClassFixt
             .Select(frame => tc.Run(GaleObject.TcHeld, [.. new byte[12], .. frame[12..]]).Verdict).Should().Equal(ofSyn, ofError);
     }
 
+    [RootTheory]
+    [InlineData(GaleLeaseFlag.Floating, 1ul, Drop)]
+    [InlineData(GaleLeaseFlag.Floating, ulong.MaxValue, Continue)]
+    [InlineData(GaleLeaseFlag.Floating | GaleLeaseFlag.Keep, 1ul, Continue)]
+    [InlineData(GaleLeaseFlag.Released, 0ul, Continue)]
+    [InlineData(GaleLeaseFlag.None, 1ul, Continue)]
+    public void Fence_DropsOnlyThisMachinesUseOfAFloatingAddressWithoutALease(GaleLeaseFlag flags, ulong until, uint verdict)
+    {
+        SetUp(tc, GaleConfigFlag.Leases);
+        foreach (bool ipv4 in new[] { true, false })
+        {
+            (IPEndPoint client, IPEndPoint server) = (World.Client(ipv4, 1), World.Vip(ipv4));
+            tc.Map("address_leases").Update(GaleAddress.From(server.Address), new GaleLease { UntilNs = until, Flags = flags });
+            byte[][] frames = [Segment(client, server), Segment(server, client), Announcement.Frame(server.Address, Own)];
+
+            frames.Select(frame => tc.Run(GaleObject.FenceIn, frame).Verdict).Should().Equal(verdict, Continue, Continue);
+            frames.Select(frame => tc.Run(GaleObject.FenceOut, frame).Verdict).Should().Equal(Continue, verdict, verdict);
+        }
+    }
+
+    [RootFact]
+    public void FloatingAddress_OnASharedMachine_IsLeftToTheKernel()
+    {
+        IPEndPoint server = new(World.VipFour.Address, 81);
+        SetUp(tc, GaleConfigFlag.Shared | GaleConfigFlag.Leases);
+        GaleLease held = new() { UntilNs = ulong.MaxValue, Flags = GaleLeaseFlag.Floating };
+        tc.Map("address_leases").Update(GaleAddress.From(server.Address), held);
+
+        new[] { Question(server.Address, Other), Segment(World.Client(ipv4: true, 1), server) }
+            .Select(frame => tc.Run(GaleObject.TcHeld, frame).Verdict).Should().Equal(Continue, Continue);
+    }
+
+    private static byte[] Segment(IPEndPoint from, IPEndPoint to) =>
+        [.. new byte[12], .. PacketBuilder.Build(from, to, PacketBuilder.Tcp, PacketBuilder.Ack)[12..]];
+
     private static void SetUp(PacketRig rig, GaleConfigFlag flags, params IPAddress[] own)
     {
         World.SetUp(rig, nodes: 1, _ => 0, flags: flags);

@@ -74,6 +74,9 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     /// <summary>Whether each replica has a session of its own. The kernel may divide the processors by sessions first.</summary>
     public bool HasSessions { get; init; }
 
+    /// <summary>Returns further environment variables of a replica, as NAME=VALUE.</summary>
+    public Func<int, IEnumerable<string>>? Variables { get; init; }
+
     /// <summary>Changes files or networks before the replicas start.</summary>
     public Func<Cluster, Task> Prepare { get; init; } = _ => Task.CompletedTask;
 
@@ -82,6 +85,7 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     /// <param name="binary">The path of the executable.</param>
     public ImmutableArray<string> ReplicaCommand(int replica, string binary) =>
     [
+        .. Variables is null ? [] : Variables(replica).Prepend("env"),
         .. HasSessions ? ["setsid"] : Array.Empty<string>(),
         .. HasPriority ? ["nice", "-n", "-10"] : Array.Empty<string>(),
         .. replica == AheadReplica ? ["unshare", "--time", "--monotonic", "86400", "--boottime", "86400"] : Array.Empty<string>(),

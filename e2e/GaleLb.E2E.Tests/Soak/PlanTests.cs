@@ -27,6 +27,7 @@ public sealed class PlanTests
         ["the servers speak neither TLS, DNS nor SQL; the guides have real ones"] = "security.secrets_directory services.check.verify "
             + "services.check.query services.check.query_type services.check.user services.check.database services.check.tls "
             + "services.check.login services.check.password_file services.check.ca_file services.check.cert_file services.check.key_file",
+        ["they forward nothing; FloatingTests and the guide for keepalived have their faults"] = "floating.",
         ["no event changes only the answer to a check"] =
             "services.check.drain_status services.check.fallback_port services.check.refusal_grace services.check.port_optional",
         ["no event changes a source of nodes or a group"] =
