@@ -91,7 +91,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         IServiceCheck check = settings switch
         {
             { Http: { } target } => new HttpServiceCheck(target, probe, _proxyPorts),
-            { IsOfMachine: true } => new MachineServiceCheck(settings),
+            { IsOfMachine: true } => new MachineServiceCheck(settings, new MachineProbe()),
             // Without ports, as with UDP services that have no check, the node counts as serving while it runs.
             _ => new PortServiceCheck(_ports, probe, _proxyPorts)
             {

@@ -30,9 +30,7 @@ public sealed class MachineProbeTests : IDisposable
     [InlineData("exit 1", "loaded", "Unreached systemd does not tell*")]
     public async Task Unit_AnswerOfSystemctl(string isActive, string load, string expected)
     {
-        // A file that this process has open for writing could not be run while another test forks.
-        string script = $"#!/bin/sh\nif [ \"$*\" = 'is-active -- web' ]; then {isActive}; else echo LoadState={load}; fi";
-        await CheckProgram.RunAsync(["sh", "-c", "echo \"$1\" >\"$0\"; chmod +x \"$0\"", $"{_folder}/systemctl", script], default);
+        await WriteSystemctlAsync($"if [ \"$*\" = 'is-active -- web' ]; then {isActive}; else echo LoadState={load}; fi");
 
         CheckResult result = await new MachineProbe(systemctl: $"{_folder}/systemctl").UnitAsync("web", CancellationToken.None);
 
@@ -44,10 +42,29 @@ public sealed class MachineProbeTests : IDisposable
         (await new MachineProbe(systemctl: $"{_folder}/none").UnitAsync("web", default)).Outcome.Should().Be(CheckOutcome.Unreached);
 
     [Fact]
+    public async Task Node_SystemdFallsSilent_KeepsAnActiveUnitForTenChecks()
+    {
+        await WriteSystemctlAsync("echo active");
+        MachineServiceCheck check = new(new() { Unit = "web" }, new(systemctl: $"{_folder}/systemctl"));
+        for (int i = 0; i <= 10; i++)
+        {
+            (await check.CheckAsync(default)).Detail.Should().BeEmpty();
+            File.Delete($"{_folder}/systemctl");
+        }
+
+        (await check.CheckAsync(default)).Detail.Should().Contain("cannot be run");
+    }
+
+    [Fact]
     public async Task Node_ProcessOrASignal_SaysWhatIsWrong()
     {
-        (await new MachineServiceCheck(new() { Process = "galelb-none" }).CheckAsync(default)).Detail.Should().Contain("named galelb-none");
-        (await new MachineServiceCheck(new() { Exec = ["/bin/sh", "-c", "false && /usr/bin/killall -0 x"] }).CheckAsync(default))
+        (await new MachineServiceCheck(new() { Process = "galelb-none" }, new()).CheckAsync(default))
+            .Detail.Should().Contain("named galelb-none");
+        (await new MachineServiceCheck(new() { Exec = ["/bin/sh", "-c", "false && /usr/bin/killall -0 x"] }, new()).CheckAsync(default))
             .Detail.Should().EndWith("so use process or unit in place of exec");
     }
+
+    /// <summary>A file that this process has open for writing could not be run while another test forks.</summary>
+    private Task<int> WriteSystemctlAsync(string script) => CheckProgram.RunAsync(
+        ["sh", "-c", "echo \"$1\" >\"$0\"; chmod +x \"$0\"", $"{_folder}/systemctl", $"#!/bin/sh\n{script}"], default);
 }

@@ -233,5 +233,5 @@ public sealed class ServiceChecksTests : IDisposable
     private static Task<ServiceReport> CheckAsync(IServiceCheck check) =>
         check.CheckAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60));
 
-    private static MachineServiceCheck Exec(string[] command) => new(new() { Exec = [.. command] });
+    private static MachineServiceCheck Exec(string[] command) => new(new() { Exec = [.. command] }, new());
 }
