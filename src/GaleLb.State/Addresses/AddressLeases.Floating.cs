@@ -75,7 +75,9 @@ public sealed partial class AddressLeases
         bool failsBack = floating.Failback && _canWrite && assigned?.Reason != AssignmentReason.Moved;
         MemberId[] candidates = [.. present.Where(m => Rate(m) >= (m == holder ? Suitability.Yields : Suitability.LastResort))];
         return candidates.Length == 0 ? MemberId.None : candidates.MaxBy(
-            m => (Rate(m), !_drained.Contains(m), m == next, m == holder && !failsBack, -OfferOf(m, floating).Position, m == holder));
+            m => (Rate(m), !_drained.Contains(m), m == next, Stays(m), -OfferOf(m, floating).Position, m == holder));
+
+        bool Stays(MemberId member) => member == holder && (!failsBack || Rate(member) != Suitability.Passes);
 
         Suitability Rate(MemberId member)
         {

@@ -176,6 +176,9 @@ public sealed partial class AddressLeases
             MemberId? chosen = floats ? ChooseFloatingHolder(state, key, present, now) : ChooseHolder(key, present, load, now);
             if (chosen is not { } to || (to.IsNone && !floats))
                 continue;
+            // Only the replica that an operator has named keeps a floating address against failback.
+            if (floats && present is { Next.IsNone: false })
+                reason = to == present.Next ? AssignmentReason.Moved : AssignmentReason.HandedOver;
             if (present is not null)
                 _closed[key] = (present.Epoch, reason);
             load[to] = load.GetValueOrDefault(to) + 1;

@@ -17,7 +17,7 @@ public enum Suitability : byte
     /// <summary>Its checks fail, but the address is to stay up.</summary>
     LastResort = 3,
 
-    /// <summary>Its server needs the address, and has failed when it last had it.</summary>
+    /// <summary>Its last check has failed, but not fall of them; or its server needs the address, and has failed with it.</summary>
     Retries = 4,
     Passes = 5,
 }

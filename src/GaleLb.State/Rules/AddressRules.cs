@@ -77,17 +77,22 @@ internal static class AddressRules
         if (present.IsSource && command.To != present.Home)
             return t.Conflict($"{command.Address} is the source address of {present.Home}, which needs it to open connections");
         MemberId next = command.To == present.Holder ? MemberId.None : command.To;
-        if (next == present.Next)
+        FloatingDefinition? floating = t.State.FindFloating(command.Address);
+        // A move to its holder keeps a floating address there.
+        AssignmentReason reason = floating is not null && next.IsNone ? AssignmentReason.Moved : present.Reason;
+        if (next == present.Next && reason == present.Reason)
         {
             return t.Ok(next.IsNone
                 ? new(TextCode.AlreadyHolds, $"{command.To}", $"{command.Address}")
                 : new(TextCode.AlreadyMoving, $"{command.Address}", $"{command.To}"));
         }
 
-        foreach (IpKey moved in t.State.FindFloating(command.Address)?.Addresses.Select(IpKey.Of) ?? [key])
+        foreach (IpKey moved in floating?.Addresses.Select(IpKey.Of) ?? [key])
         {
-            if (t.State.Addresses.GetValueOrDefault(moved) is { } one)
-                t.State = t.State with { Addresses = t.State.Addresses.SetItem(moved, one with { Next = next, LastChange = t.Index }) };
+            if (t.State.Addresses.GetValueOrDefault(moved) is not { } one)
+                continue;
+            one = one with { Next = next, Reason = reason, LastChange = t.Index };
+            t.State = t.State with { Addresses = t.State.Addresses.SetItem(moved, one) };
         }
 
         t.Record(

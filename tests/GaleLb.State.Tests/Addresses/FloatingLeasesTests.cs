@@ -101,6 +101,27 @@ public sealed class FloatingLeasesTests
     }
 
     [Fact]
+    public void Failback_ToAServerThatFailsToo_OrAfterAMoveToTheHolder_DoesNotHappen()
+    {
+        Run(Refuses, Passes, LastResort);
+        Run(Refuses, LastResort, LastResort).Should().Be(2);
+
+        _cluster.Apply(new MoveAddress(Front.Addresses[0], All[1]));
+
+        Run(Passes, Passes, Passes).Should().Be(2);
+    }
+
+    [Fact]
+    public void Move_WhoseTargetFails_PinsNoOtherReplica()
+    {
+        Run(Passes, Passes, Passes);
+        _cluster.Apply(new MoveAddress(Front.Addresses[0], All[0]));
+
+        Run(Refuses, Passes, Refuses).Should().Be(2);
+        Run(Passes, Passes, Passes).Should().Be(3);
+    }
+
+    [Fact]
     public void Drain_MovesTheSectionOnlyToAReplicaThatPasses()
     {
         Run(Passes, Passes, Passes);
