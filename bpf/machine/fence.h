@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
- * Ahead of all other filters, in both directions: drops the packets of a floating address for which this replica has no lease. Servers of
- * this machine have its connections, so it is not enough to stop ARP and new flows.
+ * Ahead of the other programs, in both directions: drops the packets of a floating address for which this replica has no lease. Servers
+ * of this machine have its connections, so it is not enough to stop ARP and new flows.
  */
 #ifndef GALELB_FENCE_H
 #define GALELB_FENCE_H
@@ -9,6 +9,9 @@
 #include "machine/neighbours.h"
 
 enum { FENCE_BYTES = ETH_HLEN + sizeof(struct ipv6hdr) };
+
+/* Longer than an address stays on its interface without gale-lb, with any failover_time. */
+#define FENCE_LIFETIME_NS 20000000000ull
 
 /* Reads an address of the network header, also on an interface without Ethernet. 0, or -1. */
 static __always_inline int fence_read(struct __sk_buff *skb, struct gale_address *address, int is_source)
@@ -51,8 +54,10 @@ static __always_inline int fence_ingress(struct __sk_buff *skb)
 
 	if (likely(!lease) || !settings || skb->pkt_type == PACKET_OTHERHOST)
 		return TC_ACT_UNSPEC;
+	if (skb->ifindex == lease_ifindex(settings, lease))
+		return TC_ACT_SHOT;
 	/* Once the address is gone, this machine may route packets from its other networks to the holder. */
-	return lease->until_ns || skb->ifindex == lease_ifindex(settings, lease) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
+	return lease->until_ns && bpf_ktime_get_boot_ns() < lease->until_ns + FENCE_LIFETIME_NS ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 }
 
 /* Sockets of IPv6, and NAT for containers, still send from an address after it has left the interface. */

@@ -130,8 +130,9 @@ public sealed class LocalFrameTests(PacketRig xdp, BehindXdpRig tc) : IClassFixt
         SetUp(tc, GaleConfigFlag.Leases);
         foreach (bool ipv4 in new[] { true, false })
         {
+            ulong end = until == 1 ? (ulong)BootClock.Now.Ticks * 100 : until;
             (IPEndPoint client, IPEndPoint server) = (World.Client(ipv4, 1), World.Vip(ipv4));
-            tc.Map("address_leases").Update(GaleAddress.From(server.Address), new GaleLease { UntilNs = until, Flags = flags });
+            tc.Map("address_leases").Update(GaleAddress.From(server.Address), new GaleLease { UntilNs = end, Flags = flags });
             byte[][] frames = [Segment(client, server), Segment(server, client), Announcement.Frame(server.Address, Own)];
 
             frames.Select(frame => tc.Run(GaleObject.FenceIn, frame).Verdict).Should().Equal(verdict, Continue, Continue);
