@@ -72,6 +72,20 @@ public sealed class SecurityChangeTests : IAsyncLifetime
         (await FinishAsync()).Being(409)["detail"].Should().Contain($"replica 10.98.2.2:9090 {words}");
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Api_DuringAChange_TakesPlainCallsUnlessOnlyTheKeyHasOpenedIt(bool isOpenedByKey)
+    {
+        await using ApiHarness api =
+            await ApiHarness.StartAsync(new(), tls: _lb.Module(FromPlain).Tls, setup: new() { IsOpenedByKey = isOpenedByKey });
+        using HttpClient plain = new(new SocketsHttpHandler { UseProxy = false });
+
+        Exception? failure = await Record.ExceptionAsync(() => plain.GetStringAsync($"http://127.0.0.1:{api.Address.Port}/healthz"));
+
+        (failure?.GetType()).Should().Be(isOpenedByKey ? typeof(HttpRequestException) : null);
+    }
+
     [Fact]
     public async Task TokenOfTheFormerKey_WorksUntilTheEnd()
     {

@@ -97,6 +97,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             Refusals = Refusals,
             Certificate = () => Certificate,
             Fitness = () => Fitness,
+            IsOpenedByKey = setup.IsOpenedByKey,
             Findings = () => Findings,
             Handshakes = () => [(new("default", null, "node-1"), new(Begun: 3, Answered: 2, Completed: 1))],
             IsStopping = () => IsStopping,
@@ -312,7 +313,7 @@ internal sealed class ApiHarness : IAsyncDisposable
 internal sealed record ReplicaSetup(
     bool IsBootstrapped = true, bool IsWitness = false, bool RoutesAddresses = false, string? DataDirectory = null,
     AddressFailover Failover = AddressFailover.None, int KeptConnections = 4096,
-    SecurityModule? Security = null);
+    SecurityModule? Security = null, bool IsOpenedByKey = false);
 
 /// <summary>An answer of the API. <paramref name="Json"/> is always an object.</summary>
 internal sealed record ApiAnswer(int Status, string? ETag, TimeSpan? RetryAfter, JsonElement Json)
