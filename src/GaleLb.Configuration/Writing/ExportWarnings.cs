@@ -3,7 +3,7 @@ using GaleLb.State.Commands;
 
 namespace GaleLb.Configuration.Writing;
 
-/// <summary>Says what an export is too large for.</summary>
+/// <summary>Says what an export lacks, or is too large for.</summary>
 public static class ExportWarnings
 {
     /// <summary>Begins the line of an export that has the warning.</summary>
@@ -25,6 +25,14 @@ public static class ExportWarnings
                 + $"version {state.StateVersion}. Only galectl backup saves them whole.";
         }
 
-        return group.Length == 0 && exportBytes > ConfigurationFile.BytesMax ? TooLargeForReplicas : null;
+        if (group.Length > 0)
+        {
+            return null;
+        }
+
+        string? programs = state.Floating.Any(floating => floating.HasPrograms)
+            ? "exports lack exec, on_hold and on_release of [[floating]]. Copy them from the present lb.toml before you replace that."
+            : null;
+        return exportBytes > ConfigurationFile.BytesMax ? TooLargeForReplicas : programs;
     }
 }

@@ -30,6 +30,18 @@ internal static class AddressFindings
         }),
     ];
 
+    /// <summary>Finds what does not fit floating addresses on this machine.</summary>
+    public static IEnumerable<Finding> OfMachine(ClusterState state, bool hasSmallFlowTable, Local.MachineView machine)
+    {
+        if (hasSmallFlowTable && !state.Services.IsEmpty)
+            yield return new(FindingCode.FlowTableSmall, "the flow table has room for only a few thousand connections");
+        foreach (System.Net.IPAddress address in ServiceAddresses.Floating(state))
+        {
+            if (machine.Interfaces.FirstOrDefault(one => one.Has(address)) is { } found)
+                yield return new(FindingCode.FloatingConfigured, $"another program has put it on {found.Name}") { Subject = $"{address}" };
+        }
+    }
+
     internal static string List(IEnumerable<string> names) => Finding.Some(names, NamesMax);
 
     private static string? Unreached(FitnessView fitness)

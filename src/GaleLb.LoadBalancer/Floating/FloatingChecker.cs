@@ -55,7 +55,7 @@ internal sealed class FloatingChecker(
     {
         FloatingDefinition floating = check.Definition;
         TimeSpan timeout = TimeSpan.FromMilliseconds(floating.CheckInForce.TimeoutMs);
-        CheckResult result = CheckResult.Passed;
+        MachineResult result = new(CheckOutcome.Passed, "");
         try
         {
             if (floating.CheckInForce.Port != 0 && check.IsOfServer)
@@ -75,7 +75,7 @@ internal sealed class FloatingChecker(
             holder.Record(check, result);
     }
 
-    private async Task<CheckResult> ProbeAsync(FloatingDefinition floating, TimeSpan timeout, CancellationToken stop)
+    private async Task<MachineResult> ProbeAsync(FloatingDefinition floating, TimeSpan timeout, CancellationToken stop)
     {
         ServiceCheck check = floating.CheckInForce;
         if (probe.Secrets.FindFault(check) is { } fault)
@@ -84,9 +84,9 @@ internal sealed class FloatingChecker(
         IPEndPoint server = new(floating.StartsWithAddress ? floating.Addresses[0] : own, check.Port);
         CheckResult result = await probe.RunAsync(new(check, server), limit.Token);
         if (result.Outcome == CheckOutcome.Passed)
-            return result;
+            return new(CheckOutcome.Passed, "");
         // No network lies in between, so silence is a failure. A full database, or one that refuses the login, shows no role.
         bool isBlocked = result.Login is LoginOutcome.Full or LoginOutcome.Refused;
-        return result with { Outcome = isBlocked ? CheckOutcome.Unreached : CheckOutcome.Failed };
+        return new(isBlocked ? CheckOutcome.Unreached : CheckOutcome.Failed, result.Detail);
     }
 }

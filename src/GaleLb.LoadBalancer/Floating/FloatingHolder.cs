@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.Checks;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.State.Addresses;
@@ -38,15 +37,7 @@ internal sealed class FloatingHolder(IPAddress own, Func<ImmutableArray<Floating
     }
 
     /// <summary>Lets the runner read its file again.</summary>
-    public void ReloadPrograms()
-    {
-        lock (_gate)
-        {
-            Reload = $"{Guid.NewGuid()}";
-            foreach (FloatingSection section in _sections.Where(one => one.Definition.HasPrograms))
-                section.DoubtChecks();
-        }
-    }
+    public void ReloadPrograms() => Reload = $"{Guid.NewGuid()}";
 
     /// <summary>Returns the offers for the next lease request. The object is the same until they change.</summary>
     public ImmutableSortedDictionary<string, FloatingOffer> Offer(bool isReady, bool isStopping)
@@ -56,8 +47,9 @@ internal sealed class FloatingHolder(IPAddress own, Func<ImmutableArray<Floating
             foreach (FloatingSection section in Sections())
             {
                 (string name, ImmutableArray<IPAddress> prefer) = (section.Definition.Name, section.Definition.Prefer);
+                section.NoticePause(clock());
                 (Suitability suitability, string detail) = section.Judge(clock());
-                if (isStopping && section.Tenure is { HasPrograms: true })
+                if (isStopping && (section.Definition.HasPrograms || section.Tenure is { HasPrograms: true }))
                     (suitability, detail) = (Suitability.Refuses, "the replica stops");
                 else if ((isStopping || !isReady) && suitability != Suitability.Refuses)
                     (suitability, detail) = (Suitability.Yields, "the replica is not ready");
@@ -116,7 +108,7 @@ internal sealed class FloatingHolder(IPAddress own, Func<ImmutableArray<Floating
             return Find(name)?.PlanCheck(clock());
     }
 
-    public void Record(FloatingCheck check, CheckResult result)
+    public void Record(FloatingCheck check, MachineResult result)
     {
         lock (_gate)
         {
@@ -198,11 +190,15 @@ internal sealed class FloatingHolder(IPAddress own, Func<ImmutableArray<Floating
 
     private void Replace(ImmutableArray<FloatingDefinition> present)
     {
-        _sections = [.. present.Select(one => Array.Find(_sections, section => section.Definition.Name == one.Name) ?? new(one))];
+        FloatingSection[] gone = [.. _sections.ExceptBy(present.Select(one => one.Name), section => section.Definition.Name)];
+        _sections = [.. present.Select(Continue)];
         foreach ((FloatingSection section, FloatingDefinition definition) in _sections.Zip(present))
             section.Follow(definition);
         _offers = _offers.RemoveRange(_offers.Keys.Except(present.Select(one => one.Name)));
         _defined = present;
         ReloadPrograms();
+
+        FloatingSection Continue(FloatingDefinition one) => Array.Find(_sections, section => section.Definition.Name == one.Name)
+            ?? Array.Find(gone, renamed => renamed.Definition.Addresses.SequenceEqual(one.Addresses)) ?? new(one);
     }
 }

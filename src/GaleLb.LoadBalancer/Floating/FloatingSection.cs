@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Checks;
+using GaleLb.LoadBalancer.Programs;
 using GaleLb.State.Addresses;
 
 namespace GaleLb.LoadBalancer.Floating;
@@ -25,8 +26,9 @@ internal sealed class Tenure(ulong epoch, TimeSpan since)
 }
 
 /// <summary>What one run of the checks is about.</summary>
+/// <param name="Generation">Changes when results that are on their way must not count.</param>
 /// <param name="IsOfServer">False only to find out whether the programs could run, because the server lacks its address.</param>
-internal sealed record FloatingCheck(FloatingDefinition Definition, Tenure? Tenure, bool IsOfServer);
+internal sealed record FloatingCheck(FloatingDefinition Definition, Tenure? Tenure, int Generation, bool IsOfServer);
 
 /// <summary>Turns this replica's results for one section of floating addresses into its offer. Pure, and not thread-safe.</summary>
 internal sealed class FloatingSection(FloatingDefinition definition)
@@ -47,28 +49,40 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     private bool _isOnTrial;
     private string _failure = "";
     private (string Reason, TimeSpan Since)? _obstacle;
-    private TimeSpan? _failedAt;
+    private TimeSpan? _failedAt, _awakeAt;
+    private int _generation;
+    private MachineResult? _ofFile;
 
     public FloatingDefinition Definition { get; private set; } = definition;
 
     public Tenure? Tenure { get; private set; }
 
-    /// <summary>Why the checks say nothing about the server; null if they do.</summary>
+    /// <summary>Why the checks say nothing about the server, or will not after a restart; null if they do.</summary>
     public string? Doubt => _obstacle?.Reason
-        ?? (_isOnTrial && _passes == false ? $"the checks have not passed since they were changed: {_failure}" : null);
+        ?? (_isOnTrial && _passes == false ? $"the checks have not passed since they were changed: {_failure}" : _ofFile?.FileFault);
 
     public void Follow(FloatingDefinition next)
     {
         if (ChecksOf(next) != ChecksOf(Definition))
             DoubtChecks();
         Definition = next;
+        _ofFile = next.HasPrograms ? _ofFile : null;
 
         static (string, string, string, bool) ChecksOf(FloatingDefinition one) =>
             (one.CheckInForce.ToString(), one.Unit, one.Process, one.StartsWithAddress);
     }
 
-    /// <summary>Called when the checks may have changed.</summary>
-    public void DoubtChecks() => _isOnTrial |= Tenure is not null && _passes == true;
+    /// <summary>Called with each lease request. Results from before a pause of this process must not draw the address back.</summary>
+    public void NoticePause(TimeSpan now)
+    {
+        if (now > _awakeAt + FloatingDefinition.Grace && !(Tenure?.Until + FloatingDefinition.Grace >= now))
+        {
+            Forget();
+            _generation++;
+        }
+
+        _awakeAt = now;
+    }
 
     /// <param name="held">The leases of the section's addresses that this replica uses. They may have expired.</param>
     public void Hold(IReadOnlyList<HeldAddress> held, TimeSpan now)
@@ -84,14 +98,21 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     }
 
     public FloatingCheck PlanCheck(TimeSpan now) => Definition.StartsWithAddress
-        ? new(Definition, Tenure, Tenure is { LeavesSince: null } tenure && tenure.Until >= now)
-        : new(Definition, null, IsOfServer: true);
+        ? new(Definition, Tenure, _generation, Tenure is { LeavesSince: null } tenure && tenure.Until >= now)
+        : new(Definition, null, _generation, IsOfServer: true);
 
     /// <param name="result"><see cref="CheckOutcome.Unreached"/> if a check could not run.</param>
-    public void Record(FloatingCheck check, CheckResult result, TimeSpan now)
+    public void Record(FloatingCheck check, MachineResult result, TimeSpan now)
     {
         if (check != PlanCheck(now))
             return;
+        if (result.Exec is not null)
+        {
+            if (result.Exec != (_ofFile?.Exec ?? ""))
+                DoubtChecks();
+            _ofFile = result;
+        }
+
         _hasResult = true;
         _obstacle = result.Outcome == CheckOutcome.Unreached ? (result.Detail, _obstacle?.Since ?? now) : null;
         if (_obstacle is not null || !check.IsOfServer)
@@ -118,8 +139,11 @@ internal sealed class FloatingSection(FloatingDefinition definition)
             return (now < since + ObstacleTime ? Suitability.Unknown : WithoutEvidence(), reason);
         if (Definition.StartsWithAddress && Tenure is null && _failedAt is { } failedAt)
             return (now < failedAt + RetryTime ? Suitability.Refuses : Suitability.Retries, _failure);
-        if (_passes != false || (Definition.StartsWithAddress && Tenure is null))
+        if (Definition.StartsWithAddress && Tenure is null)
             return (Suitability.Passes, "");
+        // A fault counts against a candidate at once, so that no address fails back to a server that is about to fail.
+        if (_passes != false)
+            return Tenure is null && _streak > 0 ? (Suitability.Retries, _failure) : (Suitability.Passes, "");
         if (_isOnTrial)
             return (WithoutEvidence(), _failure);
         return (Definition.StaysIfAllFail ? Suitability.LastResort : Suitability.Refuses, _failure);
@@ -128,15 +152,25 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     /// <summary>A holder gives way only to a server that is known to work. None that needs the address is.</summary>
     private Suitability WithoutEvidence() => (Tenure, Definition) switch
     {
-        (not null, { StartsWithAddress: true }) => Suitability.Unknown,
+        (not null, { StartsWithAddress: true }) when _passes == true || _isOnTrial => Suitability.Unknown,
         (not null, { StaysIfAllFail: true }) => Suitability.LastResort,
         _ => Suitability.Yields,
     };
 
+    private void DoubtChecks()
+    {
+        if (Tenure is null)
+            Forget();
+        else
+            _isOnTrial |= _passes == true && _streak == 0;
+    }
+
+    private void Forget() => (_hasResult, _passes, _streak) = (false, null, 0);
+
     private Tenure Begin(ulong epoch, TimeSpan now)
     {
-        // Without a result, the address was in use before this section existed.
-        _isOnTrial = !_hasResult;
+        // The address was in use before this section had its first result.
+        _isOnTrial = !_hasResult && _generation == 0;
         if (Definition.StartsWithAddress)
             _passes = null;
         return new Tenure(epoch, now);

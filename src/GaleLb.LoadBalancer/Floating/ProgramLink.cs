@@ -14,18 +14,17 @@ internal sealed class ProgramLink(FloatingHolder holder, string directory, TimeP
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
 
     private ProgramConnection? _connection;
-    private bool _isIdle, _hasFailed;
+    private bool _isIdle;
+    private long _failures;
 
-    public async Task<CheckResult> CheckAsync(MachineCheck check, CancellationToken stop)
+    public async Task<MachineResult> CheckAsync(MachineCheck check, CancellationToken stop)
     {
         // The unit and the program each have the timeout.
         using TimeLimit limit = new((2 * check.Timeout) + AnswerTimeout, Time, stop);
         try
         {
             using ProgramConnection connection = await ProgramConnection.OpenAsync(directory, limit.Token);
-            MachineResult result =
-                await connection.AskAsync(new(holder.Reload, null, check), ProgramJson.Default.MachineResult, limit.Token);
-            return new(result.Outcome, result.Detail);
+            return await connection.AskAsync(new(holder.Reload, null, check), ProgramJson.Default.MachineResult, limit.Token);
         }
         catch (Exception error) when (ProgramConnection.IsFailure(error) || error is OperationCanceledException)
         {
@@ -54,14 +53,15 @@ internal sealed class ProgramLink(FloatingHolder holder, string directory, TimeP
             _connection ??= await ProgramConnection.OpenAsync(directory, stop);
             ProgramStatus status = await _connection.AskAsync(new(holder.Reload, holds, null), ProgramJson.Default.ProgramStatus, stop);
             holder.Follow(holds, status);
-            (_isIdle, _hasFailed) = (holds.Length + status.Unreleased.Length + status.Failures.Count == 0, false);
+            (_isIdle, _failures) = (holds.Length + status.Unreleased.Length + status.Failures.Count == 0, 0);
         }
         catch (Exception error) when (ProgramConnection.IsFailure(error))
         {
-            if (!_hasFailed)
+            // The first failure may only show that the runner has restarted.
+            if (++_failures == 2)
                 Log.LogWarning("{Failure}", Describe(error));
             _connection?.Dispose();
-            (_connection, _hasFailed) = (null, true);
+            _connection = null;
         }
     }
 

@@ -167,12 +167,12 @@ internal sealed class AddressModule : IAsyncDisposable
     internal IEnumerable<PeriodicWork> Parts =>
         new PeriodicWork?[] { _fitness, _withdrawals, _sender, _holder, _announcer, Idle, _programs, _checker }.OfType<PeriodicWork>();
 
-    public IEnumerable<Finding> ReadFloatingFindings()
-    {
-        bool lacksRoom = _cluster.File.Started.HasSmallFlowTable && _plane.Forwards && !_cluster.Machine.State.Services.IsEmpty;
-        string? small = lacksRoom ? $"the flow table has room for only {_plane.Options.EstablishedFlows} connections" : null;
-        return [.. Floating?.ReadFindings() ?? [], .. Finding.Each(FindingCode.FlowTableSmall, small)];
-    }
+    public IEnumerable<Finding> ReadFloatingFindings() => Floating is null ? [] :
+    [
+        .. Floating.ReadFindings(),
+        .. AddressFindings.OfMachine(
+            _cluster.Machine.State, _cluster.File.Started.HasSmallFlowTable, _cluster.PeerHandshake.LocalMachine()),
+    ];
 
     public void Start()
     {

@@ -63,17 +63,21 @@ internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> 
     /// <summary>
     /// Without the addresses of failover that an earlier process may have left here for some seconds. Those have no subnet.
     /// </summary>
+    /// <param name="floating">Those of them that keepalived may still have, beside the machine's own address.</param>
     /// <exception cref="StartException">One of them is this machine's own address.</exception>
-    public LocalInterface Without(IReadOnlyCollection<IPAddress> moving)
+    public LocalInterface Without(IReadOnlyCollection<IPAddress> moving, params IEnumerable<IPAddress> floating)
     {
-        if (Addresses.FirstOrDefault(a => a.HasSubnet && moving.Contains(a.Address)) is { Address: { } own })
+        ImmutableArray<LocalAddress> others = [.. Addresses.ExceptBy(moving, a => a.Address)];
+        IEnumerable<IPAddress> forbidden =
+            moving.Except(floating.Where(one => others.Any(a => a.Address.AddressFamily == one.AddressFamily)));
+        if (Addresses.FirstOrDefault(a => a.HasSubnet && forbidden.Contains(a.Address)) is { Address: { } own })
         {
             throw new StartException(
                 $"{own} is configured on {Name}, but with failover other replicas use it too; remove it there, or name an address that "
                 + "belongs to no machine.");
         }
 
-        return this with { Addresses = [.. Addresses.ExceptBy(moving, a => a.Address)] };
+        return this with { Addresses = others };
     }
 
     public bool Has(IPAddress address) => Addresses.Any(a => a.Address.Equals(address));

@@ -47,6 +47,9 @@ internal static class FindingCode
         "floating_unchecked", Risk, Replica, "the checks of a floating address cannot run, or have not passed since a change", seconds: 5);
     public static readonly string FloatingProgramFailed = Define(
         "floating_program_failed", Risk, Replica, "the last `on_hold` or `on_release` has failed", "See journalctl -u gale-lb-programs");
+    public static readonly string FloatingConfigured = Define(
+        "floating_configured", Risk, Replica, "another program has put a floating address on a replica's interface",
+        "Stop keepalived, or take the address out of the machine's network configuration");
     public static readonly string FlowTableSmall = Define(
         "flow_table_small", Risk, Replica, "a replica that has started only for floating addresses has services",
         "Put the services, or services = [], into its file, and restart it");

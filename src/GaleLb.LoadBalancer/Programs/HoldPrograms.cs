@@ -13,6 +13,9 @@ internal sealed class HoldPrograms(
 {
     public static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How much longer a new process waits for the replica to connect.</summary>
+    private const int ResumeTicks = 40;
+
     /// <summary>The grace is counted in ticks, so that a pause of this process, with a renewal unread, stops no server.</summary>
     private static readonly int GraceTicks = (int)(FloatingDefinition.Grace / TickInterval);
 
@@ -31,7 +34,7 @@ internal sealed class HoldPrograms(
             foreach (StartedHold started in saved)
             {
                 _started[started.Hold.Name] = started;
-                _wanted[started.Hold.Name] = (started.Hold with { Until = TimeSpan.Zero }, 0);
+                _wanted[started.Hold.Name] = (started.Hold with { Until = TimeSpan.Zero }, -ResumeTicks);
             }
         }
     }
@@ -68,8 +71,23 @@ internal sealed class HoldPrograms(
         Tick();
     }
 
+    /// <summary>A section that gets another name keeps its server running.</summary>
+    private void FollowRenames()
+    {
+        foreach (StartedHold former in _started.Values.Where(one => one.Stage == HoldStage.Held).ToArray())
+        {
+            Hold? same = _wanted.Values.Select(one => one.Hold)
+                .FirstOrDefault(hold => hold.Epoch == former.Hold.Epoch && hold.Addresses.SequenceEqual(former.Hold.Addresses));
+            if (same is null || _started.ContainsKey(same.Name))
+                continue;
+            _started.Remove(former.Hold.Name);
+            Store(former with { Hold = same });
+        }
+    }
+
     private void Advance()
     {
+        FollowRenames();
         foreach (string name in _started.Keys.Union(_wanted.Keys).ToArray())
         {
             while (Step(name))
@@ -101,7 +119,7 @@ internal sealed class HoldPrograms(
 
     private bool Start(Hold hold)
     {
-        // After a rename, on_release of the former name must not stop what this section starts.
+        // on_release of the section that had an address before must not stop what this one starts.
         bool awaitsRelease = _started.Values.Any(one => one.Hold.Name != hold.Name && one.Hold.Addresses.Intersect(hold.Addresses).Any());
         if (hold.Until < clock() || awaitsRelease || find(hold.Name) is not { } programs)
             return false;

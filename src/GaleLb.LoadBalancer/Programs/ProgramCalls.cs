@@ -1,5 +1,8 @@
+using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
 using GaleLb.Checks;
 using GaleLb.Configuration;
 using GaleLb.Executable;
@@ -10,19 +13,21 @@ namespace GaleLb.LoadBalancer.Programs;
 internal sealed class ProgramCalls(ProgramFile file, MachineProbe probe, TimeProvider time, ILogger log)
 {
     /// <summary>Returns the first result that is no pass.</summary>
-    public async Task<CheckResult> CheckAsync(MachineCheck check, CancellationToken stop)
+    public async Task<MachineResult> CheckAsync(MachineCheck check, CancellationToken stop)
     {
         CheckResult result = check.Process.Length > 0 ? probe.FindProcess(check.Process) : CheckResult.Passed;
         // systemd is slow on all machines during a daemon-reload, which says nothing about the unit.
         if (result == CheckResult.Passed && check.Unit.Length > 0)
             result = await WithinAsync("systemctl", CheckOutcome.Unreached, limit => probe.UnitAsync(check.Unit, limit));
-        if (result != CheckResult.Passed || !check.HasPrograms)
-            return result;
-        if (file.FindFault(check.Name) is { } fault)
+        if (!check.HasPrograms)
+            return new(result.Outcome, result.Detail);
+        ImmutableArray<string> exec = file.Find(check.Name)?.Exec ?? [];
+        if (result == CheckResult.Passed && file.FindFault(check.Name) is { } fault)
             return new(CheckOutcome.Unreached, fault);
-        return check.RunsExec && file.Find(check.Name) is { Exec: [var path, ..] exec }
-            ? await WithinAsync(path, CheckOutcome.Failed, limit => MachineProbe.ExecAsync(exec, limit))
-            : result;
+        if (result == CheckResult.Passed && check.RunsExec && !exec.IsEmpty)
+            result = await WithinAsync(exec[0], CheckOutcome.Failed, limit => MachineProbe.ExecAsync(exec, limit));
+        string digest = exec.IsEmpty ? "" : Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', exec))));
+        return new(result.Outcome, result.Detail, digest, file.Fault);
 
         async Task<CheckResult> WithinAsync(string program, CheckOutcome ifLate, Func<CancellationToken, Task<CheckResult>> run)
         {

@@ -11,6 +11,9 @@ internal sealed class ProgramFile(string path, ILogger log)
     private ImmutableArray<FloatingPrograms> _programs = [];
     private string? _reload, _fault;
 
+    /// <summary>Why some programs are those of an earlier version of the file; null if none are.</summary>
+    public string? Fault => Volatile.Read(ref _fault) is { } fault ? $"the former programs stay only until a restart: {fault}" : null;
+
     /// <param name="reload">See <see cref="ProgramRequest.Reload"/>.</param>
     public void Follow(string reload)
     {
@@ -40,17 +43,25 @@ internal sealed class ProgramFile(string path, ILogger log)
     private static string? FindFaultOfProgram(string program) => TrustedPath.FindFault(program)
         ?? (Runtime.FileStatus.Of(program).Permissions.HasFlag(UnixFileMode.UserExecute) ? null : $"{program} is not executable");
 
+    /// <summary>An export in place of the file says that a section has programs, but lacks them.</summary>
+    private string? Take(LoadBalancerOptions options)
+    {
+        IEnumerable<string> expected = options.Floating.Where(one => one.HasPrograms).Select(one => one.Name);
+        string[] lacking = [.. expected.Except(options.Programs.Select(one => one.Name))];
+        _programs = [.. options.Programs, .. _programs.Where(former => lacking.Contains(former.Name))];
+        return lacking is [var name, ..] ? $"{path} names no programs for {name}; add them" : null;
+    }
+
     private void Read()
     {
         _fault = TrustedPath.FindFault(path);
         if (_fault is null)
         {
             ConfigurationResult<LoadBalancerOptions> result = ConfigurationFile.LoadLoadBalancer(path);
-            _programs = result.Options?.Programs ?? _programs;
-            _fault = result.Errors is [var first, ..] ? first.ToString() : null;
+            _fault = result.Options is { } options ? Take(options) : result.Errors[0].ToString();
         }
 
         if (_fault is not null)
-            log.LogWarning("No programs are taken from the file: {Reason}", _fault);
+            log.LogWarning("The former programs stay: {Reason}", _fault);
     }
 }

@@ -16,7 +16,9 @@ internal sealed record Hold(string Name, ulong Epoch, string[] Addresses, TimeSp
 internal sealed record MachineCheck(string Name, string Unit, string Process, bool HasPrograms, bool RunsExec, TimeSpan Timeout);
 
 /// <summary>The answer to a <see cref="MachineCheck"/>.</summary>
-internal sealed record MachineResult(CheckOutcome Outcome, string Detail);
+/// <param name="Exec">A digest of that key, which is empty without it; null if the file was not needed.</param>
+/// <param name="FileFault">Why the programs are those of an earlier version of the file.</param>
+internal sealed record MachineResult(CheckOutcome Outcome, string Detail, string? Exec = null, string? FileFault = null);
 
 /// <summary>The answer to a list of holds.</summary>
 /// <param name="Unreleased">The sections whose on_release has yet to end.</param>

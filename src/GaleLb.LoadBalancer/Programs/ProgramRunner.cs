@@ -44,7 +44,8 @@ internal sealed partial class ProgramRunner
         if (File.Exists(StoredPath))
             _holds.Resume(JsonSerializer.Deserialize(File.ReadAllText(StoredPath), ProgramJson.Default.StartedHoldArray) ?? []);
         using Socket listener = TakeSocketOfSystemd() ?? Listen();
-        await using ITimer ticks = _time.CreateTimer(_ => _holds.Tick(), null, HoldPrograms.TickInterval, HoldPrograms.TickInterval);
+        using PeriodicTimer timer = new(HoldPrograms.TickInterval, _time);
+        _ = TickAsync(timer);
         try
         {
             while (true)
@@ -86,6 +87,13 @@ internal sealed partial class ProgramRunner
     [LibraryImport("libc")]
     private static partial int fcntl(int descriptor, int command, int argument);
 
+    /// <summary>Ticks that are missed do not follow in a burst.</summary>
+    private async Task TickAsync(PeriodicTimer timer)
+    {
+        while (await timer.WaitForNextTickAsync())
+            _holds.Tick();
+    }
+
     private Socket Listen()
     {
         string path = ProgramConnection.SocketIn(_directory);
@@ -120,8 +128,7 @@ internal sealed partial class ProgramRunner
                 await connection.SendAsync(_holds.Follow(holds), ProgramJson.Default.ProgramStatus, stop);
                 break;
             case { Check: { } check } when IsValid(check):
-                CheckResult result = await _calls.CheckAsync(check, stop);
-                await connection.SendAsync(new(result.Outcome, result.Detail), ProgramJson.Default.MachineResult, stop);
+                await connection.SendAsync(await _calls.CheckAsync(check, stop), ProgramJson.Default.MachineResult, stop);
                 break;
             default:
                 throw new InvalidDataException("it has neither valid holds nor a valid check");

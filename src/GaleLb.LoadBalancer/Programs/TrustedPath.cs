@@ -35,8 +35,8 @@ internal static class TrustedPath
                 return Walk(Path.Combine([directory, new FileInfo(part).LinkTarget ?? "", .. names[(i + 1)..]]), self);
             // In a sticky directory, nobody can replace what belongs to root.
             bool isSticky = i < names.Length - 1 && status.Permissions.HasFlag(UnixFileMode.StickyBit);
-            UnixFileMode others = UnixFileMode.OtherWrite | (status.Group == 0 ? UnixFileMode.None : UnixFileMode.GroupWrite);
-            if ((status.Permissions & others) != 0 && !isSticky)
+            // The bits of the group are also the mask of an ACL.
+            if ((status.Permissions & (UnixFileMode.OtherWrite | UnixFileMode.GroupWrite)) != 0 && !isSticky)
                 return $"others than root can write to {part}, and programs run as root; correct it with chmod go-w";
             directory = part;
         }

@@ -14,9 +14,6 @@ internal readonly partial struct FileStatus
     [field: FieldOffset(20)]
     public uint User { get; }
 
-    [field: FieldOffset(24)]
-    public uint Group { get; }
-
     public UnixFileMode Permissions => (UnixFileMode)(_mode & ~TypeBits);
 
     public bool IsRegular => (_mode & TypeBits) == 0x8000;
@@ -26,8 +23,8 @@ internal readonly partial struct FileStatus
     /// <exception cref="IOException">The path leads to nothing that this process can see.</exception>
     public static FileStatus Of(string path, bool followsLink = true)
     {
-        const int currentDirectory = -100, noFollow = 0x100, typeModeAndOwners = 0x1b;
-        return statx(currentDirectory, path, followsLink ? 0 : noFollow, typeModeAndOwners, out FileStatus status) == 0
+        const int currentDirectory = -100, noFollow = 0x100, typeModeAndOwner = 0xb;
+        return statx(currentDirectory, path, followsLink ? 0 : noFollow, typeModeAndOwner, out FileStatus status) == 0
             ? status
             : throw new IOException($"{path}: {Marshal.GetLastPInvokeErrorMessage()}");
     }

@@ -114,6 +114,7 @@ public sealed class FloatingHolderTests : IAsyncDisposable
         Holder.ListHolds().Should().ContainSingle();
 
         Define(Front with { HasPrograms = false, Name = "other" });
+        Holder.ListHolds()!.Single().Name.Should().Be("other");
         await _side.RenewForAsync(TimeSpan.FromSeconds(1), () => _side.DataPlane.HeldAddresses.Should().Contain(Address));
         Holder.Offers.Keys.Should().Equal("other");
     }
@@ -128,6 +129,27 @@ public sealed class FloatingHolderTests : IAsyncDisposable
 
         (await HoldsAfterAsync(CheckOutcome.Unreached)).Should().BeTrue();
         Findings.Should().Equal("floating_unchecked");
+    }
+
+    [Fact]
+    public async Task Stop_AfterOnRelease_DoesNotTakeTheAddressAgain()
+    {
+        await HoldsAfterAsync(CheckOutcome.Passed);
+
+        Holder.Hold(new Dictionary<IPAddress, HeldAddress>());
+
+        Holder.Offer(isReady: true, isStopping: true)["front"].Suitability.Should().Be(Suitability.Refuses);
+    }
+
+    [Fact]
+    public void Machine_WithTheAddressOrASmallTable_HasFindings()
+    {
+        var machine = LoadBalancer.Local.MachineView.None;
+
+        AddressFindings.OfMachine(_side.Machine.State, hasSmallFlowTable: false, machine).Should().BeEmpty();
+        AddressFindings.OfMachine(State.ClusterState.Empty, hasSmallFlowTable: true, machine).Should().BeEmpty();
+        AddressFindings.OfMachine(_side.Machine.State, true, machine with { Interfaces = [new("eth0", [new(Address, 24)])] })
+            .Select(finding => finding.Code).Should().Equal("flow_table_small", "floating_configured");
     }
 
     [Theory]

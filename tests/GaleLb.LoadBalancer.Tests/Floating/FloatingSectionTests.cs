@@ -7,12 +7,12 @@ using static GaleLb.State.Addresses.Suitability;
 namespace GaleLb.LoadBalancer.Tests.Floating;
 
 /// <summary>
-/// Each character of a history is a second: + and - are results, ? is a check that cannot run, H takes the address, R gives it up, and C
-/// changes the checks. rise is 2, and fall is 3.
+/// Each character of a history is a second: + and - are results, ? is a check that cannot run, H takes the address, R gives it up, C
+/// changes the checks, E changes exec, and P is a pause of the process. rise is 2, and fall is 3.
 /// </summary>
 public sealed class FloatingSectionTests
 {
-    private static readonly FloatingDefinition Front = new("front", [IPAddress.Parse("192.0.2.9")]) { Unit = "a" };
+    private static readonly FloatingDefinition Front = new("front", [IPAddress.Parse("192.0.2.9")]) { Unit = "a", HasPrograms = true };
 
     [Theory]
     [InlineData("", Unknown)]
@@ -29,6 +29,14 @@ public sealed class FloatingSectionTests
     [InlineData("+HC+---", Refuses)]
     [InlineData("+C---", Refuses)]
     [InlineData("H-", Yields)]
+    [InlineData("+C", Unknown)]
+    [InlineData("+E-", Refuses)]
+    [InlineData("+HE---", Yields)]
+    [InlineData("+H-E--", Refuses)]
+    [InlineData("+-", Retries)]
+    [InlineData("+P", Unknown)]
+    [InlineData("+HP", Unknown)]
+    [InlineData("+HP-", Refuses)]
     public void Judge_History(string history, Suitability expected) => Play(Front, history).Should().Be(expected);
 
     [Theory]
@@ -48,6 +56,8 @@ public sealed class FloatingSectionTests
     [InlineData("+H+---R+++++H-", Passes)]
     [InlineData("+H+---R+++++H+R", Passes)]
     [InlineData("+H+C---", Unknown)]
+    [InlineData("+H+???????????", Unknown)]
+    [InlineData("+H???????????", Yields)]
     public void Judge_ServerThatNeedsTheAddress(string history, Suitability expected) =>
         Play(Front with { StartTimeMs = 5000 }, history).Should().Be(expected);
 
@@ -58,7 +68,7 @@ public sealed class FloatingSectionTests
         FloatingCheck former = section.PlanCheck(TimeSpan.Zero);
         section.Follow(Front with { Unit = "b" });
 
-        section.Record(former, CheckResult.Passed, TimeSpan.Zero);
+        section.Record(former, new(CheckOutcome.Passed, ""), TimeSpan.Zero);
 
         section.Judge(TimeSpan.Zero).Suitability.Should().Be(Unknown);
     }
@@ -85,13 +95,16 @@ public sealed class FloatingSectionTests
     {
         FloatingSection section = new(definition);
         TimeSpan now = TimeSpan.Zero;
+        string exec = "first";
         foreach (char step in history)
         {
-            now += TimeSpan.FromSeconds(1);
+            now += TimeSpan.FromSeconds(step == 'P' ? 60 : 1);
+            exec = step == 'E' ? "other" : exec;
+            section.NoticePause(now);
             section.Hold(step == 'H' || (section.Tenure is not null && step != 'R') ? [Lease(now)] : [], now);
             section.Follow(step == 'C' ? definition with { Unit = "b" } : section.Definition);
             if ("+-?".IndexOf(step, StringComparison.Ordinal) is >= 0 and var outcome)
-                section.Record(section.PlanCheck(now), new((CheckOutcome)outcome, "why"), now);
+                section.Record(section.PlanCheck(now), new((CheckOutcome)outcome, "why", exec), now);
         }
 
         return section.Judge(now).Suitability;

@@ -57,4 +57,14 @@ public sealed class LocalInterfaceTests
         FluentActions.Invoking(() => found.Without([Own])).Should().Throw<StartException>()
             .WithMessage("203.0.113.1 is configured on eth1*");
     }
+
+    [Fact]
+    public void Without_AFloatingAddressThatKeepalivedStillHas_NeedsAnotherOfItsVersion()
+    {
+        IPAddress floating = IPAddress.Parse("203.0.113.50");
+        LocalInterface alone = new("eth1", [new(floating, 24), new(IPAddress.Parse("fd00::1"), 64)]);
+
+        alone.Invoking(found => found.Without([floating], floating)).Should().Throw<StartException>();
+        new LocalInterface("eth1", [new(Own, 24), new(floating, 24)]).Without([floating], floating).Addresses.Should().HaveCount(1);
+    }
 }

@@ -79,7 +79,7 @@ public sealed class HoldProgramsTests
         _programs.Follow([]);
 
         _programs = Start();
-        Tick(9);
+        Tick(49);
         if (isRenewed)
             _programs.Follow([Held()]);
         Tick(1);
@@ -115,13 +115,25 @@ public sealed class HoldProgramsTests
     }
 
     [Fact]
-    public void Section_IsRenamed_WaitsForTheReleaseOfItsAddress()
+    public void Section_IsRenamed_RunsNothingUntilItGoes()
+    {
+        _programs.Follow([Held()]);
+        _onRelease = null;
+
+        _programs.Follow([Held() with { Name = "b" }]).Unreleased.Should().Equal("b");
+        _programs.Follow([]);
+
+        _calls.Should().Equal("up a1", "down b1");
+    }
+
+    [Fact]
+    public void Section_GetsTheAddressOfAnother_WaitsForItsRelease()
     {
         _programs.Follow([Held() with { Addresses = ["192.0.2.7"] }]);
         _programs.Follow([Held()]);
         _result = new TaskCompletionSource<string?>().Task;
 
-        _programs.Follow([Held() with { Name = "b" }, Held() with { Name = "c", Addresses = ["192.0.2.2"] }]);
+        _programs.Follow([Held(epoch: 2) with { Name = "b" }, Held() with { Name = "c", Addresses = ["192.0.2.2"] }]);
 
         _calls.Should().Equal("up a1", "down a1", "up c1");
     }

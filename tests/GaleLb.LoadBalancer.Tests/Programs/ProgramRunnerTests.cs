@@ -77,6 +77,9 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
 
         File.SetUnixFileMode(FilePath, (UnixFileMode)0b110_000_010);
         (await ReloadAsync()).Should().StartWith("Passes");
+        _holder.ReadFindings().Single().Message.Should().Match("the former programs stay*others than root can write*");
+        Write("programs = true");
+        (await ReloadAsync()).Should().StartWith("Passes");
         Write("exec = ['/bin/false'");
         (await ReloadAsync()).Should().StartWith("Passes");
         Write("exec = ['/bin/false']");
@@ -175,7 +178,7 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
         _time.Advance(Second);
 
         (await hold).Should().EndWith("was killed after the program_timeout of 1s");
-        (await check).Should().Be(new CheckResult(CheckOutcome.Failed, "/bin/sleep did not end within the timeout of 1s"));
+        ((await check).Outcome, (await check).Detail).Should().Be((CheckOutcome.Failed, "/bin/sleep did not end within the timeout of 1s"));
     }
 
     [Fact]
@@ -195,15 +198,14 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
 
     [RootTheory]
     [InlineData("1:0", "*belongs to user 1*")]
-    [InlineData("0:1", "others than root*")]
-    [InlineData("0:0", "trusted")]
-    public async Task TrustedPath_FileThatItsGroupCanWrite_MustBeOfRoot(string owner, string fault)
+    [InlineData("0:0", "others than root*")]
+    public async Task TrustedPath_FileThatItsGroupCanWrite_IsRefused(string owner, string fault)
     {
         Write("");
         File.SetUnixFileMode(FilePath, (UnixFileMode)0b110_110_000);
         (await CheckProgram.RunAsync(["chown", owner, FilePath], _stop.Token)).Should().Be(0);
 
-        (TrustedPath.FindFault(FilePath) ?? "trusted").Should().Match(fault);
+        TrustedPath.FindFault(FilePath).Should().Match(fault);
     }
 
     private Task RunAsync() => new ProgramRunner(FilePath, _folder, () => TimeSpan.Zero, _time, NullLogger.Instance).RunAsync(_stop.Token);

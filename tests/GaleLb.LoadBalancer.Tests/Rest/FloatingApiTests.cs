@@ -43,7 +43,8 @@ public sealed class FloatingApiTests : IAsyncLifetime
 
         var address = (await _api.GetAsync("addresses")).Json.GetProperty("addresses")[0];
         address.GetProperty("floating").GetString().Should().Be("front");
-        address.GetProperty("checks")[1].GetProperty("result").GetString().Should().Be(shown);
+        address.GetProperty("checks").EnumerateArray().Single(check => check.GetProperty("replica").ValueEquals("10.98.2.2:9090"))
+            .GetProperty("result").GetString().Should().Be(shown);
         (await _api.SendAsync("PUT", "addresses/192.0.2.9/holder", """{"replica":"10.98.2.2"}""")).Being(move);
         (await _api.SendAsync("POST", $"cluster/members/{SoleReplica.Id}/drain?dry_run=true")).Being(drain);
     }
@@ -54,6 +55,7 @@ public sealed class FloatingApiTests : IAsyncLifetime
         (await ApplyAsync("192.0.2.9", "on_hold = ['/bin/hidden']")).Being(200)["report"].Should().Contain("are not applied");
 
         _api.State.Floating.Single().HasPrograms.Should().BeTrue();
+        Configuration.Writing.ExportWarnings.Find(_api.State, "", 0).Should().StartWith("exports lack exec");
         (await _api.GetAsync("config"))["settings"].Should().Contain("floating.front.programs").And.NotContain("hidden");
     }
 
