@@ -34,7 +34,8 @@ internal static class ImportCommand
             display.Output.WriteLine(line);
         foreach (ImportNote note in notes)
             display.Error.WriteLine(note.ToString());
-        string verdict = text is null ? "has no service that GaleLB can balance, and no pool" : Summarize(notes.Length, blocking);
+        string verdict = text is null
+            ? "has no service that GaleLB can balance, no floating address and no pool" : Summarize(notes.Length, blocking);
         display.Error.WriteLine($"galectl: {string.Join(", ", files)}: {verdict}");
         return text is null || (isStrict && blocking > 0) ? ExitCode.Failed : ExitCode.Fine;
     }

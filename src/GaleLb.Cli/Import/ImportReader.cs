@@ -7,7 +7,6 @@ internal sealed class ImportReader(ImportSource source, ImportedSetup setup)
 
     private readonly List<HaproxySection> _haproxy = [];
     private readonly List<Statement> _manifests = [], _nginx = [];
-    private readonly Statement _keepalived = new(default, []);
 
     /// <param name="paths">Files, directories, or a dash for standard input.</param>
     public void Read(string[] paths)
@@ -19,7 +18,7 @@ internal sealed class ImportReader(ImportSource source, ImportedSetup setup)
                 ReadFile(ImportSource.NameOf(file), source.ReadLines(file), isPart: isDirectory || paths.Length > 1, isDirectory);
         }
 
-        KeepalivedImport.Read(_keepalived, setup);
+        KeepalivedImport.Read(setup.Keepalived, setup);
         NginxImport.Read(_nginx, setup);
         HaproxyImport.Read(_haproxy, setup);
         new MetalLbImport(setup).Read(_manifests);
@@ -40,7 +39,7 @@ internal sealed class ImportReader(ImportSource source, ImportedSetup setup)
         else if (words.Any(line => HaproxySection.Keywords.Contains(line[0]) && !HasSemicolon(line)))
             HaproxySection.Read(file, lines, _haproxy, setup);
         else if (words.Any(IsOfKeepalived))
-            _keepalived.Children.AddRange(KeepalivedReader.Read(file, lines, source, setup).Children);
+            setup.Keepalived.Children.AddRange(KeepalivedReader.Read(file, lines, source, setup).Children);
         else if (isPart && words.Any(HasSemicolon))
             _nginx.Add(NginxReader.Read(file, lines, source, setup));
         else if (!isOfDirectory)
@@ -59,7 +58,7 @@ internal sealed class ImportReader(ImportSource source, ImportedSetup setup)
     };
 
     private static bool IsOfKeepalived(string[] line) => line[0].TrimEnd('{') is "virtual_server" or "virtual_server_group"
-        or "vrrp_instance" or "vrrp_script" or "vrrp_sync_group" or "global_defs" or "include";
+        or "vrrp_instance" or "vrrp_script" or "vrrp_track_process" or "vrrp_sync_group" or "global_defs" or "include";
 
     private static string Expected(string[][] words) => $"expected {Formats}" + words switch
     {

@@ -79,10 +79,13 @@ internal sealed record ImportedService(SourceLine At, ServiceDefinition Definiti
 
 /// <summary>An address that VRRP moves between the load balancers.</summary>
 /// <param name="Interface">Its name and the line that has it; null if there is none.</param>
-internal sealed record MovingAddress(IPAddress Address, SourceLine At, (string Name, SourceLine At)? Interface)
+internal sealed record MovingAddress(IPAddress Address, SourceLine At, (string Name, SourceLine At)? Interface, Statement Instance)
 {
     /// <summary>The subnet that the file gives to the address; null if it names none.</summary>
     public IPNetwork? Subnet { get; init; }
+
+    /// <summary>The rest of its line, without the interface.</summary>
+    public string Options { get; init; } = "";
 }
 
 /// <summary>A pool of addresses. Those with a lower rank are used first.</summary>
@@ -123,6 +126,9 @@ internal sealed class ImportedSetup
 
     /// <summary>The first VRRP instance, or a section with two peers; null if there is neither.</summary>
     public SourceLine? Pair { get; set; }
+
+    /// <summary>The statements of all files of keepalived.</summary>
+    public Statement Keepalived { get; } = new(default, []);
 
     public List<MovingAddress> MovingAddresses { get; } = [];
 

@@ -30,7 +30,6 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
 
     private void ReadInstance(Statement instance)
     {
-        instance.Account(KeepalivedVocabulary.Instance, setup);
         setup.Pair ??= instance.At;
         string source = instance.Value("unicast_src_ip", "mcast_src_ip") ?? "";
         string[] machines = [source, .. instance.All("unicast_peer").SelectMany(list => list.Children).Select(peer => peer.Keyword)];
@@ -51,7 +50,11 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
                 continue;
             }
 
-            setup.MovingAddresses.Add(new(address, moving.At, InterfaceOf(moving, instance)) { Subnet = SubnetOf(moving, address) });
+            setup.MovingAddresses.Add(new(address, moving.At, InterfaceOf(moving, instance), instance)
+            {
+                Subnet = SubnetOf(moving, address),
+                Options = string.Join(' ', moving.Words.Where((word, i) => i > 0 && word != "dev" && moving.Words[i - 1] != "dev")),
+            });
         }
     }
 

@@ -100,7 +100,8 @@ internal sealed class KeepalivedReader(ImportSource source, ImportedSetup setup)
     }
 
     /// <summary>Splits a line at blanks and braces outside of quotation marks, and removes the comment.</summary>
-    private static List<string> Split(string line)
+    /// <param name="isCommand">Whether the line is a program with arguments, which only blanks separate.</param>
+    public static List<string> Split(string line, bool isCommand = false)
     {
         List<string> words = [];
         StringBuilder word = new();
@@ -129,7 +130,7 @@ internal sealed class KeepalivedReader(ImportSource source, ImportedSetup setup)
             {
                 (quote, isStarted) = (c, true);
             }
-            else if (char.IsWhiteSpace(c) || c is '{' or '}' or '#' or '!')
+            else if (char.IsWhiteSpace(c) || (!isCommand && c is '{' or '}' or '#' or '!'))
             {
                 if (word.Length > 0 || isStarted)
                 {

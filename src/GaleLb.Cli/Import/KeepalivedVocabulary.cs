@@ -3,7 +3,10 @@ namespace GaleLb.Cli.Import;
 /// <summary>The words of keepalived.conf, by its manual. Those that the readers convert count as harmless here.</summary>
 internal static class KeepalivedVocabulary
 {
-    private const string NoScripts = "GaleLB runs no scripts; follow galectl events";
+    public const string NoGroups = "GaleLB moves each address by itself, so the addresses of this group can be on different replicas";
+    public const string OneProcess = "GaleLB only checks that one such process exists; count them in exec";
+
+    private const string NoScripts = "GaleLB runs no script for this; follow galectl events";
     private const string NoTracking =
         "GaleLB moves an address when its replica fails or reaches no node, and for nothing else; see galectl addresses move";
 
@@ -13,9 +16,8 @@ internal static class KeepalivedVocabulary
     public static readonly Vocabulary Top = new Vocabulary()
         .Harmless("""
             global_defs virtual_server virtual_server_group vrrp_instance vrrp_script vrrp_track_* track_file bfd_instance track_group
-            garp_group instance use_pid_dir linkbeat_* interface_up_down_delays child_wait_time namespace_with_ipsets
+            garp_group instance use_pid_dir linkbeat_* interface_up_down_delays child_wait_time namespace_with_ipsets vrrp_sync_group
             """)
-        .Noted("vrrp_sync_group", "GaleLB moves each address by itself, so the addresses of this group can be on different replicas")
         .Noted("static_ipaddress static_routes static_rules", "GaleLB does not set these; configure them on all replicas")
         .Noted("SSL", "checks present no certificate; see cert_file and key_file in check")
         .Noted("net_namespace*", "GaleLB uses the namespace in which it is started")
@@ -46,6 +48,23 @@ internal static class KeepalivedVocabulary
         .Noted("lvs_sync_daemon_interface", "open connections survive a failover only if each entry of the quorum has source_addresses")
         .Noted("use_vmac use_ipvlan", "the MAC address changes in a failover, so neighbours must accept its announcement")
         .Noted("virtual_routes virtual_rules vrf", "GaleLB sets no routes; set them on all replicas");
+
+    /// <summary>For an instance or a sync group with floating addresses.</summary>
+    public static readonly Vocabulary Floating = new Vocabulary(Instance)
+        .Harmless("""
+            group global_tracking sync_group_tracking_weight track_script track_process notify notify_master notify_backup notify_fault
+            notify_stop
+            """)
+        .Noted("track_interface", "GaleLB follows only the link of the address; check other links in exec")
+        .Noted("track_file track_bfd track_src_ip", "this does not move a floating address; check it in exec")
+        .Noted("virtual_routes virtual_rules", "GaleLB sets no routes or rules; add them in on_hold, and remove them in on_release");
+
+    public static readonly Vocabulary Script = new Vocabulary().Harmless("script interval timeout weight rise fall user init_fail");
+
+    public static readonly Vocabulary Process = new Vocabulary()
+        .Harmless("process param_match full_command weight quorum")
+        .Noted("delay fork_delay terminate_delay", "GaleLB looks for the process at each interval; set rise and fall in check for a delay")
+        .Blocking("quorum_max", OneProcess);
 
     public static readonly Vocabulary VirtualServer = new Vocabulary()
         .Harmless($"""

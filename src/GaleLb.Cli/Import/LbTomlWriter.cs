@@ -9,7 +9,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.Cli.Import;
 
-/// <summary>Writes lb.toml for imported services, their servers, and pools.</summary>
+/// <summary>Writes lb.toml for imported services, their servers, pools and floating addresses.</summary>
 internal static class LbTomlWriter
 {
     public const int ReplicasMin = 3;
@@ -25,7 +25,7 @@ internal static class LbTomlWriter
         """;
 
     /// <summary>
-    /// Returns a file that gale-lb accepts; null without a service or pool. Services and servers that it rejects are left out and noted.
+    /// Returns a file that gale-lb accepts; null if it would be empty. Services and servers that it rejects are left out and noted.
     /// </summary>
     /// <exception cref="UsageException">gale-lb rejects the file for another reason, such as its size.</exception>
     public static string? Write(string[] files, ImportedSetup setup)
@@ -35,7 +35,9 @@ internal static class LbTomlWriter
         ServiceConversion.RemoveRepeatedBackups(setup);
         ServiceConversion.AssignMovingAddresses(setup);
         BalancerMachines.KeepOwnAddresses(setup);
-        for (int attempt = 1; setup.Services.Count + setup.Pools.Count > 0; attempt++)
+        KeepalivedFloating floating = new(setup.Keepalived, setup);
+        floating.Collect();
+        for (int attempt = 1; setup.Services.Count + setup.Pools.Count > 0 || !floating.IsEmpty; attempt++)
         {
             ImportedNodes nodes = new(setup);
             ClusterSettings settings = new(new(), [.. setup.Services.Select(service => ServiceConversion.Of(service, nodes, setup))])
@@ -44,9 +46,7 @@ internal static class LbTomlWriter
                 Sources = [.. nodes.Sources.Select(node => node.Source)],
                 Pools = [.. setup.Pools.OrderBy(pool => pool.Rank).Select(pool => pool.Definition)],
             };
-            string own = OwnSections(settings, setup), definitions = SettingsWriter.WriteDefinitions(settings);
-            // Definitions without services begin with "services = []", which must precede all sections.
-            string text = settings.Services.IsEmpty ? $"{definitions}\n{own}" : $"{own}\n{Health}\n{definitions}";
+            string text = Sections(settings, floating, setup);
             string whole = Head(files, settings, setup) + text;
             if (Encoding.UTF8.GetByteCount(whole) > ConfigurationFile.BytesMax)
             {
@@ -134,12 +134,31 @@ internal static class LbTomlWriter
         return string.Concat(lines.Select(line => $"# {line}".TrimEnd() + "\n")) + "\n";
     }
 
-    private static string OwnSections(ClusterSettings settings, ImportedSetup setup)
+    private static string Sections(ClusterSettings settings, KeepalivedFloating floating, ImportedSetup setup)
     {
+        bool onlyFloats = settings.Services.IsEmpty && settings.Pools.IsEmpty;
+        IPAddress[] quorum = Replicas(settings, Math.Max(ReplicasMin, floating.MachineCount), setup);
+        bool hasWitness = onlyFloats && Math.Max(floating.MachineCount, setup.Replicas.Count) < ReplicasMin;
+        string own = OwnSections(settings, quorum, hasWitness, !floating.IsEmpty, setup);
+        string definitions = SettingsWriter.WriteDefinitions(settings);
+        // This omits the first line, "services = []". With it, a replica would reserve flow tables for later services.
+        string sections = SettingsWriter.Write([.. floating.Entries(hasWitness ? quorum[..^1] : quorum)]).Split('\n', 2)[1];
+        if (onlyFloats)
+            return own + sections;
+        // Definitions without services begin with "services = []", which must precede all sections.
+        return (settings.Services.IsEmpty ? $"{definitions}\n{own}" : $"{own}\n{Health}\n{definitions}") + sections;
+    }
+
+    private static string OwnSections(ClusterSettings settings, IPAddress[] quorum, bool hasWitness, bool hasFloating, ImportedSetup setup)
+    {
+        string replicas = TomlLine.Endpoints(quorum, FreePort(9090));
+        if (hasWitness)
+            replicas = replicas.Insert(replicas.Length - " }]".Length, ", role = \"witness\"");
+        string moved = hasFloating ? "the addresses that move" : "the addresses of the services";
         string link = TomlLine.Text(setup.PublicInterfaces.FirstOrDefault("eth0"));
         string links = setup.PublicInterfaces.Count > 1 ? TomlLine.List(setup.PublicInterfaces) : link;
-        string failover = !settings.Pools.IsEmpty || settings.Services.Any(service => !service.Addresses.IsEmpty)
-            ? "# The replicas answer for the addresses of the services. No machine may have them as its own.\nfailover = \"arp\"\n" : "";
+        string failover = hasFloating || !settings.Pools.IsEmpty || settings.Services.Any(service => !service.Addresses.IsEmpty)
+            ? $"# The replicas answer for {moved}. No machine may have them as its own.\nfailover = \"arp\"\n" : "";
         string allowed = settings.Sources.IsEmpty && !settings.Nodes.IsEmpty
             ? $"allowed_nodes = {TomlLine.List(Networks(settings))}\n" : "";
         string shared = BalancerMachines.AreShared(setup)
@@ -155,7 +174,7 @@ internal static class LbTomlWriter
             net_interface_public = {links}
             {failover}
             [load_balancer_quorum]
-            addresses = {TomlLine.Endpoints(Replicas(settings, setup), FreePort(9090))}
+            addresses = {replicas}
             {shared}
             [security]
             # To secure the cluster, run "galectl key create", copy that file to each replica, and remove the next #.
@@ -172,16 +191,17 @@ internal static class LbTomlWriter
     }
 
     /// <summary>The addresses from the file, and addresses for documentation in place of missing ones.</summary>
-    private static IPAddress[] Replicas(ClusterSettings settings, ImportedSetup setup)
+    private static IPAddress[] Replicas(ClusterSettings settings, int count, ImportedSetup setup)
     {
         HashSet<IPAddress> services = [.. settings.Services.SelectMany(service => service.Addresses)];
         IPAddress[] known = [.. setup.Replicas.Where(address => !services.Contains(address))];
         HashSet<IPAddress> taken = [.. services, .. known, .. settings.Nodes.Select(node => node.Address)];
+        taken.UnionWith(setup.MovingAddresses.Select(moving => moving.Address));
         string[] networks = known is [{ AddressFamily: AddressFamily.InterNetworkV6 }, ..]
             ? ["2001:db8::"] : ["192.0.2.", "198.51.100.", "203.0.113."];
         IEnumerable<IPAddress> examples = networks.SelectMany(net => Enumerable.Range(1, 254).Select(i => IPAddress.Parse($"{net}{i}")))
             .Where(address => !settings.Pools.Any(pool => pool.Contains(IpKey.Of(address))));
-        return [.. known, .. examples.Where(address => !taken.Contains(address)).Take(Math.Max(0, ReplicasMin - known.Length))];
+        return [.. known, .. examples.Where(address => !taken.Contains(address)).Take(Math.Max(0, count - known.Length))];
     }
 
     /// <summary>Returns networks around the servers, which may be behind a router: /24 and /64, or wider if these are too many.</summary>

@@ -25,15 +25,6 @@ internal static class ServiceConversion
         }
 
         HashSet<IPAddress> served = [.. setup.Services.SelectMany(service => service.Definition.Addresses)];
-        foreach (MovingAddress moving in setup.MovingAddresses)
-        {
-            if (!served.Contains(moving.Address))
-            {
-                setup.Note(moving.At, $"{moving.Address}: no service has this address, so it does not move; import the balancer's file "
-                    + "too, add a service, or keep keepalived for it");
-            }
-        }
-
         ImportedInterfaces.Collect(setup.MovingAddresses.Where(moving => served.Contains(moving.Address)), setup);
     }
 

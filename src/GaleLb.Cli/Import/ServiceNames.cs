@@ -20,13 +20,16 @@ internal static class ServiceNames
             ServiceDefinition service = services[i].Definition;
             string byPort = $"{service.Protocol.ToString().ToLowerInvariant()}-{service.Port}";
             string name = service.Name.Length > 0 ? Clean(service.Name) : byPort;
-            string unique = name;
-            for (int number = 2; !taken.Add(unique); number++)
-            {
-                unique = $"{name}-{number}";
-            }
-
-            services[i] = services[i] with { Definition = service with { Name = unique } };
+            services[i] = services[i] with { Definition = service with { Name = Unique(name, taken) } };
         }
+    }
+
+    /// <summary>Takes the name, with a number if it is taken already.</summary>
+    public static string Unique(string name, HashSet<string> taken)
+    {
+        string unique = name;
+        for (int number = 2; !taken.Add(unique); number++)
+            unique = $"{name}-{number}";
+        return unique;
     }
 }

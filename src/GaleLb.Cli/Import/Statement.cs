@@ -7,6 +7,8 @@ internal sealed record Statement(SourceLine At, string[] Words)
 
     public string Keyword => Words.Length > 0 ? Words[0] : "";
 
+    public string Name => Words.ElementAtOrDefault(1) ?? Keyword;
+
     /// <summary>Returns the first argument of a statement, by any of its names; null if there is none.</summary>
     public string? Value(params string[] names) => Find(names) is { Words: [_, string value, ..] } ? value : null;
 
@@ -17,6 +19,8 @@ internal sealed record Statement(SourceLine At, string[] Words)
         where T : struct => ImportText.Parse(Keyword, Words.ElementAtOrDefault(1) ?? "", parse, At, setup);
 
     public IEnumerable<Statement> All(string keyword) => Children.Where(child => child.Keyword == keyword);
+
+    public IEnumerable<Statement> Entries(string keyword) => All(keyword).SelectMany(list => list.Children);
 
     /// <summary>Returns the block without some of its statements, so that searches in it are quick.</summary>
     public Statement Without(params string[] keywords)

@@ -3,7 +3,8 @@ namespace GaleLb.Cli.Import;
 /// <summary>
 /// Accounts for the words of one place in a format that its reader does not convert. Each is known not to affect traffic, or gets a note.
 /// </summary>
-internal sealed class Vocabulary
+/// <param name="general">Accounts for the words that this one does not list.</param>
+internal sealed class Vocabulary(Vocabulary? general = null)
 {
     private readonly Dictionary<string, (string? Text, bool IsBlocking)> _words = new(StringComparer.Ordinal);
     private readonly List<(string Start, string? Text, bool IsBlocking)> _patterns = [];
@@ -18,6 +19,12 @@ internal sealed class Vocabulary
     /// <param name="shown">What the note calls the word.</param>
     public void Account(string word, SourceLine at, ImportedSetup setup, string? shown = null)
     {
+        if (general is not null && !_words.ContainsKey(word))
+        {
+            general.Account(word, at, setup, shown);
+            return;
+        }
+
         if (!_words.TryGetValue(word, out (string? Text, bool IsBlocking) meaning))
         {
             int pattern = _patterns.FindIndex(known => word.StartsWith(known.Start, StringComparison.Ordinal));

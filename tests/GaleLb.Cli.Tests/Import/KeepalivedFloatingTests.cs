@@ -1,0 +1,136 @@
+using System.Diagnostics;
+using System.Text.Json;
+
+namespace GaleLb.Cli.Tests.Import;
+
+/// <summary>Files of keepalived that only move addresses.</summary>
+public sealed class KeepalivedFloatingTests
+{
+    private const string Unicast = "unicast_src_ip 10.0.0.1\nunicast_peer { 10.0.0.2 }\n";
+
+    [Fact]
+    public async Task Import_Pair_WritesAWitnessAndNoServices()
+    {
+        ImportedFiles files = await ImportAsync(Script("script 'pidof dnsmasq'") + Instance(Unicast + "state MASTER\ntrack_script { s }"));
+
+        files.Run.Output.Should().Contain("""{ ip = "10.0.0.2", port = 9090 }, { ip = "192.0.2.1", port = 9090, role = "witness" }]""");
+        files.Run.Output.Should().NotContainAny("services", "source_addresses").And.EndWith("""
+            [[floating]]
+            name = "front"
+            addresses = ["10.0.0.50"]
+            prefer = ["10.0.0.1", "10.0.0.2"]
+            process = "dnsmasq"
+            check = { interval = "1s", rise = 1, fall = 1 }
+
+            """);
+        files.ShouldHaveNotes("4: to do: prefer", "4: to do: a pair");
+    }
+
+    [Theory]
+    [InlineData("script '/bin/systemctl is-active --quiet vpn@a'", "unit = \"vpn@a\"")]
+    [InlineData("script 'killall -0 named'", "process = \"named\"")]
+    [InlineData("script 'pgrep -x named'", "process = \"named\"")]
+    [InlineData("script 'pgrep named'", """exec = ["/usr/bin/env", "--", "pgrep", "named"]""")]
+    [InlineData("script '/opt/pidof a'", """exec = ["/opt/pidof", "a"]""")]
+    [InlineData("script '/bin/systemctl is-active a*'", """exec = ["/bin/systemctl", "is-active", "a*"]""")]
+    [InlineData("script \"/c 'a b' %{x}\"", """exec = ["/c", "a b", "%{x}"]""")]
+    [InlineData("script '</dev/tcp/::1/53'", """exec = ["/bin/bash", "-c", "</dev/tcp/::1/53"]""")]
+    [InlineData("script /c\nuser ann :staff", """exec = ["/usr/sbin/runuser", "-u", "ann", "-g", "staff", "--", "/c"]""")]
+    [InlineData("script /c }\nglobal_defs { script_user bo", """exec = ["/usr/sbin/runuser", "-u", "bo", "--", "/c"]""")]
+    [InlineData("script '/bin/pidof a'\nweight 0 reverse", """exec = ["/bin/sh", "-c", "! /bin/pidof a"]""")]
+    [InlineData("script /c\nweight -5", "if_all_fail = \"keep\"")]
+    [InlineData("script /c\ninterval 7\nfall 4", """check = { interval = "7s", timeout = "7s", rise = 1, fall = 4 }""")]
+    public async Task Import_Script_BecomesACheck(string script, string line) =>
+        (await ImportAsync(Script(script) + Instance("track_script { s }"))).Run.Lines.Should().Contain(line);
+
+    [Theory]
+    [InlineData("process nfsd", "process = \"nfsd\"")]
+    [InlineData("process /a b.c", """exec = ["/usr/bin/pgrep", "-f", "^/a b\\.c$"]""")]
+    [InlineData("process /a\nfull_command", """exec = ["/usr/bin/pgrep", "-f", "^/a( |$)"]""")]
+    public async Task Import_Process_BecomesACheck(string process, string line) =>
+        (await ImportAsync($"vrrp_track_process p {{ {process} }}\n" + Instance("track_process { p }"))).Run.Lines.Should().Contain(line);
+
+    [Theory]
+    [InlineData("nopreempt", "failback = false")]
+    [InlineData(Unicast + "priority 90", """prefer = ["10.0.0.2", "10.0.0.1"]""")]
+    [InlineData("priority 120\nunicast_peer { 10.0.0.2\n10.0.0.3 }", """prefer = ["192.0.2.1", "10.0.0.2", "10.0.0.3"]""")]
+    [InlineData("notify '/n a'", """on_release = ["/n", "a", "INSTANCE", "front", "BACKUP", "100"]""")]
+    [InlineData("notify /n\nnotify_master /m", """on_hold = ["/bin/sh", "-c", "/m; /n INSTANCE front MASTER 100"]""")]
+    [InlineData(
+        "track_script { a\nb } }\nvrrp_script a { script /a }\nvrrp_script b { script /b\ninterval 9",
+        """check = { interval = "1s", timeout = "9s", rise = 1, fall = 1 }""")]
+    [InlineData("notify_stop /s\nnotify_fault /f", """on_release = ["/f"]""")]
+    public async Task Import_Setting_IsConverted(string lines, string line) =>
+        (await ImportAsync(Instance(lines))).Run.Lines.Should().Contain(line);
+
+    [Theory]
+    [InlineData("state MASTER\nnopreempt", "nopreempt: keepalived ignores")]
+    [InlineData("preempt_delay 9", "preempt_delay: ")]
+    [InlineData("track_interface { eth1 }", "track_interface: *exec")]
+    [InlineData("track_file { f }", "track_file: *exec")]
+    [InlineData("use_vmac", "use_vmac: ")]
+    [InlineData("virtual_routes { default via 10.0.0.9 }", "virtual_routes: *on_hold")]
+    [InlineData("virtual_ipaddress { 10.0.0.51 dev eth0 label eth0:a }", "label eth0:a: ")]
+    [InlineData("virtual_ipaddress { 10.7.0.1/16 }", "to do: 10.7.0.0/16: ")]
+    [InlineData("virtual_ipaddress { 10.0.0.1 }", "must be resolved: *machine's own")]
+    [InlineData("notify_backup /b\nnotify_fault /f", "to do: notify_fault: this was left out")]
+    [InlineData("notify_master /m\ntrack_script { s }", "to do: *start_time")]
+    [InlineData("notify_fault 'pkill keepalived'", "must be resolved: *acts on keepalived")]
+    [InlineData("notify_master '/a || /b'", "must be resolved: *no shell")]
+    [InlineData("notify", "must be resolved: notify: expected a program")]
+    [InlineData("track_script { t }", "must be resolved: t: there is no vrrp_script")]
+    [InlineData("track_script s", "must be resolved: *in braces")]
+    [InlineData("no_accept", "must be resolved: no_accept")]
+    [InlineData("magic", "must be resolved: magic")]
+    public async Task Import_Difference_IsNoted(string lines, string note) =>
+        (await ImportAsync(Script("script /c") + Instance(Unicast + lines))).Notes.Should().ContainMatch($"*: {note}*");
+
+    [Theory]
+    [InlineData("mcast_src_ip 10.0.0.1", "mcast_src_ip 10.0.0.2", "10.0.0")]
+    [InlineData("unicast_peer { 10.0.0.2 }", "unicast_peer { 10.0.0.1 }", "10.0.0")]
+    [InlineData("", "", "192.0.2")]
+    public async Task Import_BothMachines_FollowsTheHigherPriority(string first, string second, string net)
+    {
+        GalectlRun run = await ImportedFiles.RunAsync(
+            ["a", "b"], ("a", Script("script /a") + Instance($"{first}\npriority 20\ntrack_script {{ s }}")),
+            ("b", Script("script /b") + Instance($"{second}\npriority 30\ntrack_script {{ s }}")));
+
+        run.Lines.Should().Contain([$"prefer = [\"{net}.2\", \"{net}.1\"]", "exec = [\"/b\"]"]).And.ContainSingle(l => l == "[[floating]]");
+        run.Error.Should().Match("*a:4: to do: exec: *this one has [\"/a\"]*");
+    }
+
+    [Fact]
+    public async Task Import_SyncGroup_BecomesOneSection()
+    {
+        ImportedFiles files = await ImportAsync(Script("script /c") + Instance("track_script { s weight 3 }")
+            + "vrrp_instance six { virtual_ipaddress { fd00::50 } }\nvrrp_sync_group both { group { front\nsix }\nnotify /n }");
+
+        files.Run.Lines.Should().Contain(
+            ["""addresses = ["10.0.0.50", "fd00::50"]""", """on_hold = ["/n", "GROUP", "both", "MASTER", "0"]"""]);
+        files.Run.Output.Should().NotContain("exec");
+        files.Notes.Should().ContainMatch("*s: this was left out, as keepalived ignores*");
+    }
+
+    [Fact]
+    public async Task Import_SeveralScripts_KeepsTheirArgumentsAsText()
+    {
+        ImportedFiles files = await ImportAsync(Script("""script "echo \"it's  $HOME\" * `id`;x" """)
+            + "vrrp_script t { script false }\n" + Instance("track_script { s\nt }"));
+        string line = files.Run.Output.Split('\n').Single(one => one.StartsWith("exec = ", StringComparison.Ordinal));
+        using JsonDocument list = JsonDocument.Parse(line["exec = ".Length..]);
+        string[] exec = [.. list.RootElement.EnumerateArray().Select(word => word.ToString())];
+
+        using Process shell = Process.Start(
+            new ProcessStartInfo(exec[0], exec[1..]) { UseShellExecute = false, RedirectStandardOutput = true })!;
+
+        (await shell.StandardOutput.ReadToEndAsync()).Should().Be("it's  $HOME * `id`;x\n");
+        await shell.WaitForExitAsync();
+        shell.ExitCode.Should().Be(1);
+    }
+
+    private static string Script(string lines) => $"vrrp_script s {{\n{lines}\n}}\n";
+
+    private static string Instance(string lines) => $"vrrp_instance front {{\nvirtual_ipaddress {{ 10.0.0.50/24 }}\n{lines}\n}}\n";
+
+    private static Task<ImportedFiles> ImportAsync(string file) => ImportedFiles.OfAsync(("keepalived.conf", file));
+}
