@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Writing;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Settings;
 
@@ -154,6 +155,12 @@ internal static class LbTomlWriter
         string replicas = TomlLine.Endpoints(quorum, FreePort(9090));
         if (hasWitness)
             replicas = replicas.Insert(replicas.Length - " }]".Length, ", role = \"witness\"");
+        if (settings.Services.Any(service => service is { Forwarding: ForwardingMode.L4, Addresses.IsEmpty: false }))
+        {
+            replicas += "\n# To keep open connections in a failover, give each replica a free private address of each IP version in use:"
+                + $"\n# {{ ip = \"{quorum[0]}\", port = {FreePort(9090)}, source_addresses = [\"FREE_ADDRESS\"] }}";
+        }
+
         string moved = hasFloating ? "the addresses that move" : "the addresses of the services";
         string link = TomlLine.Text(setup.PublicInterfaces.FirstOrDefault("eth0"));
         string links = setup.PublicInterfaces.Count > 1 ? TomlLine.List(setup.PublicInterfaces) : link;

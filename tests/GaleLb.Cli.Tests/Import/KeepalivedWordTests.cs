@@ -12,6 +12,8 @@ public sealed class KeepalivedWordTests
             FirstServer = ["weight 1"],
             Writes = ["nodes = [{ name = \"10.0.0.1\", weight = 1 }, { name = \"10.0.0.2\", weight = 20 }]", "flow_grace = \"0s\""],
         },
+        new() { Omits = ["# { ip"] },
+        new() { Service = ["lb_kind NAT"], Writes = ["# { ip = \"192.0.2.1\", port = 9090, source_addresses = ["], Notes = ["1: NAT"] },
         new() { Service = ["lb_algo rr"], FirstServer = ["weight 1"], Omits = ["nodes ="] },
         new() { Service = ["lb_algo mh"], Writes = ["hash = \"source\""] },
         new() { Service = ["lb_algo mh", "mh-port"], Omits = ["hash"] },
