@@ -12,6 +12,7 @@
 # of PostgreSQL. A second source has a host name. With FAILOVER, GALE_FAILOVER_TIME=5s puts that time into the snapshot, and its change to
 # 1 s into the log.
 # IDS=1 removes a service before the snapshot, which version 9 stores as a released id.
+# FLOATING=1, with FAILOVER, adds floating addresses, also of version 9: one is held, and one has all keys.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -57,9 +58,27 @@ port = ${PORTS:-10000}
 TOML
 [[ -z ${CHECKS:-} ]] || printf '[[pools]]\nname = "public"\naddresses = ["198.51.100.16/28", "2001:db8:1::/64"]\n' >>"$work/lb.toml"
 [[ -z ${SOURCES:-} ]] || printf '[[pools]]\nname = "reserved"\naddresses = ["198.51.100.32/28"]\nauto_assign = false\n' >>"$work/lb.toml"
+[[ -z ${FLOATING:-} ]] || cat >>"$work/lb.toml" <<TOML
+[[floating]]
+name = "plain"
+addresses = ["198.51.100.60"]
+[[floating]]
+name = "full"
+addresses = ["198.51.100.61", "2001:db8::61"]
+prefer = ["10.98.2.1"]
+failback = false
+unit = "front"
+process = "front"
+check = { port = 81 }
+if_all_fail = "keep"
+start_time = "5s"
+on_hold = ["/usr/bin/true"]
+program_timeout = "5s"
+TOML
 sed -i '/^clients_port/d' "$work/lb.toml"
 [[ -z ${FAILOVER:-} ]] || sed -i "/^\[public_interface\]/a failover = \"$FAILOVER\"" "$work/lb.toml"
 [[ -z ${CHECKS:-} ]] || sed -i '/^\[node_health\]/a min_routable = 1' "$work/lb.toml"
+export GALE_PROGRAMS_DIRECTORY=$work
 in_ns lb-1 "$bin/gale-lb" --config "$work/lb.toml" >"$work/log" 2>&1 &
 replica=$!
 for n in 1 2; do
