@@ -27,8 +27,8 @@ internal sealed class ServiceCommand<T>(
     /// <summary>Returns why a valid file does not fit this machine. It may be meant for another one.</summary>
     public Func<T, IEnumerable<string>> CompareWithMachine { get; init; } = static _ => [];
 
-    /// <summary>Runs what reads the file itself; returns null if the command line asks for nothing like that.</summary>
-    public Func<ParseResult, string, Task<int>?> RunUnchecked { get; init; } = static (_, _) => null;
+    /// <summary>An option for work that reads the file itself, and that work.</summary>
+    public (Option<bool> Option, Func<string, Task<int>> RunAsync)? Unchecked { get; init; }
 
     /// <summary>Runs the service with its options, unless the command line asks for something else or contains an error.</summary>
     public async Task<int> RunAsync(
@@ -46,8 +46,8 @@ internal sealed class ServiceCommand<T>(
             return await parsed.InvokeAsync(new InvocationConfiguration { Output = output, Error = errors });
 
         string file = parsed.GetRequiredValue(_config)[^1];
-        if (!parsed.GetValue(_check) && RunUnchecked(parsed, file) is { } running)
-            return await running;
+        if (!parsed.GetValue(_check) && Unchecked is { } other && parsed.GetValue(other.Option))
+            return await other.RunAsync(file);
         ConfigurationResult<T> result = load(file);
         foreach (ConfigurationMessage warning in result.Warnings)
             await errors.WriteLineAsync(Journal.Mark(Journal.Warning, $"warning: {warning}"));

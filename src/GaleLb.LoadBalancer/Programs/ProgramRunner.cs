@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using System.Text.Json;
 using GaleLb.Checks;
 using GaleLb.State.Addresses;
@@ -12,6 +13,7 @@ namespace GaleLb.LoadBalancer.Programs;
 /// The process of <c>gale-lb --run-programs</c>. It runs as root, and does not trust the replica: that can only ask for the programs that
 /// root's own file has for a section.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal sealed partial class ProgramRunner
 {
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromHours(1);

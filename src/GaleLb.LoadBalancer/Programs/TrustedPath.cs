@@ -36,7 +36,7 @@ internal static class TrustedPath
             // In a sticky directory, nobody can replace what belongs to root.
             bool isSticky = i < names.Length - 1 && status.Permissions.HasFlag(UnixFileMode.StickyBit);
             // The bits of the group are also the mask of an ACL.
-            if ((status.Permissions & (UnixFileMode.OtherWrite | UnixFileMode.GroupWrite)) != 0 && !isSticky)
+            if ((status.Permissions & (UnixFileMode.OtherWrite | UnixFileMode.GroupWrite)) != UnixFileMode.None && !isSticky)
                 return $"others than root can write to {part}, and programs run as root; correct it with chmod go-w";
             directory = part;
         }

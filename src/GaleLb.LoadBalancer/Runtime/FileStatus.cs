@@ -24,7 +24,8 @@ internal readonly partial struct FileStatus
     public static FileStatus Of(string path, bool followsLink = true)
     {
         const int currentDirectory = -100, noFollow = 0x100, typeModeAndOwner = 0xb;
-        return statx(currentDirectory, path, followsLink ? 0 : noFollow, typeModeAndOwner, out FileStatus status) == 0
+        int flags = followsLink ? 0 : noFollow;
+        return statx(currentDirectory, path, flags, typeModeAndOwner, out FileStatus status) == 0
             ? status
             : throw new IOException($"{path}: {Marshal.GetLastPInvokeErrorMessage()}");
     }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using GaleLb.Checks;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Floating;
@@ -10,6 +11,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace GaleLb.LoadBalancer.Tests.Programs;
 
 /// <summary>The checks of a replica and a runner with real programs, through their socket.</summary>
+[SupportedOSPlatform("linux")]
 public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
 {
     private static readonly IPAddress Address = IPAddress.Parse("192.0.2.9");
