@@ -23,7 +23,8 @@ internal static class NetworkWarnings
     {
         if (view.Own.Networks is not { AreSeveral: true } own)
             yield break;
-        IPAddress[] unplaced = [.. ServiceAddresses.Of(state).Values.Where(address => own.Find(address) is null)];
+        IPAddress[] unplaced =
+            [.. ServiceAddresses.Of(state).Values.Concat(ServiceAddresses.Floating(state)).Where(address => own.Find(address) is null)];
         if (unplaced.Length > 0 && own.Interfaces.Skip(1).FirstOrDefault(i => i is { HasLink: true, Subnets.IsEmpty: true }) is { } bare)
         {
             yield return $"{bare.Interface} has no subnet, so it gets no service address, and no other interface has a subnet for "

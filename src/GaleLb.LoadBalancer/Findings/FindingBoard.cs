@@ -86,6 +86,7 @@ internal sealed class FindingBoard(
         {
             HasLeader = replica.Status.LeaderContact,
             HasNodes = state.Services.Values.Any(service => service.Input.Nodes > 0),
+            HasFloating = !state.Floating.IsEmpty,
         };
         Volatile.Write(ref _viewAt, Time.GetTimestamp());
         _changes.Write(_view.Visible.Where(f => f.Key.Replica.Length == 0 || f.Key.Replica == address), all.Select(KeyOf));

@@ -43,6 +43,8 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
     /// <summary>Whether any service has a node that takes connections.</summary>
     public bool HasNodes { get; init; }
 
+    public bool HasFloating { get; init; }
+
     /// <inheritdoc cref="Finding.IsBeyondChecks"/>
     public IEnumerable<VisibleFinding> BeyondChecks =>
         Visible.Where(finding => finding.IsBeyondChecks).OrderBy(finding => finding.Key.ToString(), StringComparer.Ordinal);
@@ -72,6 +74,8 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
         { IsStale: true } => "this replica is too far behind to tell whether clients are served",
         { HasLeader: false } => "this replica has no leader, so it cannot tell whether clients are served",
         { ForwardingMembers: 0 } => "no replica forwards packets",
+        { HasNodes: false, HasFloating: true } when Reports.Any(report => report.Served?.Count > 0) => "floating addresses are held",
+        { HasNodes: false, HasFloating: true } => "no floating address has a holder yet",
         { HasNodes: false } => "no service has a node for clients",
         _ => "clients are served",
     };

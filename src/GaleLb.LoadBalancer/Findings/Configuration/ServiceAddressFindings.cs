@@ -1,9 +1,9 @@
+using System.Collections.Immutable;
 using System.Net;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Addresses;
-using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Findings.Configuration;
 
@@ -20,9 +20,11 @@ internal static class ServiceAddressFindings
             .. machine.Interfaces.Where(i => i.Name != "lo")
                 .SelectMany(i => i.Addresses.Where(a => a.HasSubnet), (i, a) => (i.Name, a.Subnet)),
         ];
-        foreach (ServiceRecord service in state.Services.Values)
+        IEnumerable<(string Name, ImmutableArray<IPAddress> Addresses)> users =
+            state.Services.Values.Select(s => (s.Name, s.Definition.Addresses)).Concat(state.Floating.Select(f => ("", f.Addresses)));
+        foreach ((string service, ImmutableArray<IPAddress> addresses) in users)
         {
-            foreach (IPAddress address in service.Definition.Addresses.Where(a => !served.Any(subnet => subnet.Contains(a))))
+            foreach (IPAddress address in addresses.Where(a => !served.Any(subnet => subnet.Contains(a))))
             {
                 if (networks.FirstOrDefault(network => network.Subnet.Contains(address)) is not { Name: not null } other)
                 {
@@ -34,12 +36,15 @@ internal static class ServiceAddressFindings
                     };
                     continue;
                 }
+                string effect = service.Length == 0
+                    ? $"it floats on {publicInterface}"
+                    : $"only packets that arrive on {publicInterface} are balanced";
                 yield return new Finding(
                     FindingCode.AddressOnOtherInterface,
-                    $"{address} is in the network {other.Subnet} of {other.Name}, but only packets that arrive on {publicInterface} are "
-                    + $"balanced. Use an address in the network of {publicInterface}, or add {other.Name} to net_interface_public.")
+                    $"{address} is in the network {other.Subnet} of {other.Name}, but {effect}. "
+                    + $"Use an address in the network of {publicInterface}, or add {other.Name} to net_interface_public.")
                 {
-                    Service = service.Name,
+                    Service = service,
                     Subject = address.ToString(),
                 };
             }
