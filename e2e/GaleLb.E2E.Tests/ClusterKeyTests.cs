@@ -82,7 +82,14 @@ public sealed class ClusterKeyTests(UnsecuredClusterFixture fixture) : ClusterTe
         (await TryAsync("security", "finish")).Errors.Should().Contain("is still called by");
         await File.WriteAllTextAsync(PathOf($"{name}.token"), await GalectlAsync("tokens", "create", name, "node"));
         await RestartNodesAsync(_ => $"[security]\nnode_token_file = \"{PathOf($"{name}.token")}\"\n");
+        var file = PathOf("lb-1/lb.toml");
+        await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(file)).Replace(change, "", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("a restart would end the change", NeedsRestartAsync);
         await FinishAsync();
+        await Eventually.HoldsAsync("the last step needs no restart", async () => !await NeedsRestartAsync());
+
+        async Task<bool> NeedsRestartAsync() => (await Command.InAsync(
+            Topology.Replica(1), Repository.Binary("gale-lb"), "--config", file, "--reload")).Output.Contains("need a restart");
     }
 
     private async Task RestartReplicasAsync(Func<int, string> section)

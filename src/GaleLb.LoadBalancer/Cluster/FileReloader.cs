@@ -43,6 +43,7 @@ internal sealed class FileReloader(
     private readonly SemaphoreSlim _turn = new(1);
     private volatile Finding[] _findings = [];
     private string? _failure;
+    private bool _wasSecurityFinished;
 
     /// <summary>The state of the last comparison; null to compare again.</summary>
     private ClusterState? _compared;
@@ -57,6 +58,9 @@ internal sealed class FileReloader(
 
     /// <summary>Whether the log is applied as far as it was committed at the start.</summary>
     public Func<bool> HasCaughtUp { get; init; } = static () => true;
+
+    /// <summary>Whether accept_plain and former_cluster_key of this process have lost their effect.</summary>
+    public Func<bool> IsSecurityFinished { get; init; } = static () => false;
 
     /// <summary>Called after each reload that has succeeded.</summary>
     public Action Reloaded { get; init; } = static () => { };
@@ -78,6 +82,8 @@ internal sealed class FileReloader(
                 Log.LogWarning("{Warning}", warning);
             List<string> lines = [];
             _failure = _file.Errors.Count > 0 ? string.Join("; ", _file.Errors) : await ApplyAsync(lines, requiresChecks, stop);
+            if (_failure is null && !_file.Options.Programs.IsEmpty && !running.Started.Quorum.IsWitness)
+                lines.Add("this machine reads exec, on_hold and on_release again; galectl addresses shows whether it passes");
             foreach (string line in lines)
                 Log.LogInformation("Reload of {File}: {Line}", path, line);
             if (_failure is not null)
@@ -107,8 +113,9 @@ internal sealed class FileReloader(
         try
         {
             bool hasChanged = _file.HasChanged;
-            if (!hasChanged && HasSameDefinitions(_compared, machine.State))
+            if (!hasChanged && _wasSecurityFinished == IsSecurityFinished() && HasSameDefinitions(_compared, machine.State))
                 return;
+            _wasSecurityFinished = IsSecurityFinished();
             if (hasChanged)
             {
                 _file.Read();
@@ -209,6 +216,9 @@ internal sealed class FileReloader(
             new CommandEnvelope(command) { Origin = $"reload {replica.Self}", IfMatch = state.SettingsLastChange }, timeout.Token);
     }
 
+    private bool IsRemovedLeftover(string key) => IsSecurityFinished() && (key, _file.Options.Security)
+        is ("security.accept_plain", { AcceptsPlain: false }) or ("security.former_cluster_key", { FormerClusterKeyFile: null });
+
     private string Describe(CommandAnswer refusal) =>
         refusal.Field == "force" ? $"{refusal.Message} (galectl apply --force {path})" : $"{refusal.Field}: {refusal.Message}";
 
@@ -236,7 +246,7 @@ internal sealed class FileReloader(
         {
             found.Add(new(FindingCode.FileInvalid, $"the last reload of {path} failed: {_failure}"));
         }
-        if (OwnSections.Differences(running.Started, _file.Options) is { IsEmpty: false } own)
+        if (OwnSections.Differences(running.Started, _file.Options).RemoveAll(IsRemovedLeftover) is { IsEmpty: false } own)
         {
             found.Add(new(FindingCode.FileNotApplied, $"{path} has changes that need a restart (systemctl restart gale-lb): {List(own)}")
             {
