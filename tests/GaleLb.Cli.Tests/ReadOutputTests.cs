@@ -35,6 +35,16 @@ public sealed class ReadOutputTests
     public async Task Status_StateOfTheReplica_IsShown(string answer, params string[] lines) =>
         (await LinesAsync("status", "status", answer)).Should().Contain(lines);
 
+    [Fact]
+    public async Task Addresses_Floating_ShowsTheChecksOfASectionOnce()
+    {
+        const string one = """{"address":"192.0.2.1","floating":"a","checks":[{"replica":"r","result":"fails","detail":"why"}]}""";
+
+        var lines = await LinesAsync("addresses", "addresses", $$"""{"addresses":[{{one}},{{one}}]}""");
+
+        lines.Should().Contain("192.0.2.1 - - - - - floating a").And.ContainSingle(line => line == "a r fails why");
+    }
+
     [Theory]
     [InlineData(550)]
     [InlineData(5000, "failover_time in force: 5s")]

@@ -125,7 +125,8 @@ internal static class BackupCommands
         {
             call.Output.WriteLine(
                 $"{path}: cluster {state.ClusterId} at index {state.AppliedIndex}, state version {state.StateVersion}; services: "
-                + $"{state.Services.Count}, nodes: {state.Nodes.Count}, bans: {state.Blacklist.Count}, blocks: {state.Blocks.Count}");
+                + $"{state.Services.Count}, nodes: {state.Nodes.Count}, bans: {state.Blacklist.Count}, blocks: {state.Blocks.Count}"
+                + (state.Floating.IsEmpty ? "" : $", floating: {state.Floating.Length}"));
             return;
         }
 

@@ -30,7 +30,11 @@ internal sealed class KeepalivedPrograms(Statement root, ImportedSetup setup)
             setup.Block(line.At, $"{line.Keyword}: no shell reads this, so its operators are only arguments; put it into a script");
         if (words.SelectMany(word => word.Split(' ', ';')).Any(word => Path.GetFileName(word) is "keepalived" or "keepalived.service"))
             setup.Block(line.At, $"{line.Keyword}: this acts on keepalived, which no longer moves the address; remove that part");
+        if (words.SelectMany(word => word.Split('/', ':', '@', '=')).FirstOrDefault(IsMachine) is { } machine)
+            setup.ToDo(line.At, $"{machine}: each replica runs this program; if it means its own machine, adapt it in each file");
         return words;
+
+        bool IsMachine(string text) => text.Length > 0 && setup.Machines.Contains(text);
     }
 
     /// <param name="user">The user and the group; empty for those of script_user.</param>

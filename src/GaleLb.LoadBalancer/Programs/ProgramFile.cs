@@ -40,7 +40,7 @@ internal sealed class ProgramFile(string path, ILogger log)
             return $"{_fault ?? $"{path} names no programs for this section; add them"}, and then reload gale-lb";
     }
 
-    private static string? FindFaultOfProgram(string program) => TrustedPath.FindFault(program)
+    public static string? FindFaultOfProgram(string program) => TrustedPath.FindFault(program)
         ?? (Runtime.FileStatus.Of(program).Permissions.HasFlag(UnixFileMode.UserExecute) ? null : $"{program} is not executable");
 
     /// <summary>An export in place of the file says that a section has programs, but lacks them.</summary>

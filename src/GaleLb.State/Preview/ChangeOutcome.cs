@@ -40,6 +40,8 @@ public static class ChangeOutcome
 
         foreach (string line in DescribeWithdrawals(before, after))
             yield return line;
+        foreach (System.Net.IPAddress gone in ServiceAddresses.Floating(before).Except(ServiceAddresses.Floating(after)))
+            yield return $"{gone} floats no more, which ends its open connections";
         ClusterState settled = isDryRun ? Settle(before, after) : after;
         foreach (ServiceRecord old in before.Services.Values.Where(s => s is { Definition.Scheduler: Scheduler.First, Chosen: not null }))
         {

@@ -43,6 +43,11 @@ public sealed class KeepalivedFloatingTests
     public async Task Import_Script_BecomesACheck(string script, string line) =>
         (await ImportAsync(Script(script) + Instance("track_script { s }"))).Run.Lines.Should().Contain(line);
 
+    [Fact]
+    public async Task Import_ScriptWithTheAddressOfItsMachine_HasANote() =>
+        (await ImportAsync(Script("script '/bin/curl http://10.0.0.1:8008/'") + Instance(Unicast + "track_script { s }")))
+            .Run.Error.Should().Contain("10.0.0.1: each replica runs this program");
+
     [Theory]
     [InlineData("process nfsd", "process = \"nfsd\"")]
     [InlineData("process /a b.c", """exec = ["/usr/bin/pgrep", "-f", "^/a b\\.c$"]""")]

@@ -118,6 +118,34 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
         (await ReloadAsync()).Should().StartWith("Passes");
     }
 
+    [Theory]
+    [InlineData("--check-config", 0, "floating.front: /no/such: ")]
+    [InlineData("--detach", 2, "--run-programs is a process of its own")]
+    public async Task CommandLine_WithAnotherOption_StartsNoRunner(string option, int exitCode, string message)
+    {
+        Write("exec = ['/no/such']");
+        await using StringWriter output = new();
+
+        int code = await LoadBalancer.Hosting.CommandLine.RunAsync(["--config", FilePath, "--run-programs", option], output, output, _time);
+
+        code.Should().Be(exitCode);
+        output.ToString().Should().Contain(message);
+    }
+
+    [Fact]
+    public async Task Check_RunsOncePerInterval_AndAtOnceAfterAChange()
+    {
+        Write($"exec = ['/bin/sh', '-c', 'echo >>{_folder}/runs']");
+        await CheckAsync();
+        await CheckAsync(seconds: 1);
+        File.ReadAllLines($"{_folder}/runs").Should().HaveCount(1);
+
+        await CheckAsync(seconds: 1);
+        _defined = [_defined[0] with { Failback = false }];
+        await CheckAsync(seconds: 0);
+        File.ReadAllLines($"{_folder}/runs").Should().HaveCount(3);
+    }
+
     [Fact]
     public async Task Check_WithoutARunner_NamesIt()
     {
@@ -232,9 +260,9 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
         return CheckAsync();
     }
 
-    private async Task<string> CheckAsync()
+    private async Task<string> CheckAsync(int seconds = 2)
     {
-        _time.Advance(2 * Second);
+        _time.Advance(seconds * Second);
         await _checker.RunOnceAsync(CancellationToken.None);
         await _checker.Running;
         FloatingOffer offer = _holder.Offer(isReady: true, isStopping: false)["front"];

@@ -60,6 +60,21 @@ public sealed class FloatingApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Apply_AnotherAddress_NamesTheEndOfTheFormerOne() =>
+        (await ApplyAsync("192.0.2.8")).Being(200)["report"].Should().Contain("192.0.2.9 floats no more");
+
+    [Fact]
+    public async Task Standby_OfAServerThatNeedsTheAddress_IsShownAsThatAndCanBeDrained()
+    {
+        (await ApplyAsync("192.0.2.9", "unit = 'a'\nstart_time = '5s'")).Being(200);
+        _api.Fitness = new(SoleReplica.Id, Offering(Passes), FitnessView.Empty.Others.Add(Other, Offering(Passes)));
+        (await _api.GetAsync("addresses"))["addresses"].Should().ContainAll("standby", "passes");
+
+        _api.Fitness = _api.Fitness with { Own = Offering(Unknown) };
+        (await _api.SendAsync("POST", $"cluster/members/{Other}/drain")).Being(200);
+    }
+
+    [Fact]
     public async Task Apply_AddressOfAMember_IsRefused() =>
         (await ApplyAsync("10.98.2.2")).Being(422)["detail"].Should().Contain("is an address of replica");
 

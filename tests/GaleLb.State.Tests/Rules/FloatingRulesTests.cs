@@ -42,6 +42,19 @@ public sealed class FloatingRulesTests
     }
 
     [Fact]
+    public void Sections_OfABackupOrAddressesOfAGroup_AreNotTakenByAFile()
+    {
+        Apply(Floats);
+        RestoreState restore = RestoreState.Of(_cluster.State, force: true);
+        Apply(Plain with { Pools = [new("p", [new(IpKey.Of(Address), IpKey.Of(Address), IsPrefix: false)])] });
+        _cluster.Apply(new ChangeClaims("g", LogIndex.Zero, 0, [], [new("k", IpKey.Of(Address))])).IsOk.Should().BeTrue();
+        Apply(Floats).Message.Should().Contain("assigned to group 'g'");
+
+        _cluster.Apply(restore).IsOk.Should().BeTrue();
+        Apply(Plain with { Floating = [Front with { Name = "other" }] }).Message.Should().Contain("already an address of 'front'");
+    }
+
+    [Fact]
     public void Apply_BetweenServiceAndFloating_KeepsTheAssignmentUntilNeitherIsLeft()
     {
         Apply(Floats);
