@@ -2,6 +2,8 @@
 - name: Test the services in lb.toml
   hosts: localhost
   gather_facts: false
+  vars:
+    gale_floating: []
   tasks:
     - name: Compare a service with nested tables
       ansible.builtin.assert:

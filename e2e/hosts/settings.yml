@@ -9,6 +9,7 @@ gale_data_plane: {}
 
 # One service, and no secret but the inventory's cluster key.
 gale_services: []
+gale_floating: []
 gale_node_forwarding: {}
 gale_security: {}
 gale_node_security: {}

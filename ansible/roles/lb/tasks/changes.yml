@@ -59,7 +59,7 @@
     lb_new: "{{ lookup('ansible.builtin.template', 'lb.toml.j2') | trim }}"
     lb_can_reload: "{{ lb_state.json.state_version | default(0) >= 7 }}"
     # The lines of lb.toml.j2 that all replicas share.
-    lb_shared: '(?ms)^\[node_health\].*?(?=^\[)|^\[\[(?:services|pools)\]\].*|^clients_port = [0-9]+\n'
+    lb_shared: '(?ms)^\[node_health\].*?(?=^\[)|^\[\[(?:services|floating|pools)\]\].*|^clients_port = [0-9]+\n'
     # That section can define the only service.
     lb_public: '(?ms)^\[public_interface\].*?(?=^\[)'
     lb_public_changes: "{{ lb_old | regex_findall(lb_public) != lb_new | regex_findall(lb_public) }}"

@@ -8,6 +8,13 @@
     common_secrets: "{{ lb_secrets }}"
     common_security: "{{ lb_security }}"
 
+- name: Check that floating addresses can move
+  ansible.builtin.assert:
+    that: gale_public.failover | default('none') == 'arp'
+    fail_msg: gale_floating of {{ inventory_hostname }} needs gale_public.failover = arp. Nothing was changed.
+    quiet: true
+  when: gale_floating | length > 0
+
 - name: Check the BGP settings
   ansible.builtin.assert:
     that: >-

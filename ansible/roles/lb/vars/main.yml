@@ -1,4 +1,6 @@
 ---
+lb_nodes: "{{ groups['node'] | default([]) }}"
+
 # Where certificates and tokens go, and as which keys of [security].
 lb_secrets:
   - {key: cluster_key, path: /etc/gale-lb/cluster.key, file: "{{ gale_cluster_key_file }}", text: "{{ gale_cluster_key }}"}
