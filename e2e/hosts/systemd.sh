@@ -2,6 +2,7 @@
 # systemd.sh - hosts with systemd, ssh and avahi on this one machine, for the tests of what is installed on hosts. Root.
 #
 #   systemd.sh up              make and start all hosts; what an earlier run left is removed first
+#   systemd.sh servers         the same for control and new-1 to new-3 only, with keepalived, Docker and real servers installed
 #   systemd.sh down            end them and remove what they wrote
 #   systemd.sh status          which run
 #   systemd.sh start NAME      start one that stopped or crashed, with its disk as it was
@@ -41,6 +42,9 @@ packages=systemd,systemd-sysv,dbus,openssh-server,openssh-client,python3,python3
 packages+=,avahi-daemon,libnss-mdns,ca-certificates,libbpf1,libelf1,libssl3,libstdc++6,ethtool,procps,curl,jq,bpftool,init-system-helpers
 # What the tests themselves use: to cut a host off, to keep what passed its interfaces, and to pack the sources.
 packages+=,nftables,tcpdump,git
+# A second tree has these too. While the file with_servers exists, the hosts start from that tree.
+servers=(keepalived nginx-light docker.io iptables dnsmasq-base openvpn openssl patroni postgresql etcd-server python3-etcd)
+server_tree=$home/root-servers with_servers=$home/with-servers
 
 die() { echo "hosts: $*" >&2 && exit 1; }
 in_ns() { nsenter --net="/run/netns/$prefix$1" "${@:2}"; }
@@ -99,6 +103,25 @@ prepare_tree() { # TREE
 	rm -rf "$1/var/cache/apt/archives"/*.deb
 }
 
+make_server_tree() {
+	local log=$home/servers.log install=(env DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8 apt-get install -y --no-install-recommends)
+	[[ $server_tree/.servers -nt $tree/.made && $(<"$server_tree/.servers") == "${servers[*]}" ]] && return
+	echo "  debian tree with servers: once"
+	rm -rf "$server_tree"
+	cp -a "$tree" "$server_tree"
+	cp /etc/resolv.conf "$server_tree/etc/resolv.conf"
+	printf '#!/bin/sh\nexit 101\n' >"$server_tree/usr/sbin/policy-rc.d"
+	chmod +x "$server_tree/usr/sbin/policy-rc.d"
+	{
+		chroot "$server_tree" apt-get update &&
+			chroot "$server_tree" "${install[@]}" --download-only "${servers[@]}" &&
+			unshare -n -m -p -u -i -f chroot "$server_tree" "${install[@]}" -o Dpkg::Options::=--force-unsafe-io "${servers[@]}" &&
+			chroot "$server_tree" systemctl disable keepalived nginx docker{,.socket} containerd openvpn patroni postgresql etcd
+	} >"$log" 2>&1 || die "the servers could not be installed: $log"
+	rm -f "$server_tree"/{etc/resolv.conf,etc/machine-id,usr/sbin/policy-rc.d} "$server_tree/var/cache/apt/archives"/*.deb
+	echo "${servers[*]}" >"$server_tree/.servers"
+}
+
 # ---- networks ---------------------------------------------------------------------------------------------------------
 
 make_switch() { # NAME
@@ -121,21 +144,30 @@ cable() { # HOST INTERFACE NETWORK SWITCH
 	in_ns "$4" tc qdisc add dev "$1" root pfifo limit 1000
 	ip -n "$switch" link set "$1" master br0 up
 	ip -n "$namespace" addr add "10.97.$3.$(number "$1")/24" dev "$2"
-	ip -n "$namespace" link set "$2" up
+	ip -n "$namespace" link set "$2" address "$(printf '02:00:0a:61:%02x:%02x' "$3" "$(number "$1")")" up
 }
 
-make_networks() {
+make_networks() { # HOST...
 	local host
 	make_switch switch-pub
 	make_switch switch-priv
-	for host in "${hosts[@]}"; do
-		ip netns add "$prefix$host"
-		ip -n "$prefix$host" link set lo up
-		in_ns "$host" sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.default.rp_filter=0 net.ipv6.conf.default.accept_dad=0 \
-			net.ipv6.conf.default.accept_ra=0 net.ipv4.tcp_congestion_control=reno
-		cable "$host" eth0 2 switch-priv
-		[[ $host == node-* || $host == new-* ]] || cable "$host" eth1 1 switch-pub
-	done
+	for host; do connect "$host"; done
+}
+
+connect() { # HOST
+	ip netns add "$prefix$1"
+	ip -n "$prefix$1" link set lo up
+	in_ns "$1" sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.default.rp_filter=0 net.ipv6.conf.default.accept_dad=0 \
+		net.ipv6.conf.default.accept_ra=0 net.ipv4.tcp_congestion_control=reno
+	cable "$1" eth0 2 switch-priv
+	[[ $1 == node-* || $1 == new-* ]] || cable "$1" eth1 1 switch-pub
+}
+
+# keepalived and Docker leave addresses, bridges and rules behind, which a real machine loses with its power.
+renew_network() { # HOST
+	ip -n "$prefix$1" link delete eth0
+	ip netns delete "$prefix$1"
+	connect "$1"
 }
 
 # ---- hosts ------------------------------------------------------------------------------------------------------------
@@ -149,6 +181,7 @@ boot() { # NAME
 	started "$pid" >"$home/$name/started"
 	hostname "$name"
 	mount --make-rprivate /
+	[[ ! -e $with_servers ]] || tree=$server_tree
 	mount -t overlay overlay -o "lowerdir=$tree,upperdir=$home/$name/upper,workdir=$home/$name/work" "$top"
 	mount -t proc proc "$top/proc"
 	mount --bind "$top/proc/sys" "$top/proc/sys"
@@ -161,12 +194,18 @@ boot() { # NAME
 	mount -t tmpfs -o mode=755 tmpfs "$top/run"
 	mount -t tmpfs -o mode=755 tmpfs "$top/dev"
 	make_devices "$top/dev"
+	if [[ -e $with_servers ]]; then
+		mkdir -p "$top/dev/net" "$top/var/lib/docker" "$home/$name/docker"
+		mknod -m 666 "$top/dev/net/tun" c 10 200
+		mount --bind "$home/$name/docker" "$top/var/lib/docker" # its overlays cannot lie on an overlay
+	fi
 	mkdir -p "$top/repository" "$top/.old"
 	mount --bind "$root" "$top/repository"
 	mount -o remount,bind,ro "$top/repository"
 	cd "$top"
 	pivot_root . .old
 	umount -l /.old
+	! command -v dockerd >/dev/null || mount --make-rshared /
 	exec env -i container=other PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin /lib/systemd/systemd >/dev/null 2>&1 </dev/null
 }
 
@@ -212,6 +251,7 @@ power() { # NAME
 	while true; do
 		mkdir -p "$cgroups/$name"
 		rm -f "$home/$name/pid"
+		[[ ! -e $with_servers || $name != new-* ]] || renew_network "$name"
 		status=0
 		(
 			echo "$BASHPID" >"$cgroups/$name/cgroup.procs"
@@ -263,6 +303,7 @@ stop() { # NAME
 # A machine that is off holds no packet programs; here its interfaces outlive it. And a cgroup is removed from its leaves on.
 clear_up() { # NAME
 	local interface
+	[[ ! -e $with_servers || $1 != new-* ]] || ip -n "$prefix$1" link set eth0 down
 	for interface in eth0 eth1; do
 		ip -n "$prefix$1" link set "$interface" xdp off 2>/dev/null || true
 		in_ns "$1" tc qdisc del dev "$interface" clsact 2>/dev/null || true
@@ -361,7 +402,7 @@ up() {
 	down
 	mount_cgroup2
 	write_inventory
-	make_networks
+	make_networks "${hosts[@]}"
 	for host in "${running[@]}"; do start "$host"; done
 	for host in "${running[@]}"; do wait_for "$host"; done
 	for host in "${hosts[@]}"; do
@@ -370,10 +411,23 @@ up() {
 	echo "  hosts: ${running[*]}"
 }
 
+servers() {
+	local host running=(control new-1 new-2 new-3)
+	((EUID == 0)) || die "needs root"
+	make_tree
+	down
+	make_server_tree
+	mount_cgroup2
+	touch "$with_servers"
+	make_networks "${running[@]}"
+	for host in "${running[@]}"; do start "$host"; done
+	for host in "${running[@]}"; do wait_for "$host"; done
+}
+
 down() {
 	local host namespace pid
 	! pid=$(pid_of way_out) || kill "$pid"
-	rm -rf "${home:?}/way_out"
+	rm -rf "${home:?}/way_out" "$with_servers"
 	for host in "${hosts[@]}"; do crash "$host"; done
 	for namespace in "${hosts[@]}" switch-pub switch-priv; do
 		[[ ! -e /run/netns/$prefix$namespace ]] || ip netns delete "$prefix$namespace"
@@ -392,7 +446,7 @@ status() {
 }
 
 case ${1:-} in
-up | down | status) "$1" ;;
+up | servers | down | status) "$1" ;;
 start)
 	is_host "${2:-}"
 	start "$2"
