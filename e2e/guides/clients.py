@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 from balancers import Balancer
-from lab import Lab, wait
+from lab import Network, wait
 
 # A session connects to an address, and yields an answer for each request: the name of the server, or a word such as READONLY.
 Session = Callable[[str], Iterator[str]]
@@ -23,7 +23,7 @@ class Sample:
 class Client(threading.Thread):
     """Begins a new session when one ends or fails. It keeps a session whose answers are wrong, as connection pools do."""
 
-    def __init__(self, lab: Lab, address: str, session: Session, pause: float, machine: str) -> None:
+    def __init__(self, lab: Network, address: str, session: Session, pause: float, machine: str) -> None:
         super().__init__(daemon=True)
         self.lab, self.address, self.session, self.pause, self.machine = lab, address, session, pause, machine
         self.samples: list[Sample] = []
@@ -52,6 +52,10 @@ class Client(threading.Thread):
         """Returns the latest answer. An old one counts as a failure, since the client hangs."""
         return next((sample.answer for sample in self.since(time.monotonic() - within)[::-1]), FAILED)
 
+    def longest_pause(self, good: set[str], begin: float) -> float:
+        times = [begin, *(sample.at for sample in self.since(begin) if sample.answer in good), time.monotonic()]
+        return max(after - before for before, after in zip(times, times[1:]))
+
 
 class Clients(list[Client]):
     """The clients of one balancer, spread over its machines."""
@@ -78,8 +82,5 @@ class Clients(list[Client]):
 
     def longest_pause(self, good: Iterable[str], begin: float) -> float:
         """Returns the longest time for which one client has got no good answer."""
-        wanted, longest = set(good), 0.0
-        for client in self:
-            times = [begin, *(sample.at for sample in client.since(begin) if sample.answer in wanted), time.monotonic()]
-            longest = max(longest, *(after - before for before, after in zip(times, times[1:])))
-        return longest
+        wanted = set(good)
+        return max(client.longest_pause(wanted, begin) for client in self)

@@ -77,12 +77,42 @@ def check_call(result: int) -> None:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
 
 
-class Lab:
+class Network:
+    """Machines whose network namespaces have a common prefix."""
+
+    def __init__(self, prefix: str, logs: pathlib.Path) -> None:
+        self.prefix, self.logs = prefix, logs
+        self.began = time.monotonic()
+
+    def say(self, event: str) -> float:
+        """Prints an event, and returns its time."""
+        now = time.monotonic()
+        print(f"  {now - self.began:5.0f} s  {event}", flush=True)
+        return now
+
+    def enter(self, machine: str) -> None:
+        """Moves the calling thread to a machine."""
+        with open(f"/run/netns/{self.prefix}{machine}", "rb") as namespace:
+            check_call(libc.setns(namespace.fileno(), CLONE_NEWNET))
+
+    def on(self, machine: str, *command: object, text: str = "") -> str:
+        return call("nsenter", f"--net=/run/netns/{self.prefix}{machine}", *command, text=text)
+
+    def drop(self, machine: str, packets: str) -> None:
+        """Has a machine drop the packets that a match of nftables describes, such as "ip saddr 10.98.2.3"."""
+        rules = f"table inet fault {{ chain in {{ type filter hook input priority 0; {packets} drop; }}; }}\n"
+        self.on(machine, "nft", "-f", "-", text=rules)
+
+    def repair(self, machine: str) -> None:
+        self.on(machine, "nft", "delete", "table", "inet", "fault")
+
+
+class Lab(Network):
     """Entering it gives this process its own mounts: the packages lie over /usr, and changes of /etc and /var/lib stay in memory."""
 
     def __init__(self, prefix: str, usr: pathlib.Path, logs: pathlib.Path) -> None:
-        self.prefix, self.usr, self.logs = prefix, usr, logs
-        self.began = time.monotonic()
+        super().__init__(prefix, logs)
+        self.usr = usr
         self.data = pathlib.Path(tempfile.mkdtemp(prefix=prefix))
         self.cleanup = contextlib.ExitStack()
 
@@ -107,12 +137,6 @@ class Lab:
     def __exit__(self, *_: object) -> None:
         self.cleanup.close()
 
-    def say(self, event: str) -> float:
-        """Prints an event, and returns its time."""
-        now = time.monotonic()
-        print(f"  {now - self.began:5.0f} s  {event}", flush=True)
-        return now
-
     def directory(self, name: str) -> pathlib.Path:
         (self.data / name).mkdir(parents=True, exist_ok=True)
         return self.data / name
@@ -129,11 +153,6 @@ class Lab:
         path.write_text(text)
         return path
 
-    def enter(self, machine: str) -> None:
-        """Moves the calling thread to a machine."""
-        with open(f"/run/netns/{self.prefix}{machine}", "rb") as namespace:
-            check_call(libc.setns(namespace.fileno(), CLONE_NEWNET))
-
     @contextlib.contextmanager
     def as_client(self, machine: str = "client") -> Iterator[None]:
         self.enter(machine)
@@ -142,23 +161,12 @@ class Lab:
         finally:
             self.enter(f"node-{AUXILIARY}")
 
-    def on(self, machine: str, *command: object, text: str = "") -> str:
-        return call("nsenter", f"--net=/run/netns/{self.prefix}{machine}", *command, text=text)
-
     def start(self, machine: str, log: str, *command: object) -> subprocess.Popen[bytes]:
         with open(self.logs / f"{log}.log", "ab") as output:
             # nsenter replaces itself with the command, so that the process id is the command's.
             return subprocess.Popen(
                 ["nsenter", f"--net=/run/netns/{self.prefix}{machine}", *map(str, command)],
                 stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd=self.data)
-
-    def drop(self, machine: str, packets: str) -> None:
-        """Has a machine drop the packets that a match of nftables describes, such as "ip saddr 10.98.2.3"."""
-        rules = f"table inet fault {{ chain in {{ type filter hook input priority 0; {packets} drop; }}; }}\n"
-        self.on(machine, "nft", "-f", "-", text=rules)
-
-    def repair(self, machine: str) -> None:
-        self.on(machine, "nft", "delete", "table", "inet", "fault")
 
     def power_off(self, n: int) -> None:
         """The machine of a server falls silent, and loses its processes and connections."""

@@ -23,6 +23,7 @@ REPLICAS = (1, 2, 3)
 NODES = (11, 12)
 CLIENT = 0
 FILE = "/etc/gale-lb/lb.toml"
+BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 PLACES = {"each replica": REPLICAS, "each node": NODES, "a client": (CLIENT,), **{f"10.0.0.{n}": (n,) for n in REPLICAS}}
 
 
@@ -44,10 +45,14 @@ class Reader:
     def power_on(self, machine: int) -> None:
         raise NotImplementedError
 
-    def follow(self, page: str) -> None:
-        blocks = re.findall(r"^```(\w*)\n(.*?)^```$", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL)
+    def follow(self, page: str, heading: str = "") -> None:
+        """Follows a whole page, or its section with that heading."""
+        text = (ROOT / page).read_text()
+        blocks = BLOCK.findall(text)
         if {language for language, _ in blocks} != {"sh", "toml"} or not any("# → " in block for _, block in blocks):
             raise Stuck(f"{page} has blocks of sh and toml, no others, and an expected output")
+        if heading and not (blocks := BLOCK.findall(text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0])):
+            raise Stuck(f"{page} has a section {heading} with blocks")
         for language, block in blocks:
             try:
                 (self.edit if language == "toml" else self.type)(block)

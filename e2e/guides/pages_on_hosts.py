@@ -21,6 +21,10 @@ class HostReader(Reader):
         call(HOSTS, "link", f"new-{machine}", "up")
         call(HOSTS, "start", f"new-{machine}")
 
+    def admit_root(self, machine: int) -> None:
+        """Lets root use scp between the machines."""
+        self.run(machine, "install -D -m 600 -t /root/.ssh /home/vagrant/.ssh/{authorized_keys,id_ed25519}")
+
 
 def main() -> int:
     # The hosts have no compilers. The suite has built the packages.
@@ -29,7 +33,7 @@ def main() -> int:
     try:
         for n in REPLICAS:
             reader.power_on(n)
-            reader.run(n, "install -D -m 600 -t /root/.ssh /home/vagrant/.ssh/{authorized_keys,id_ed25519}")
+            reader.admit_root(n)
         reader.follow(TUTORIAL)
         print(f"{TUTORIAL} does what it says", flush=True)
     except Stuck as stuck:
@@ -43,4 +47,5 @@ def main() -> int:
     return 0
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

@@ -8,6 +8,7 @@
 # Both have their own clients and share the servers. Logs stay in .build/guides/NAME.
 # postgresql-shared, redis-shared and galera-shared run on three machines in all: first HAProxy with keepalived, then GaleLB.
 # NAME-pages and kubernetes-api-pages run the commands of README.md, the tutorial and the guide, one page after the other.
+# keepalived follows its guide on hosts of e2e/hosts/systemd.sh, and compares failures before and after the switch. It needs debootstrap.
 #
 # --config FILE  another lb.toml for one guide, with the same ports and servers
 # --import       the result of galectl import for HAProxy's file, in place of each example
@@ -54,8 +55,8 @@ while (($#)); do
 	--unpack) unpack=true ;;
 	-*) die 2 "unknown option $1; --config, --import, --quick, --json and --unpack are known" ;;
 	*)
-		[[ $1 != *" "* && " ${all[*]} ${shared[*]} ${pages[*]} " == *" $1 "* ]] ||
-			die 2 "there is no guide $1; names: ${all[*]} ${shared[*]} ${pages[*]}"
+		[[ $1 != *" "* && " ${all[*]} ${shared[*]} ${pages[*]} keepalived " == *" $1 "* ]] ||
+			die 2 "there is no guide $1; names: ${all[*]} ${shared[*]} ${pages[*]} keepalived"
 		names+=("$1")
 		;;
 	esac
@@ -65,10 +66,11 @@ done
 [[ " ${options[*]} " != *" --quick "* || ${names[0]} == redis ]] || die 2 "--quick is only for redis"
 [[ " ${options[*]} " != *" --config "* ]] || ! $import || die 2 "--config and --import exclude each other"
 ! $import || options+=(--import)
-[[ ${names[*]} != *-* || ! " ${options[*]} " =~ \ --(config|import)\  ]] || die 2 "--config and --import are not for -shared or -pages"
+[[ ! ${names[*]} =~ -|keepalived || ! " ${options[*]} " =~ \ --(config|import)\  ]] ||
+	die 2 "--config and --import are not for -shared, -pages or keepalived"
 if ((${#names[@]} == 0)); then
 	names=("${all[@]}")
-	$import || names+=("${shared[@]}" "${pages[@]}")
+	$import || names+=("${shared[@]}" "${pages[@]}" keepalived)
 fi
 ((EUID == 0)) || die 1 "needs root, for network namespaces: sudo ./build.sh guides"
 cd "$root"
@@ -103,7 +105,12 @@ prefix=${GALE_GUIDES_PREFIX:-galeguides-}
 if ! $unpack; then trap 'e2e/topology.sh -p "$prefix" down' EXIT; fi
 trap 'exit 130' INT TERM
 for name in "${names[@]}"; do
-	usr=$({ flock 9 && get "$name"; } 9<bench/packages.sh) # two tests can need the same packages at once
+	if [[ $name == keepalived ]]; then
+		program=(e2e/guides/from_keepalived.py)
+	else
+		usr=$({ flock 9 && get "$name"; } 9<bench/packages.sh) # two tests can need the same packages at once
+		program=(e2e/guides/main.py "$name" --prefix "$prefix" --usr "$usr")
+	fi
 	if $unpack; then continue; fi
 	if $import && [[ ! -f e2e/guides/others/$name.cfg ]]; then
 		echo "$name: skipped: it has no file of HAProxy"
@@ -111,7 +118,10 @@ for name in "${names[@]}"; do
 	elif [[ $name == consul* ]] && ! find_consul; then
 		echo "$name: skipped: put consul into PATH, or micromamba, which gets it from conda-forge"
 		skipped=$((skipped + 1))
-	elif PATH=$PATH:/usr/sbin /usr/bin/python3 -B e2e/guides/main.py "$name" --prefix "$prefix" --usr "$usr" "${options[@]}"; then
+	elif [[ $name == keepalived ]] && ! PATH=$PATH:/usr/sbin command -v debootstrap >/dev/null; then
+		echo "$name: skipped: its hosts need debootstrap: apt-get install debootstrap"
+		skipped=$((skipped + 1))
+	elif PATH=$PATH:/usr/sbin /usr/bin/python3 -B "${program[@]}" "${options[@]}"; then
 		passed=$((passed + 1))
 	else
 		failed=$((failed + 1))
