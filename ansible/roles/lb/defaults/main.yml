@@ -8,7 +8,7 @@ gale_services: []
 gale_clients_port: 8080
 
 # A list of tables as under [[floating]], such as [{name: front, addresses: [192.168.1.60], unit: nginx}]. It needs {failover: arp} in
-# gale_public. With floating addresses and no host in the group node, there is no service "default".
+# gale_public. With floating addresses, but no nodes, pools or service addresses, there is no service "default".
 gale_floating: []
 
 # With failover, set gale_source_addresses in the inventory for each host: a list of unused addresses, such as [192.168.1.52].

@@ -48,7 +48,7 @@
 - name: Compare with the new files
   ansible.builtin.set_fact:
     lb_changes: >-
-      {{ lb_upgrades or (lb_old != lb_new and not (lb_can_reload | bool and
+      {{ lb_upgrades or lb_gains_services | bool or (lb_old != lb_new and not (lb_can_reload | bool and
       lb_old | regex_replace(lb_shared, '') | trim == lb_new | regex_replace(lb_shared, '') | trim)) }}
     lb_reloads: "{{ lb_old != lb_new }}"
     # Staging an unchanged file would undo what was applied since.
@@ -60,6 +60,9 @@
     lb_can_reload: "{{ lb_state.json.state_version | default(0) >= 7 }}"
     # The lines of lb.toml.j2 that all replicas share.
     lb_shared: '(?ms)^\[node_health\].*?(?=^\[)|^\[\[(?:services|floating|pools)\]\].*|^clients_port = [0-9]+\n'
+    # A replica with only floating addresses has small flow tables until it restarts.
+    lb_service: '(?m)^(\[\[services\]\]|clients_port =)'
+    lb_gains_services: "{{ '[[floating]]' in lb_old and lb_old is not search(lb_service) and lb_new is search(lb_service) }}"
     # That section can define the only service.
     lb_public: '(?ms)^\[public_interface\].*?(?=^\[)'
     lb_public_changes: "{{ lb_old | regex_findall(lb_public) != lb_new | regex_findall(lb_public) }}"
