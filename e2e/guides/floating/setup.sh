@@ -83,7 +83,7 @@ set_up_patroni() { # N
 }
 
 # The checks have the intervals of the guide. A backup takes over after 3.6 advertisements, which is the guide's failover_time.
-instance() { # N NAME ADDRESS CHECK [LINE...]
+instance() { # N NAME LAST_BYTE/PREFIX CHECK [LINE...]
 	cat <<-CONF
 		vrrp_script $2_works {
 		    script "$4"
@@ -95,11 +95,11 @@ instance() { # N NAME ADDRESS CHECK [LINE...]
 		    interface eth0
 		    version 3
 		    advert_int 0.55
-		    virtual_router_id ${3##*.}
+		    virtual_router_id ${3%/*}
 		    priority $((102 - $1))
 		    nopreempt
 		    virtual_ipaddress {
-		        $3/24
+		        $net.$3
 		    }
 		    track_script {
 		        $2_works
@@ -121,11 +121,11 @@ set_up_keepalived() { # N
 	chmod +x /etc/keepalived/vpn
 	{
 		printf 'global_defs {\n    script_user root\n    enable_script_security\n}\n'
-		instance "$1" web $net.50 '/usr/bin/systemctl -q is-active nginx'
-		instance "$1" dns $net.51 '/usr/bin/pgrep -x dnsmasq'
-		instance "$1" vpn $net.52 '/etc/keepalived/vpn check' \
+		instance "$1" web 50/24 '/usr/bin/systemctl -q is-active nginx'
+		instance "$1" dns 51/32 '/usr/bin/pgrep -x dnsmasq'
+		instance "$1" vpn 52/24 '/etc/keepalived/vpn check' \
 			'notify_master "/etc/keepalived/vpn start"' notify_{backup,fault}' "/etc/keepalived/vpn stop"'
-		instance "$1" db $net.53 "/usr/bin/curl -fs http://$net.$1:8008/primary"
+		instance "$1" db 53/32 "/usr/bin/curl -fs http://$net.$1:8008/primary"
 	} >/etc/keepalived/keepalived.conf
 	systemctl enable --now keepalived
 }
