@@ -118,6 +118,25 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
         (await ReloadAsync()).Should().StartWith("Passes");
     }
 
+    [Fact]
+    public async Task Check_ServerThatHasItsAddress_IsReachedThere()
+    {
+        using TcpListener server = new(IPAddress.Parse("127.0.0.9"), 0);
+        server.Start();
+        IPEndPoint at = (IPEndPoint)server.LocalEndpoint;
+        _defined = [new("front", [at.Address]) { StartTimeMs = 1000, HealthCheck = new() { Port = (ushort)at.Port, Fall = 1 } }];
+        _holder.Hold(new Dictionary<IPAddress, HeldAddress> { [at.Address] = new(new(at.Address, new(7)), Second) });
+        (await CheckAsync()).Should().StartWith("Passes");
+
+        // A program that another test is starting can still have the socket.
+        server.Stop();
+        string offer = await CheckAsync();
+        for (int i = 0; i < 10_000 && offer.StartsWith("Passes"); i++)
+            offer = await CheckAsync();
+
+        offer.Should().Match($"Refuses: *{at}*");
+    }
+
     [Theory]
     [InlineData("--check-config", 0, "floating.front: /no/such: ")]
     [InlineData("--detach", 2, "--run-programs is a process of its own")]
