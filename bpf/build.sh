@@ -3,7 +3,8 @@
 # bpf/build.sh [DIRECTORY]: compile the packet programs into DIRECTORY (default .build/bpf of the repository): galelb.bpf.o for
 # replicas, galelb_trace.bpf.o for replicas that trace packets, galelb_tc.bpf.o and galelb_tc_trace.bpf.o the same with clients' packets in TC,
 # flow_migration.bpf.o for a start that changes the size of the table of flows, flow_copies.bpf.o to copy flows between replicas,
-# redirect_errors.bpf.o to count failed XDP redirects, galenode.bpf.o for nodes. What is up to date is not rebuilt.
+# redirect_errors.bpf.o to count failed XDP redirects, galenode.bpf.o for nodes, machine_check.bpf.o to try a machine.
+# What is up to date is not rebuilt.
 # clang.sh chooses the compiler. limits.awk refuses objects that need more stack, call frames or maps than kernels allow.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)

@@ -11,12 +11,12 @@ die() { # STATUS MESSAGE...
 need_root() { ((EUID == 0)) || die 1 "$1 needs root: sudo ./build.sh $1"; }
 
 # Prints why this machine cannot forward packets between network namespaces; nothing if it can. Root in a container often cannot.
-find_obstacle() {
+find_obstacle() { # COMMAND... : a program that has --check-machine
 	local name=${GALE_DEMO_PREFIX}trial-$$ error
 	if ((EUID != 0)); then
 		echo "this user is not root"
-	elif ! error=$(configs/build/try_bpf.py 2>&1); then
-		echo "BPF programs cannot be loaded (${error##*$'\n'})"
+	elif ! error=$("$@" --check-machine 2>&1); then
+		echo "${error:-the check of the machine has crashed}"
 	elif ! error=$(unshare --mount mount -t bpf bpf /sys/fs/bpf 2>&1); then
 		echo "the BPF file system cannot be mounted (${error%%$'\n'*})"
 	elif ! error=$(ip netns add "$name" 2>&1); then
@@ -27,9 +27,9 @@ find_obstacle() {
 	fi
 }
 
-# may_forward : whether this machine can. If not, it sets obstacle, or ends here if GALE_FULL is set.
+# may_forward COMMAND... : whether this machine can. If not, it sets obstacle, or ends here if GALE_FULL is set.
 may_forward() {
-	obstacle=$(find_obstacle)
+	obstacle=$(find_obstacle "$@")
 	[[ -z $obstacle || -z ${GALE_FULL:-} ]] || die 1 "$verb: GALE_FULL demands network namespaces and BPF, but $obstacle"
 	[[ -z $obstacle ]]
 }

@@ -194,12 +194,12 @@ verb_demo() {
 	done
 	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then need_root "demo --kubernetes"; fi
 	if ((EUID == 0)); then install_deps demo; else install_deps loopback; fi
-	if ! may_forward; then
+	build_all quick
+	if ! may_forward bin/gale-lb; then
 		[[ ${demo[0]} == e2e/demo.sh ]] || die 1 "demo: --kubernetes needs network namespaces and BPF, but $obstacle"
 		echo "  The demo runs on loopback and forwards no packets, because $obstacle."
 		demo+=(--loopback)
 	fi
-	build_all quick
 	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then publish src/GaleLb.Kube gale-kube quick; fi
 	spawn "${demo[@]}" "${once[@]}"
 }

@@ -71,10 +71,6 @@ verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
 			echo "build.sh: not everything could be installed; tests that need it are skipped" >&2
 		fi
 	fi
-	if ! may_forward; then
-		export GALE_WITHOUT_ROOT=$obstacle
-		programs=${programs/for-tests/quick}
-	fi
 	build_bpf
 	if ((${#names[@]} == 0)); then
 		build_tests
@@ -82,6 +78,15 @@ verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
 		build_tests "${selected[@]}" bench/{cluster,raft,tables} # long tests start them
 	else
 		build_tests "${selected[@]}"
+	fi
+	# The packet tests have the check of gale-lb, and are built much sooner.
+	local check=tests/GaleLb.Bpf.Tests/bin/Release/net10.0
+	if ((EUID == 0)) && [[ src/GaleLb.DataPlane/Kernel/HostRequirements.cs -nt $check/GaleLb.DataPlane.dll ]]; then
+		build_tests tests/GaleLb.Bpf.Tests
+	fi
+	if ! may_forward dotnet "$check/GaleLb.Bpf.Tests.dll"; then
+		export GALE_WITHOUT_ROOT=$obstacle
+		programs=${programs/for-tests/quick}
 	fi
 	# A replica with a small flow table starts sooner. Long tests, native and e2e keep the default size.
 	[[ $filter == *Category=* ]] || export GALE_FLOWS=16384
@@ -93,8 +98,8 @@ verb_native() {
 	(($# == 0)) || die 2 "native: takes no arguments; single tests: sudo ./build.sh e2e FILTER"
 	need_root native
 	install_all
-	may_forward || export GALE_WITHOUT_ROOT=$obstacle
 	build_all release
+	may_forward bin/gale-lb || export GALE_WITHOUT_ROOT=$obstacle
 	build_tests e2e/GaleLb.E2E.Tests
 	run_tests --partial --filter 'Category=Packages|Category=Native' e2e/GaleLb.E2E.Tests
 	totals

@@ -58,7 +58,7 @@ public sealed class Decapsulator : IDisposable
 
     internal static Decapsulator Attach(Link device, DecapsulationHook wanted, Version kernel, List<string> warnings)
     {
-        HostRequirements.Check();
+        HostRequirements.Check(needsBtf: false);
         bool hasTc = kernel >= HostRequirements.TcLinkFloor;
         if (device.IsHeaderless)
         {

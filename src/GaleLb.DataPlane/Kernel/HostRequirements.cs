@@ -1,8 +1,10 @@
 using System.Globalization;
+using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Native;
 
 namespace GaleLb.DataPlane.Kernel;
 
-/// <summary>Checks whether this kernel and this process can load the packet programs. Pure except for <see cref="Check()"/>.</summary>
+/// <summary>Checks whether this kernel and this process can load the packet programs.</summary>
 public static class HostRequirements
 {
     /// <summary>The oldest supported kernel (docs/decisions/0003): bpf_redirect_neigh was added in 5.10.</summary>
@@ -16,10 +18,42 @@ public static class HostRequirements
     private static readonly (int Bit, string Name) PerfMon = (38, "CAP_PERFMON");
     private static readonly (int Bit, string Name) Bpf = (39, "CAP_BPF");
 
-    /// <exception cref="DataPlaneException">The kernel is too old, or a capability is missing.</exception>
-    public static void Check()
+    /// <summary>Loads a small program, because capabilities do not show what a container forbids.</summary>
+    /// <param name="needsBtf">False for the program of nodes.</param>
+    /// <exception cref="DataPlaneException">Names what is missing, and the remedy.</exception>
+    public static void Check(bool needsBtf) => LoadTrial(needsBtf).Dispose();
+
+    /// <summary>
+    /// Checks the machine like the start of a balancer, and prints the result. Returns the exit code. The start tries the qdisc and the
+    /// filter on its interfaces, and this method in a network namespace of its own.
+    /// </summary>
+    public static int Report(TextWriter output, TextWriter errors)
     {
-        Check(File.ReadAllText("/proc/sys/kernel/osrelease").Trim(), File.ReadAllText("/proc/self/status"));
+        string? obstacle = null;
+        Thread thread = new(() => obstacle = FindObstacleInNewNamespace());
+        thread.Start();
+        thread.Join();
+        (obstacle is null ? output : errors).WriteLine(obstacle ?? "this machine can forward packets");
+        return obstacle is null ? 0 : 1;
+    }
+
+    /// <summary>Returns why the kernel has refused a program although the process has the capabilities.</summary>
+    /// <param name="userMap">The text of /proc/self/uid_map; null if the kernel has no user namespaces.</param>
+    internal static string ExplainRefusal(BpfException error, string? userMap, bool lacksBtf)
+    {
+        bool hasAllUsers = userMap is null || userMap.Contains("4294967295", StringComparison.Ordinal);
+        return error.Errno switch
+        {
+            Errno.EPERM when !hasAllUsers =>
+                "this is an unprivileged container (user namespace); use a privileged one or a virtual machine. "
+                + "A witness, and gale-node with L4, can run here",
+            Errno.ENOSYS => "there is no system call bpf; use a kernel with CONFIG_BPF_SYSCALL, and allow the call in a container",
+            not Errno.EPERM when lacksBtf => "the kernel has no BTF; use one that was built with CONFIG_DEBUG_INFO_BTF",
+            Errno.EPERM or Errno.EACCES =>
+                "the system call bpf is forbidden; allow it in seccomp, AppArmor or SELinux, or use a privileged container. "
+                + "Linux 5.10 also needs ulimit -l unlimited",
+            _ => error.Message,
+        };
     }
 
     /// <param name="release">As uname -r prints it.</param>
@@ -62,6 +96,50 @@ public static class HostRequirements
     {
         if (kernel < TcLinkFloor)
             throw new DataPlaneException($"decapsulation in TC needs kernel {TcLinkFloor} or newer, this is {kernel}; {instead}");
+    }
+
+    private static BpfProgram LoadTrial(bool needsBtf)
+    {
+        const string UserMap = "/proc/self/uid_map";
+        Check(File.ReadAllText("/proc/sys/kernel/osrelease").Trim(), File.ReadAllText("/proc/self/status"));
+        try
+        {
+            using BpfObject trial = EmbeddedObject.Open("machine_check");
+            if (!needsBtf)
+                trial.SkipProgram("gale_try_btf");
+            trial.Load();
+            return trial.OpenProgram("gale_try");
+        }
+        catch (Exception e) when (e.GetBaseException() is DllNotFoundException)
+        {
+            throw new DataPlaneException("this build needs libbpf.so.1; install the package libbpf1", e);
+        }
+        catch (BpfException e)
+        {
+            string reason = ExplainRefusal(
+                e, File.Exists(UserMap) ? File.ReadAllText(UserMap) : null, needsBtf && !File.Exists("/sys/kernel/btf/vmlinux"));
+            throw new DataPlaneException($"packet programs cannot be loaded: {reason}", e);
+        }
+    }
+
+    /// <summary>Moves the calling thread into that namespace, which ends with the thread.</summary>
+    private static string? FindObstacleInNewNamespace()
+    {
+        const int NewNetwork = 0x40000000, Loopback = 1;
+        try
+        {
+            using BpfProgram program = LoadTrial(needsBtf: true);
+            if (LibC.unshare(NewNetwork) != 0)
+                return BpfException.LastError("programs load, but trying a qdisc needs root and a new network namespace").Message;
+            TcHook hook = new(Loopback, TcAttachPoint.Ingress);
+            hook.Create();
+            hook.Attach(program, handle: 1, priority: 1);
+            return null;
+        }
+        catch (Exception e) when (e is DataPlaneException or BpfException)
+        {
+            return e.Message;
+        }
     }
 
     private static Version ParseRelease(string release)

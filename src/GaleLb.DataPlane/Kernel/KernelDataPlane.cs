@@ -73,7 +73,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _time = time;
         List<string> warnings = [], remarks = [];
 
-        HostRequirements.Check();
+        HostRequirements.Check(needsBtf: true);
         NetworkSnapshot whole;
         using (NetlinkSocket netlink = NetlinkSocket.Open())
             whole = NetworkSnapshot.Read(netlink);

@@ -18,6 +18,8 @@ public readonly record struct TcHook(int Ifindex, TcAttachPoint Point)
         using LibBpfLog.Scope log = LibBpfLog.Begin();
         TcHookStruct hook = Native();
         int result = LibBpf.bpf_tc_hook_create(&hook);
+        if (result is -Errno.ENOENT or -Errno.EOPNOTSUPP)
+            throw new BpfException("the kernel lacks the qdisc clsact; run modprobe sch_ingress (CONFIG_NET_SCH_INGRESS)", -result);
         return result != -Errno.EEXIST
             && (result >= 0 ? true : throw BpfException.Create($"make clsact on interface {Ifindex}", -result, log.Text));
     }
@@ -55,6 +57,8 @@ public readonly record struct TcHook(int Ifindex, TcAttachPoint Point)
         };
         int result = LibBpf.bpf_tc_attach(&hook, &opts);
         GC.KeepAlive(program);
+        if (result == -Errno.ENOENT)
+            throw new BpfException("the kernel lacks BPF filters for TC; run modprobe cls_bpf (CONFIG_NET_CLS_BPF)", -result, log.Text);
         if (result < 0)
             throw BpfException.Create($"attach {program.Info.Name} to clsact of interface {Ifindex}", -result, log.Text);
     }

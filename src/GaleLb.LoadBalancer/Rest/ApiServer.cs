@@ -24,7 +24,8 @@ internal static class ApiServer
             options.Listeners.Select(l => l.EndPoint),
             outside is null ? null : () => present().Select(a => new IPEndPoint(a, outside.EndPoint.Port)));
         whenChanged(addresses.Refresh);
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        // No files are served. The default is the working directory, which this user may be unable to enter.
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = "/" });
         builder.Services.AddSingleton(logging);
         builder.Services.AddSingleton<IHostLifetime, OwnerLifetime>();
         builder.Services.AddRoutingCore();

@@ -61,10 +61,6 @@ internal sealed class KernelTunnelHost : ITunnelHost
         {
             return action();
         }
-        catch (DllNotFoundException e)
-        {
-            throw new HostNetworkException("forwarding.mode \"l3\" needs libbpf.so.1 (package libbpf1)", e);
-        }
         catch (Exception e) when (e is DataPlaneException or BpfException)
         {
             throw new HostNetworkException($"forwarding.mode \"l3\" cannot be set up: {e.Message}", e);
