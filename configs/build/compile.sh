@@ -19,7 +19,7 @@ publish() {
 	# Only lint runs the analyzers.
 	local project=$1 binary=$2 kind=$3 inputs now out=$root/.build/publish/$2 options=(-p:RunAnalyzers=false) linker
 	mapfile -t inputs < <(closure "$project")
-	inputs+=("${shared_inputs[@]}" src/Executable.props src/Executable proto)
+	inputs+=("${shared_inputs[@]}" src/*.props src/Executable proto)
 	if [[ -d bpf ]]; then inputs+=(bpf); fi
 	now=$(digest "$binary $kind${CLANG:-}" "${inputs[@]}")
 	[[ -x bin/$binary ]] && is_fresh "$binary" "$now" && return
@@ -38,12 +38,20 @@ publish() {
 	fi
 	step "bin/$binary" "publish-$binary" \
 		dotnet publish "$project" -c Release -r "$rid" -o "$out" -v quiet "-p:CppCompilerAndLinker=$linker" "${options[@]}"
+	check_portable "$out/$binary"
 	mkdir -p bin
 	# Renamed into place: a running gale-lb keeps the file it was started from.
 	cp "$out/$binary" "bin/.$binary.new"
 	if [[ $kind == release ]]; then add_symbols "$out/$binary.dbg" "bin/.$binary.new"; fi
 	mv "bin/.$binary.new" "bin/$binary"
 	mark_fresh "$binary" "$now"
+}
+
+# The packages promise to run with the C library of RHEL 9, wherever they were built.
+check_portable() { # PROGRAM
+	local newer
+	newer=$(readelf --wide --dyn-syms "$1" | awk 'split($8, part, /@GLIBC_2\./) == 2 && part[2] + 0 >= 35 { print $8 }')
+	[[ -z $newer ]] || die 1 "${1##*/} must run with glibc 2.34, but needs ${newer//$'\n'/ }"
 }
 
 # Puts the names of all functions into a program, compressed (MiniDebugInfo). gdb and coredumpctl read them there, in every kind of package.
