@@ -10,6 +10,7 @@
       vars:
         dependencies_interfaces: "{{ [gale_private_interface, gale_public_interface] | flatten }}"
         dependencies_unnumbered: "{{ ([gale_public_interface] | flatten)[1:] | difference([gale_private_interface]) }}"
+        dependencies_bpf: "{{ (gale_quorum | default({})).role | default('balancer') != 'witness' }}"
         dependencies_native: "{{ (gale_data_plane | default({})).xdp_mode | default('auto') == 'native' }}"
 
     - name: Check the settings

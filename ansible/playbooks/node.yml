@@ -9,6 +9,7 @@
         tasks_from: checks.yml
       vars:
         dependencies_interfaces: "{{ [gale_private_interface] }}"
+        dependencies_bpf: "{{ (gale_node_forwarding | default({})).mode | default('') == 'l3' }}"
 
     - name: Check the settings
       ansible.builtin.import_role:

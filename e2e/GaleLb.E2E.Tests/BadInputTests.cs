@@ -76,6 +76,43 @@ public sealed class BadInputTests(TopologyFixture fixture) : IClassFixture<Topol
     }
 
     [RootFact]
+    public async Task CheckMachine_AsRoot_PassesAndLeavesTheNetworkAsItWas()
+    {
+        var before = await Command.InAsync(Machine, "tc", "qdisc");
+
+        var result = await Command.InAsync(Machine, Repository.Binary("gale-lb"), "--check-machine");
+
+        result.Should().Be(new CommandResult(0, "this machine can forward packets\n", ""));
+        (await Command.InAsync(Machine, "tc", "qdisc")).Should().Be(before);
+    }
+
+    [RootFact]
+    public async Task Balancer_InAnUnprivilegedContainer_NamesThatAsTheCause()
+    {
+        using var container = new Container();
+        var config = container.Write("lb.toml", await Topology.ReplicaConfigAsync(1, container.Home));
+
+        await ShouldFailAsync(1, container.CommandOf("gale-lb", "--config", config), "unprivileged container", "witness");
+        await ShouldFailAsync(1, container.CommandOf("gale-lb", "--check-machine"), "unprivileged container");
+    }
+
+    [RootFact]
+    public async Task Witness_InAnUnprivilegedContainerAndAClosedDirectory_Runs()
+    {
+        using var container = new Container();
+        var config = container.Write(
+            "lb.toml", (await Topology.ReplicaConfigAsync(1, container.Home)).Replace("_quorum]", "_quorum]\nrole = 'witness'"));
+        var command = container.CommandOf("gale-lb", "--config", config);
+        using var witness = Daemon.Start(Machine, Path.Combine(_directory, "log"), command[0], command[1..]);
+        using var api = new ReplicaApi(1);
+
+        await Eventually.HoldsAsync("the witness answers or ends", async () => !witness.IsRunning || !(await api.StatusAsync()).IsLeader);
+
+        witness.IsRunning.Should().BeTrue(witness.Log);
+        (await witness.TerminateAsync()).Should().Be(0, witness.Log);
+    }
+
+    [RootFact]
     public async Task Port_InUse_IsNamedWithItsAddress()
     {
         var config = await ConfigAsync(text => text);
@@ -201,5 +238,29 @@ public sealed class BadInputTests(TopologyFixture fixture) : IClassFixture<Topol
         var path = Path.Combine(_directory, "lb.toml");
         await File.WriteAllTextAsync(path, edit(await Topology.ReplicaConfigAsync(1, _directory)));
         return path;
+    }
+
+    /// <summary>Runs programs as root of a user namespace, in a working directory that this root cannot reach by its path.</summary>
+    private sealed class Container : IDisposable
+    {
+        /// <summary>Outside the clone, which may be in a closed home directory.</summary>
+        public string Home { get; } = Directory.CreateTempSubdirectory("gale-container-").FullName;
+
+        public string Write(string name, string text)
+        {
+            File.WriteAllText(Path.Combine(Home, name), text);
+            return Path.Combine(Home, name);
+        }
+
+        public string[] CommandOf(string program, params string[] arguments)
+        {
+            const string Script = """
+                cp "$1" "$0/program" && shift && install -d -m 700 -o nobody "$0/closed" "$0/closed/inside" && cd "$0/closed/inside" &&
+                exec unshare --map-root-user "$0/program" "$@"
+                """;
+            return ["sh", "-c", Script, Home, Repository.Binary(program), .. arguments];
+        }
+
+        public void Dispose() => Directory.Delete(Home, recursive: true);
     }
 }

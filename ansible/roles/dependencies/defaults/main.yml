@@ -5,6 +5,9 @@ dependencies_packages: []
 # Those of the interfaces that need no address.
 dependencies_unnumbered: []
 
+# Whether the host loads packet programs, and so needs a recent kernel with BTF.
+dependencies_bpf: true
+
 # Whether the settings insist on XDP programs in the drivers, and drivers and kinds of interfaces that are known to take none.
 dependencies_native: false
 dependencies_generic_drivers: [e1000, e1000e, r8169, tg3, 8139cp, 8139too, bridge, vlan, macvlan, ipvlan, wlan, wwan]

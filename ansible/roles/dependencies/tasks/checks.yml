@@ -38,6 +38,7 @@
     fail_msg: >-
       {{ inventory_hostname }} runs kernel {{ dependencies_read.results[1].stdout }}; 5.10 or newer is needed. Nothing was changed.
     quiet: true
+  when: dependencies_bpf | bool
 
 - name: Check for BTF
   ansible.builtin.assert:
@@ -46,6 +47,7 @@
       The kernel of {{ inventory_hostname }} has no BTF (/sys/kernel/btf/vmlinux is missing); one built with CONFIG_DEBUG_INFO_BTF is needed.
       Nothing was changed.
     quiet: true
+  when: dependencies_bpf | bool
 
 - name: Check that the interfaces exist
   ansible.builtin.assert:
