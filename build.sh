@@ -8,7 +8,6 @@ cd "$root"
 
 logs=$root/.build/logs
 stamps=$root/.build/stamps
-rid=linux-x64
 readonly last_release=b167706e
 # Another prefix lets a second clone run beside this one.
 export GALE_DEMO_PREFIX=${GALE_DEMO_PREFIX:-galedemo-} GALE_E2E_PREFIX=${GALE_E2E_PREFIX:-galee2e-}
@@ -26,9 +25,10 @@ usage: ./build.sh VERB [arguments]
   build [--unoptimized | --for-tests | --quick]
                                 the BPF programs, bin/gale-lb, bin/gale-node, bin/gale-kube, bin/galectl; --unoptimized: sooner;
                                 --for-tests: also without gale-kube; --quick: without native code, as for the demo
-  package [--check] [--suffix S] [--rpm] [--image]
+  build --arch amd64|arm64      the same for other machines, in .build/ARCH/bin; gets their libraries from Debian 12
+  package [--check] [--suffix S] [--rpm] [--image] [--arch amd64|arm64] [PROGRAM...]
                                 Debian packages and a tarball in .build/packages; --check: as lintian and others see them;
-                                --rpm: RPM packages too; --image: an OCI image too, without a registry
+                                --rpm: RPM packages too; --image: an OCI image too, without a registry; PROGRAM: only these
   lint                          analyzers, formatting and linters
   native                        release builds of all programs, tests of their packages, and a short end-to-end run; needs root
   advisories                    fails if a NuGet package has a known vulnerability
@@ -75,6 +75,7 @@ usage: ./build.sh VERB [arguments]
                                 damaged packets through the packet programs; needs root
   fuzz consensus [--seeds N] [--seed S] [--prove-plants]
                                 replicas on the consensus engine under random faults of network, machines and disks
+  fuzz memory-order             models of the fences that ARM64 needs, with herd7, which it gets itself
   fmt [--check]                 format C# and C, or only say what is not formatted
   clean                         remove what was built, and namespaces and pins that a killed run left behind
 USAGE
@@ -89,6 +90,7 @@ source configs/build/test.sh
 source configs/build/suites.sh
 source configs/build/package.sh
 
+select_architecture "$own_architecture"
 verb=${1:-help}
 shift || true
 if [[ ${1:-} == @(--help|-h) && $verb != sim ]]; then verb=help; fi # the simulator describes its own options

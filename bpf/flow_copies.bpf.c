@@ -163,6 +163,7 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 		/* The time stamp of a copy is ahead, and must not stay so when the flow has ended. */
 		if ((slot->copied && copy->copied) || (__s32)(last_seen_ms - slot->last_seen_ms) > 0)
 			slot->last_seen_ms = last_seen_ms;
+		cpu_fence();
 		if (copy->copied)
 			slot->copied = copy->copied;
 		*mark_at(set->rank, slot_number) = flow_rank(slot->state, slot->last_seen_ms);

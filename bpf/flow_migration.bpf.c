@@ -135,13 +135,13 @@ int gale_move(struct xdp_md *ctx)
 	if (slot->traits & GALE_FLOW_REPLACED)
 		return XDP_DROP;
 	version = *(volatile __u32 *)&slot->version;
-	barrier();
+	memory_fence();
 	slot_copy(slot, addresses, index, GALE_FLOW_FORWARD, &args->flow);
 	slot_copy_key(slot, addresses, index, &args->key);
 	starts = bpf_map_lookup_elem(&former_starts, &number);
 	if (starts)
 		args->proxy_start = starts->first[index];
-	barrier();
+	memory_fence();
 	if (!(version & 1) && version == *(volatile __u32 *)&slot->version)
 		move_flow(counts, args);
 	return XDP_DROP;
@@ -171,10 +171,10 @@ int gale_move_entries(struct xdp_md *ctx)
 	asm volatile("" : "+r"(index));
 	entry = (struct gale_entry *)set + (index & SLOT_MASK);
 	version = *(volatile __u32 *)&entry->version;
-	barrier();
+	memory_fence();
 	args->key = entry->key;
 	args->flow = entry->flow;
-	barrier();
+	memory_fence();
 	if (version & 1 || version != *(volatile __u32 *)&entry->version || args->flow.direction != GALE_FLOW_FORWARD)
 		return XDP_DROP;
 	/*

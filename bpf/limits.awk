@@ -7,6 +7,7 @@
 # 16, so a program that loads on the machine of the build can still be refused elsewhere.
 #
 # It also fails for atomic instructions other than a plain addition, which Linux 5.10 lacks, and for a program with more than 64 maps.
+# -v arm64=1 allows these instructions: they are the fences of ARM64, which needs Linux 6.1.
 #
 # It reads the ELF file itself, so that a build needs no further tool.
 
@@ -89,7 +90,8 @@ function measure(start, at, own, called, largest, longest) {
 	entered[start] = own = 1
 	largest = longest = "none"
 	for (at = start + 0; at < ends[start]; at += 8) {
-		if (is_atomic(at) && s32(at + 4)) fail(names[start] " has an atomic instruction that Linux 5.10 lacks; use atomic_add")
+		if (!arm64 && is_atomic(at) && s32(at + 4))
+			fail(names[start] " has an atomic instruction that Linux 5.10 lacks; use atomic_add")
 		if (-stack_offset(at, ends[start]) > own) own = -stack_offset(at, ends[start])
 		if (u8(at) == OPCODE_LOAD_ADDRESS && at in relocated) maps[start] = maps[start] "," map_of(relocated[at])
 		if (u8(at) != OPCODE_CALL || source(at) != CALL_OF_FUNCTION) continue

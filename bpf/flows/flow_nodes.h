@@ -10,6 +10,7 @@
 #ifndef GALELB_FLOW_NODES_H
 #define GALELB_FLOW_NODES_H
 
+#include "maps/atomic.h"
 #include "maps/node_copies.h"
 #include "packets/host.h"
 #include "services/ring.h"
@@ -167,6 +168,7 @@ __attribute__((noinline)) int known_note_change(__u32 index, __u32 ways)
 	__u32 entry = MARKS_FIRST + index / MARKS_PER_ENTRY;
 	__u16 *marks = bpf_map_lookup_elem(&node_copies, &entry);
 
+	cpu_fence();
 	if (marks)
 		marks[index % MARKS_PER_ENTRY] |= ways;
 	return 0;

@@ -65,7 +65,7 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	slot = slot_at(set, slot_number);
 	args->slot = slot_number;
 	args->version = *(volatile __u32 *)&slot->version;
-	barrier();
+	memory_fence();
 	if (args->version & 1)
 		return 0;
 	args->port_index = slot->port_index;

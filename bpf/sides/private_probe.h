@@ -6,6 +6,7 @@
 #ifndef GALELB_PRIVATE_PROBE_H
 #define GALELB_PRIVATE_PROBE_H
 
+#include "maps/atomic.h"
 #include "maps/maps.h"
 #include "packets/parsed.h"
 #include "services/service.h"
@@ -40,6 +41,7 @@ __attribute__((noinline)) int probe_take_answer(struct __sk_buff *skb)
 	if (!bpf_skb_load_bytes(skb, packet->l4_offset + sizeof(struct tcphdr), option, sizeof(option)) &&
 	    option[0] == bpf_htons(MSS_KIND_AND_LENGTH))
 		*(volatile __be16 *)&probe->mss = option[1];
+	cpu_fence();
 	*(volatile __u8 *)&probe->answer_flags = packet->tcp_flags;
 	return 1;
 }

@@ -17,12 +17,11 @@
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 here=$root/e2e/kernels build=$root/.build/kernels
-cache=$build/cache
+cache=$build/cache architecture=amd64
 readonly suites=(bullseye bookworm trixie trixie-backports)
 # In the order in which they need each other; what a kernel has built in has no file.
 readonly modules=(virtio virtio_ring virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci fuse virtiofs overlay llc stp bridge veth sch_ingress cls_bpf
 	garp mrp 8021q tls bonding macvlan failover net_failover virtio_net)
-readonly lists_days=7
 readonly compilers=(18 19 20 21 22)
 guest=guest.sh seconds=2700 network=() pairs='' versions=(5.10 6.1 6.12 newest)
 if [[ ${1:-} == --compilers ]]; then
@@ -41,6 +40,7 @@ fi
 readonly seconds=${GALE_KERNELS_SECONDS:-$seconds}
 export PATH=$PATH:/usr/sbin:/sbin
 source "$root/configs/build/totals.sh"
+source "$root/configs/build/debian.sh"
 running=()
 
 die() {
@@ -77,35 +77,6 @@ need_tools() {
 }
 
 # ---- packages ---------------------------------------------------------------------------------------------------------
-
-# apt with a state of its own, which knows the suites and nothing of this machine.
-private_apt() { "$1" -c "$cache/apt.conf" "${@:2}"; }
-
-update_lists() {
-	local mirror suite
-	[[ -z $(find "$cache/fresh" -mtime "-$lists_days" 2>/dev/null) ]] || return 0
-	# shellcheck disable=SC2016 # apt's own variable
-	mirror=${GALE_KERNELS_MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origin: Debian' 'Component: main' |
-		grep -v security | head -n 1)}
-	[[ -n $mirror ]] || die "this machine's apt knows no mirror of Debian; set GALE_KERNELS_MIRROR"
-	mkdir -p "$cache/lists/partial" "$cache/archives/partial" "$cache/debs"
-	: >"$cache/status"
-	for suite in "${suites[@]}"; do
-		echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main"
-	done >"$cache/sources.list"
-	cat >"$cache/apt.conf" <<-CONF
-		Dir::State "$cache";
-		Dir::State::status "$cache/status";
-		Dir::State::lists "$cache/lists";
-		Dir::Cache "$cache";
-		Dir::Etc::sourcelist "$cache/sources.list";
-		Dir::Etc::sourceparts "-";
-		Acquire::Languages "none";
-		APT::Sandbox::User "root";
-	CONF
-	private_apt apt-get update >"$cache/update.log" 2>&1 || die "no package lists: $(tail -n 1 "$cache/update.log")"
-	touch "$cache/fresh"
-}
 
 release_of() { # VERSION : the release of the newest kernel of that version
 	private_apt apt-cache pkgnames linux-image- | sed -nE 's/^linux-image-([0-9].*-cloud-amd64)$/\1/p' | sort -V |

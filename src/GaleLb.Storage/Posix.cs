@@ -17,10 +17,11 @@ internal static partial class Posix
     public const int EDQUOT = 122;
 
     public const int O_RDONLY = 0;
-    public const int O_DIRECTORY = 0x10000;
     public const int O_CLOEXEC = 0x80000;
 
     public const int SEEK_DATA = 3;
+
+    public static readonly int O_DIRECTORY = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 0x4000 : 0x10000;
 
     [LibraryImport("libc", SetLastError = true)]
     public static unsafe partial nint pwrite(SafeFileHandle fd, byte* buffer, nuint count, long offset);

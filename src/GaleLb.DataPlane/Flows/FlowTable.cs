@@ -105,13 +105,14 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     public ushort? CopiedIn(int set, int slot)
     {
         ref GaleFlowSet found = ref At(set);
-        return found.Tag[slot] != 0 ? found.Slot[slot].Copied : null;
+        return found.Tag[slot] != 0 ? Volatile.Read(ref found.Slot[slot].Copied) : null;
     }
 
     /// <summary>How far the PROXY protocol header of a slot's flow is, and the first sequence number of its client.</summary>
     public (GaleFlowProxy Proxy, uint Start) ProxyOf(int set, int slot)
     {
         GaleFlowProxy proxy = At(set).Slot[slot].Proxy & (GaleFlowProxy.Header | GaleFlowProxy.Sent | GaleFlowProxy.Taken);
+        Volatile.ReadBarrier();
         return proxy == GaleFlowProxy.None ? default : (proxy, MemoryMarshal.Cast<byte, uint>(_proxyStarts.Value.Element(set))[slot]);
     }
 

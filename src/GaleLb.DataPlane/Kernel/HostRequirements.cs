@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 
@@ -9,6 +10,9 @@ public static class HostRequirements
 {
     /// <summary>The oldest supported kernel (docs/decisions/0003): bpf_redirect_neigh was added in 5.10.</summary>
     public static readonly Version KernelFloor = new(5, 10);
+
+    /// <summary>The first long-term kernel that compiles the fences of bpf/maps/atomic.h for ARM64.</summary>
+    public static readonly Version Arm64Floor = new(6, 1);
 
     /// <summary>The first kernel with bpf_link for TC, which removes a program when its process ends.</summary>
     public static readonly Version TcLinkFloor = new(6, 6);
@@ -58,13 +62,14 @@ public static class HostRequirements
 
     /// <param name="release">As uname -r prints it.</param>
     /// <param name="processStatus">The text of /proc/self/status.</param>
-    public static void Check(string release, string processStatus)
+    public static void Check(string release, string processStatus, Architecture processor = Architecture.X64)
     {
         Version version = ParseRelease(release);
-        if (version < KernelFloor)
+        Version floor = processor == Architecture.Arm64 ? Arm64Floor : KernelFloor;
+        if (version < floor)
         {
             throw new DataPlaneException(
-                $"the kernel version is {release}; the data plane needs {KernelFloor} or newer (or xdp_mode = \"off\")");
+                $"the kernel version is {release}; the data plane needs {floor} or newer (or xdp_mode = \"off\")");
         }
 
         ulong effective = EffectiveCapabilities(processStatus);
@@ -101,7 +106,8 @@ public static class HostRequirements
     private static BpfProgram LoadTrial(bool needsBtf)
     {
         const string UserMap = "/proc/self/uid_map";
-        Check(File.ReadAllText("/proc/sys/kernel/osrelease").Trim(), File.ReadAllText("/proc/self/status"));
+        string release = File.ReadAllText("/proc/sys/kernel/osrelease").Trim();
+        Check(release, File.ReadAllText("/proc/self/status"), RuntimeInformation.ProcessArchitecture);
         try
         {
             using BpfObject trial = EmbeddedObject.Open("machine_check");

@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Native;
 
 namespace GaleLb.DataPlane.Layout;
@@ -9,8 +10,10 @@ internal static class EmbeddedObject
     /// <summary>Opens the object compiled from <c>bpf/NAME.bpf.c</c>, without loading it.</summary>
     public static BpfObject Open(string name)
     {
-        using Stream stream = Assembly.GetExecutingAssembly().GetManifestResourceStream($"{name}.bpf.o")
-            ?? throw new InvalidOperationException($"the resource {name}.bpf.o is not in this build");
+        // Programs for x86-64 would load on ARM64 too, but lack its fences.
+        string resource = $"{RuntimeInformation.ProcessArchitecture.ToString().ToLowerInvariant()}/{name}.bpf.o";
+        using Stream stream = Assembly.GetExecutingAssembly().GetManifestResourceStream(resource)
+            ?? throw new InvalidOperationException($"the resource {resource} is not in this build");
         byte[] elf = new byte[stream.Length];
         stream.ReadExactly(elf);
         return BpfObject.Open(elf, name);

@@ -110,8 +110,8 @@ internal sealed class ProbeSender(FrameSocket socket, BpfMappedArray answers, us
         {
             if (_disposed)
                 return new ProbeResult(ProbeAnswer.Unknown);
-            GaleProbe answer = sent.Select(syn => MemoryMarshal.Read<GaleProbe>(answers.Element(syn.Slot)))
-                .FirstOrDefault(probe => probe.AnswerFlags != 0);
+            GaleProbe answer = sent.Where(IsAnswered).Select(syn => MemoryMarshal.Read<GaleProbe>(answers.Element(syn.Slot)))
+                .FirstOrDefault();
             if (answer.AnswerFlags == 0)
                 return null;
             if ((answer.AnswerFlags & ProbeFrame.TcpReset) != 0)
@@ -121,6 +121,9 @@ internal sealed class ProbeSender(FrameSocket socket, BpfMappedArray answers, us
             return new ProbeResult(ProbeAnswer.Accepted, answer.Mss.Host);
         }
     }
+
+    /// <summary>The program writes the flags last, so they are read first.</summary>
+    private bool IsAnswered(Syn syn) => Volatile.Read(ref MemoryMarshal.AsRef<GaleProbe>(answers.Element(syn.Slot)).AnswerFlags) != 0;
 
     private readonly record struct Syn(ushort Port, uint Sequence)
     {

@@ -1,4 +1,6 @@
+using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Kernel;
+using GaleLb.DataPlane.Native;
 
 namespace GaleLb.DataPlane.Tests.Kernel;
 
@@ -20,6 +22,26 @@ public sealed class HostRequirementsTests
         Action check = () => HostRequirements.Check(release, Everything);
         check.Should().Throw<DataPlaneException>().WithMessage($"the kernel version is {release}; the data plane needs 5.10 or newer*");
     }
+
+    [Fact]
+    public void Check_OnArm64_NeedsANewerKernel()
+    {
+        HostRequirements.Check("6.1.0", Everything, Architecture.Arm64);
+        Action check = () => HostRequirements.Check("5.15.0", Everything, Architecture.Arm64);
+        check.Should().Throw<DataPlaneException>().WithMessage("*needs 6.1 or newer*");
+    }
+
+    [Theory]
+    [InlineData(Errno.EPERM, "0 100000 65536", true, "unprivileged container")]
+    [InlineData(Errno.EPERM, "0 0 4294967295", true, "seccomp")]
+    [InlineData(Errno.EPERM, null, false, "seccomp")]
+    [InlineData(Errno.EACCES, null, false, "SELinux")]
+    [InlineData(Errno.ENOSYS, null, true, "CONFIG_BPF_SYSCALL")]
+    [InlineData(Errno.EINVAL, null, true, "CONFIG_DEBUG_INFO_BTF")]
+    [InlineData(Errno.EACCES, null, true, "CONFIG_DEBUG_INFO_BTF")]
+    [InlineData(Errno.EINVAL, null, false, "the log")]
+    public void ExplainRefusal_OfTheTrial_NamesTheRemedy(int errno, string? userMap, bool lacksBtf, string remedy) =>
+        HostRequirements.ExplainRefusal(new BpfException("load", errno, "the log"), userMap, lacksBtf).Should().Contain(remedy);
 
     [Fact]
     public void CheckTcLink_OlderKernel_IsRefused()

@@ -54,6 +54,23 @@ public sealed class BuildScriptTests : IDisposable
     }
 
     [Fact]
+    public void Build_Fence_IsAnInstructionOnlyForArm64()
+    {
+        byte[] atomicFetchAdd = [0, 0, 1, 0, 0, 0];
+        File.WriteAllText(
+            Path.Combine(_directory, "chain.bpf.c"),
+            $"#include \"{Clang.BpfDirectory}/maps/atomic.h\"\nvoid f(void) {{ memory_fence(); }}\n");
+
+        foreach ((string architecture, int fences) in new[] { ("x64", 0), ("arm64", 1) })
+        {
+            Build(architecture: architecture).Code.Should().Be(0);
+            // The code follows the 64 bytes of the ELF header, and ends with the instruction "exit".
+            File.ReadAllBytes(Path.Combine(_directory, "out/chain.bpf.o"))[64..].Chunk(8).TakeWhile(code => code[0] != 0x95)
+                .Count(code => code[0] == 0xc3 && code.AsSpan(2).SequenceEqual(atomicFetchAdd)).Should().Be(fences);
+        }
+    }
+
+    [Fact]
     public void Build_UnchangedSource_IsCompiledAgainOnlyByAnotherCompiler()
     {
         WriteChain([8]);
@@ -74,8 +91,8 @@ public sealed class BuildScriptTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    private (int Code, string Output) Build(string compiler = "") =>
-        Shell.TryRun("env", $"CLANG={compiler}", "sh", Path.Combine(_directory, "build.sh"), Path.Combine(_directory, "out"));
+    private (int Code, string Output) Build(string compiler = "", string architecture = "x64") =>
+        Shell.TryRun("env", $"CLANG={compiler}", "sh", Path.Combine(_directory, "build.sh"), Path.Combine(_directory, "out"), architecture);
 
     /// <summary>Wraps the installed compiler in a script that reports another version.</summary>
     private string CompilerOfVersion(int major)

@@ -11,10 +11,11 @@ internal static class Clang
     public static byte[] Compile(string source)
     {
         string compiler = Shell.Run("sh", Path.Combine(BpfDirectory, "clang.sh")).Trim();
+        string headers = $"-I/usr/include/{Shell.Run("uname", "-m").Trim()}-linux-gnu";
         string target = Path.GetTempFileName();
         try
         {
-            Shell.Run(compiler, "-O2", "-g", "-target", "bpf", "-mcpu=v3", "-I/usr/include/x86_64-linux-gnu", "-c", source, "-o", target);
+            Shell.Run(compiler, "-O2", "-g", "-target", "bpf", "-mcpu=v3", headers, "-c", source, "-o", target);
             return File.ReadAllBytes(target);
         }
         finally

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# sysroot.sh amd64|arm64 DIRECTORY PACKAGE... - unpacks packages of Debian 12, with all that they depend on, into DIRECTORY.
+# dpkg-query --admindir DIRECTORY/var/lib/dpkg knows their versions and files.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# shellcheck disable=SC2034 # for debian.sh
+architecture=$1 suites=(bookworm)
+cache=$root/.build/debian/$architecture tree=$(realpath -m "$2")
+die() { echo "sysroot: $*" >&2 && exit 1; }
+source "$root/configs/build/debian.sh"
+
+update_lists
+if [[ $tree/.packages -nt $cache/fresh && $(<"$tree/.packages") == "${*:3}" ]]; then exit; fi
+rm -rf "$tree" "$cache"/archives/*.deb
+private_apt apt-get install --download-only --yes --no-install-recommends "${@:3}"
+mkdir -p "$tree/var/lib/dpkg/info"
+for deb in "$cache"/archives/*.deb; do
+	dpkg-deb --vextract "$deb" "$tree" | sed -n 's,^\.\(.*[^/]\)$,\1,p' >"$tree/var/lib/dpkg/info/$(dpkg-deb -f "$deb" Package).list"
+	dpkg-deb -f "$deb" Package Version Architecture Maintainer Description
+	printf 'Status: install ok installed\n\n'
+done >"$tree/var/lib/dpkg/status"
+# An absolute link would lead to a file of this machine.
+find "$tree" -type l -lname '/*' | while read -r link; do ln -sfnr "$tree$(readlink "$link")" "$link"; done
+echo "${*:3}" >"$tree/.packages"
