@@ -86,6 +86,12 @@ apt_install() { DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-r
 
 # The vendor's own script, as its page for Debian describes it; another address, of a mirror say, by the environment.
 readonly dotnet_script=${DOTNET_INSTALL_SCRIPT:-https://dot.net/v1/dotnet-install.sh} dotnet_home=/usr/local/share/dotnet
+readonly dotnet_version=10.0.401
+
+die_without_dotnet() {
+	die 1 "deps: the .NET SDK could not be downloaded. Unpack dotnet-sdk-$dotnet_version-$rid.tar.gz of its vendor into $dotnet_home," \
+		"run ln -s $dotnet_home/dotnet /usr/local/bin/, and try again. Or set DOTNET_INSTALL_SCRIPT to another address of the script"
+}
 
 install_dotnet() { # ID VERSION
 	local script=$root/.build/dotnet-install.sh libraries
@@ -96,8 +102,9 @@ install_dotnet() { # ID VERSION
 	echo "  $1 $2 does not package the .NET SDK: $dotnet_script puts it into $dotnet_home, /usr/local/bin/dotnet refers to it"
 	mapfile -t libraries < <(apt-cache pkgnames libicu | grep -E '^libicu[0-9]+$')
 	step "what the .NET SDK needs" deps-dotnet-libraries apt_install libssl3 libstdc++6 tzdata "${libraries[@]}"
-	step "the vendor's script" deps-dotnet-script curl -fsSL --retry 3 -o "$script" "$dotnet_script"
-	step ".NET SDK 10 from its vendor" deps-dotnet bash "$script" --channel 10.0 --install-dir "$dotnet_home"
+	step "the vendor's script" deps-dotnet-script curl -fsSL --retry 3 -o "$script" "$dotnet_script" || die_without_dotnet
+	step ".NET SDK 10 from its vendor" deps-dotnet bash "$script" --version "$dotnet_version" --install-dir "$dotnet_home" ||
+		die_without_dotnet
 	ln -sfn "$dotnet_home/dotnet" /usr/local/bin/dotnet
 	has_dotnet || die 1 "deps: $dotnet_script ran, but there is no .NET 10 SDK in $dotnet_home; its output is in .build/logs/deps-dotnet.log"
 }

@@ -2,24 +2,38 @@
 # A part of build.sh: makes the packages.
 
 verb_package() {
-	local check=false rpm=false image=false out=.build/packages options=()
+	local check=false rpm=false image=false out=.build/packages options=() names=() target=$own_architecture
 	while (($#)); do
 		case $1 in
 		--check) check=true ;;
 		--rpm) rpm=true ;;
 		--image) image=true ;;
+		gale-lb | gale-node | gale-kube | galectl) names+=("$1") ;;
+		--arch)
+			[[ -n ${2:-} ]] || die 2 "package: --arch needs amd64 or arm64"
+			target=$2
+			shift
+			;;
 		--suffix)
 			[[ -n ${2:-} ]] || die 2 "package: --suffix needs a text, which is appended to the version"
 			options=(-s "$2")
 			shift
 			;;
-		*) die 2 "package: unknown argument $1; --check, --suffix S, --rpm and --image are known" ;;
+		*) die 2 "package: unknown argument $1; --arch A, --check, --suffix S, --rpm, --image and names of programs are known" ;;
 		esac
 		shift
 	done
-	build_all release
+	if $image || $check; then
+		[[ -z ${names[*]} && $target == "$own_architecture" ]] ||
+			die 2 "package: --image and --check need all programs, for this machine"
+	fi
+	# Compilers that stay for the next project would keep their memory while the native compiler needs it.
+	if ((${#names[@]})); then export UseSharedCompilation=false MSBUILDDISABLENODEREUSE=1; fi
+	if [[ $target != "$own_architecture" ]]; then build_all quick galectl; fi # it writes its completions
+	select_architecture "$target"
+	build_all release "${names[@]}"
 	rm -rf "$out"
-	step "packages" package configs/package/build.sh "${options[@]}" bin "$out"
+	step "packages" package configs/package/build.sh "${options[@]}" -a "$target" "$bin" "$out" "${names[@]}"
 	sed 's,^,    .build/packages/,' "$logs/package.log"
 	if $rpm; then
 		step "RPM packages" package-rpm configs/package/rpm.sh "$out"

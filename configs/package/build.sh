@@ -1,7 +1,10 @@
 #!/usr/bin/env bash
-# build.sh [-s SUFFIX] [-z LEVEL] BIN OUT - the Debian packages gale-lb, gale-node, gale-kube and galectl and a tarball of all,
-# made from the executables in the directory BIN, in the directory OUT. Called by `./build.sh package`; needs no root.
+# build.sh [-a ARCH] [-s SUFFIX] [-z LEVEL] BIN OUT [NAME...] - the Debian packages gale-lb, gale-node, gale-kube and galectl
+# and a tarball of all, made from the executables in the directory BIN, in the directory OUT.
+# Called by `./build.sh package`; needs no root.
 #
+#   NAME        only these packages, and no tarball
+#   -a ARCH     of the executables: amd64 or arm64. If this machine has the other one, bin/galectl writes the completions
 #   -s SUFFIX   appended to the version, for packages of the same sources that must differ, and for sources without their repository
 #   -z LEVEL    of compression, 0 (none, and no tarball) to 9 (default 6)
 #
@@ -12,16 +15,18 @@ umask 022 # directories and files are packaged with the rights that they are mad
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 
-suffix='' level=6
-while getopts s:z: option; do
+own=$(dpkg --print-architecture)
+suffix='' level=6 architecture=$own
+while getopts a:s:z: option; do
 	case $option in
+	a) architecture=$OPTARG ;;
 	s) suffix=+$OPTARG ;;
 	z) level=$OPTARG ;;
 	*) sed -n '2,/^set/{/^set/d;s/^# \{0,1\}//;p}' "$0" >&2 && exit 2 ;;
 	esac
 done
 shift $((OPTIND - 1))
-(($# == 2)) || { sed -n '2,/^set/{/^set/d;s/^# \{0,1\}//;p}' "$0" >&2 && exit 2; }
+(($# >= 2)) || { sed -n '2,/^set/{/^set/d;s/^# \{0,1\}//;p}' "$0" >&2 && exit 2; }
 compression=(-Zxz -z"$level")
 if ((level == 0)); then compression=(-Znone); fi
 bin=$(realpath "$1")
@@ -104,20 +109,22 @@ gale_kube() {
 }
 
 galectl() {
+	local runnable=$bin/galectl
+	[[ $architecture == "$own" ]] || runnable=$root/bin/galectl
 	put 755 "$bin/galectl" usr/bin/galectl
 	mkdir -p "$tree"/usr/share/{bash-completion/completions,zsh/vendor-completions}
-	"$bin/galectl" completion bash >"$tree/usr/share/bash-completion/completions/galectl"
+	"$runnable" completion bash >"$tree/usr/share/bash-completion/completions/galectl"
 	# An autoloaded function's file is run at its first use: it defines itself, and then has to answer.
-	{ echo '#compdef galectl' && "$bin/galectl" completion zsh && echo '_galectl "$@"'; } >"$tree/usr/share/zsh/vendor-completions/_galectl"
+	{ echo '#compdef galectl' && "$runnable" completion zsh && echo '_galectl "$@"'; } >"$tree/usr/share/zsh/vendor-completions/_galectl"
 	manual man1/galectl.1 <"$root/docs/man/galectl.1"
 }
 
 # The runtime inside loads the system's libssl by itself, whichever it finds.
-libraries='libc6 (>= 2.36), libgcc-s1, libssl3 | libssl3t64, libstdc++6'
+libraries='libc6 (>= 2.34), libssl3 | libssl3t64'
 declare -A depends=(
-	[gale-lb]="$libraries, libbpf1 (>= 1:1.1), libelf1 | libelf1t64, procps, systemd (>= 252), zlib1g"
-	[gale-node]="$libraries, libbpf1 (>= 1:1.1), libelf1 | libelf1t64, systemd (>= 252), zlib1g"
-	[gale-kube]="$libraries, systemd (>= 252)"
+	[gale-lb]="$libraries, libelf1 | libelf1t64, procps, systemd (>= 249), zlib1g"
+	[gale-node]="$libraries, libelf1 | libelf1t64, systemd (>= 249), zlib1g"
+	[gale-kube]="$libraries, systemd (>= 249)"
 	[galectl]="$libraries"
 ) recommends=([gale-lb]='galectl, ethtool, iproute2' [gale-node]='' [gale-kube]='' [galectl]='') summaries=(
 	[gale-lb]='clustered layer-4 load balancer: a replica'
@@ -139,7 +146,7 @@ control() { # NAME
 	cat <<CONTROL
 Package: $1
 Version: $version
-Architecture: amd64
+Architecture: $architecture
 Maintainer: $maintainer
 Installed-Size: $(du -sk --apparent-size "$tree" | cut -f1)
 Depends: ${depends[$1]}
@@ -176,17 +183,19 @@ CHANGELOG
 	for script in postinst prerm postrm; do
 		if [[ -f $here/$name/$script ]]; then install -m 755 "$here/$name/$script" "$tree/DEBIAN/$script"; fi
 	done
-	dpkg-deb --root-owner-group "${compression[@]}" --build "$tree" "$out/${name}_${version}_amd64.deb" >/dev/null
-	echo "${name}_${version}_amd64.deb"
+	dpkg-deb --root-owner-group "${compression[@]}" --build "$tree" "$out/${name}_${version}_$architecture.deb" >/dev/null
+	echo "${name}_${version}_$architecture.deb"
 }
 
 mkdir -p "$work/all"
-for name in gale-lb gale-node gale-kube galectl; do package "$name"; done
+names=(gale-lb gale-node gale-kube galectl)
+if (($# > 2)); then names=("${@:3}"); fi
+for name in "${names[@]}"; do package "$name"; done
 
-if ((level == 0)); then exit; fi
+if ((level == 0 || $# > 2)); then exit; fi
 # The tarball is unpacked over / (docs/operations/install.md), also over an older one: the configurations in it must not take the place of
 # yours.
-top=gale-lb-$version-linux-x64
+top=gale-lb-$version-linux-${architecture/amd64/x64}
 install -D -m 644 "$root/LICENSE" "$work/all/usr/share/doc/gale-lb/LICENSE"
 tar -C "$work/all" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" --transform "s,^\./,$top/,;s,\.toml$,.toml.sample," \
 	-cf - ./etc ./usr | gzip -n"$level" >"$out/$top.tar.gz"

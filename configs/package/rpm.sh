@@ -43,6 +43,8 @@ scripts() { # NAME
 
 for deb in "$directory"/*.deb; do
 	name=$(field "$deb" Package) tree=$work/$(field "$deb" Package)
+	target=$(field "$deb" Architecture | sed 's/amd64/x86_64/; s/arm64/aarch64/')
+	rm -rf "$tree"
 	dpkg-deb -x "$deb" "$tree"
 	rm -rf "$tree"/usr/share/{lintian,doc/"$name"/changelog.gz}
 	if [[ -d $tree/usr/share/zsh ]]; then mv "$tree"/usr/share/zsh/{vendor-completions,site-functions}; fi
@@ -55,7 +57,6 @@ for deb in "$directory"/*.deb; do
 			License: Apache-2.0
 			Requires: libssl.so.3()(64bit)
 			$([[ $name == galectl ]] || echo 'Requires: systemd')
-			$([[ $name == galectl || $name == gale-kube ]] || echo 'Requires: libbpf.so.1()(64bit)')
 			$([[ $name != gale-lb ]] || printf 'Requires: procps-ng\nRecommends: galectl')
 
 			%description
@@ -71,9 +72,9 @@ for deb in "$directory"/*.deb; do
 		(cd "$tree" && find . \( -type f -o -type l \) -printf '/%P\n' | sort | sed 's,^/etc/,%config(noreplace) /etc/,')
 	} >"$work/$name.spec"
 	# The executables have their managed code at their end: nothing may strip them.
-	SOURCE_DATE_EPOCH=$(stat -c %Y "$tree/usr/bin/$name") rpmbuild -bb --quiet --target x86_64 \
+	SOURCE_DATE_EPOCH=$(stat -c %Y "$tree/usr/bin/$name") rpmbuild -bb --quiet --target "$target" \
 		-D "_topdir $work/rpm" -D "_rpmdir $directory" -D '_rpmfilename %%{NAME}-%%{VERSION}-%%{RELEASE}.%%{ARCH}.rpm' -D '_build_id_links none' \
 		-D 'debug_package %{nil}' -D '__os_install_post %{nil}' -D '_binary_payload w3.zstdio' -D '_buildhost localhost' \
 		-D 'use_source_date_epoch_as_buildtime 1' -D 'clamp_mtime_to_source_date_epoch 1' "$work/$name.spec" | sed "/^Building /d"
-	(cd "$directory" && ls "$name"-[0-9]*.rpm)
+	(cd "$directory" && ls "$name"-[0-9]*."$target".rpm)
 done

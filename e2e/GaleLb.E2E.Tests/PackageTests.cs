@@ -12,7 +12,7 @@ public class PackageFixture : IAsyncLifetime
 
     public string Tree => Path.Combine(Directory, "tree");
 
-    public string Deb(string name) => System.IO.Directory.GetFiles(Directory, $"{name}_*_amd64.deb").Single();
+    public string Deb(string name) => System.IO.Directory.GetFiles(Directory, $"{name}_*.deb").Single();
 
     public async Task InitializeAsync()
     {
@@ -139,6 +139,13 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
         var result = await Command.RunAsync(packages.Tree + words[0], [.. arguments, "--check-config"]);
         result.ExitCode.Should().Be(0, result.ToString());
     }
+
+    /// <summary>Ubuntu 22.04 has no libbpf 1.</summary>
+    [RootFact]
+    public async Task Program_WithoutLibbpf_LoadsPacketPrograms() => await Command.SucceedAsync(
+        "unshare", "--mount", "sh", "-ec",
+        """: >"$0/empty"; mount --bind "$0/empty" "/usr/lib/$(uname -m)-linux-gnu/libbpf.so.1"; "$1" --check-machine""",
+        packages.Directory, Path.Combine(packages.Tree, "usr/bin/gale-lb"));
 
     [Fact]
     public void Unit_OfGaleLb_SeesThePinPathThatItsConfigurationHas()

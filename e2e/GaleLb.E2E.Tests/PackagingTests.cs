@@ -98,6 +98,44 @@ public sealed class PackagingTests : IAsyncLifetime
                 "/etc/gale-lb/lb.toml.sample", "/etc/gale-node/node.toml.sample", "/etc/gale-kube/example.toml.sample");
     }
 
+    [Fact]
+    public async Task Packages_OfNamedProgramsForArm64_NeedNoOthersAndFitUbuntu2204()
+    {
+        var fields = await Command.SucceedAsync("env", "-C", _root, "sh", "-ec", """
+            rm bin/gale-node
+            configs/package/build.sh -a arm64 bin .build gale-lb galectl
+            dpkg-deb -f .build/gale-lb_*_arm64.deb
+            """);
+
+        Directory.GetFiles(Path.Combine(_root, ".build")).Should().HaveCount(2);
+        fields.Should().ContainAll("Architecture: arm64", "libc6 (>= 2.34)", "systemd (>= 249)").And.NotContain("libbpf");
+    }
+
+    [Theory]
+    [InlineData("", 0, "image: registry.example/some/one:")]
+    [InlineData("", 0, "docker://registry.example/some/one:")]
+    [InlineData("GALE_REGISTRY=", 0, "--repo Some/One")]
+    [InlineData("tag=v99.0.0", 1, "are not those of v99.0.0")]
+    [InlineData("echo >>out/gale-lb-$0-oci.tar", 1, "FAILED")]
+    public async Task Publish_AfterThisChange_UploadsOnlyTheIntactFilesOfItsTag(string change, int status, string says)
+    {
+        var result = await Command.RunAsync("env", "-C", _root, "sh", "-ec", $"""
+            export PATH="$PWD/bin:$PATH" GITHUB_REPOSITORY=Some/One GITHUB_ACTOR=one GH_TOKEN=none GALE_REGISTRY=registry.example
+            for tool in gh skopeo; do printf '#!/bin/sh\necho "called $*"\n' >bin/$tool; chmod +x bin/$tool; done
+            tag=v$0
+            mkdir out
+            configs/package/chart.sh out
+            tar -xOf out/galelb-$0.tgz galelb/values.yaml | grep ^image:
+            (cd out && touch gale-lb-$0-oci.tar && sha256sum gale* >SHA256SUMS)
+            {change}
+            configs/package/publish.sh out $tag
+            """, Repository.Version);
+
+        result.ExitCode.Should().Be(status, "{0}", result);
+        result.ToString().Should().Contain(says);
+        result.Output.Contains("called", StringComparison.Ordinal).Should().Be(status == 0);
+    }
+
     private Task<string> CommitAsync(string time) => Command.SucceedAsync(
         "env", $"GIT_COMMITTER_DATE={time}", "git", "-C", _root, "-c", "user.name=Somebody", "-c", "user.email=somebody@example.org",
         "commit", "-q", "--allow-empty", "-m", "A change", "-a");

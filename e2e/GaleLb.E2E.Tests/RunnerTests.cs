@@ -100,6 +100,38 @@ public sealed class RunnerTests : IAsyncLifetime
         (await RunAsync("source configs/build/install.sh; has_dotnet")).Should().Be(new CommandResult(status, "", ""));
     }
 
+    [Fact]
+    public async Task Deps_WhenTheSdkCannotBeDownloaded_SaysHowToSupplyIt()
+    {
+        await WriteScriptAsync("vendor", "echo \"asked for $1 $2\"; exit 1");
+
+        var result = await RunAsync("""
+            set -e
+            root=$PWD logs=.build rid=linux-x64
+            for part in common install; do source configs/build/$part.sh; done
+            apt-cache() { :; }
+            apt-get() { :; }
+            curl() { cp vendor "$5"; }
+            install_dotnet debian 13
+            """);
+
+        result.ExitCode.Should().Be(1);
+        result.Errors.Should().Contain("asked for --version 10.0.").And.Contain("Unpack dotnet-sdk-10.0.");
+    }
+
+    [Theory]
+    [InlineData("2.4", 0)]
+    [InlineData("2.34", 0)]
+    [InlineData("2.35", 1)]
+    public async Task Build_WithASymbolOfThisGlibc_PassesOnlyIfRhel9HasIt(string version, int status)
+    {
+        await WriteScriptAsync("tools/readelf", $"echo '  7: 0000000000000000  0 FUNC  GLOBAL DEFAULT  UND hypot@GLIBC_{version} (3)'");
+
+        var result = await RunAsync("for part in common compile; do source configs/build/$part.sh; done; check_portable gale-lb");
+
+        result.ExitCode.Should().Be(status, "{0}", result);
+    }
+
     [RootFact]
     public async Task HandBack_AfterSudo_LeavesOutTheFilesOfTestHosts()
     {

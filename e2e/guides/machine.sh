@@ -15,7 +15,7 @@ unknown() {
 
 ./build.sh() {
 	[[ $* != 'deps --build' ]] || return 0
-	[[ $* == package ]] || unknown ./build.sh "$@"
+	[[ $* == 'package gale-lb galectl' ]] || unknown ./build.sh "$@"
 	mkdir -p .build/packages
 	touch .build/packages/{gale-lb,galectl}_0_amd64.deb
 }
