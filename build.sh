@@ -29,6 +29,7 @@ usage: ./build.sh VERB [arguments]
   package [--check] [--suffix S] [--rpm] [--image] [--arch amd64|arm64] [PROGRAM...]
                                 Debian packages and a tarball in .build/packages; --check: as lintian and others see them;
                                 --rpm: RPM packages too; --image: an OCI image too, without a registry; PROGRAM: only these
+  release                       all packages and the image for both architectures, the chart, licences and checksums, in .build/dist
   lint                          analyzers, formatting and linters
   native                        release builds of all programs, tests of their packages, and a short end-to-end run; needs root
   advisories                    fails if a NuGet package has a known vulnerability
@@ -57,6 +58,7 @@ usage: ./build.sh VERB [arguments]
                                 bulk traffic over bridges, macvlan, VLANs, bonds and cards on either side, by default in 6.12
   kernels --compilers [VERSION...]
                                 the packet programs of clang 18 to 22 load, by default in 5.10 and 6.1; gets the compilers itself
+  kernels --arm64 [VERSION...]  the packet cases on ARM64, and a cluster of both architectures, by default in 6.1 and 6.12-16k
   bench NAME [--quick] [--json FILE]
                                 a benchmark; --quick: only to see that it works
   bench release [COMMIT]        fails if packets, traffic or writes are clearly slower than in the last release, or in COMMIT; needs root
@@ -99,7 +101,7 @@ trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
 deps | build | package | lint | advisories | check | test | coverage | mutants | paused | nightly | demo | e2e | kernels | bench | guides | \
-	native | elsewhere | kubernetes | sim | slips | soak | upgrade | fuzz | fmt | clean)
+	release | native | elsewhere | kubernetes | sim | slips | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
 help | -h | --help) usage ;;

@@ -27,7 +27,7 @@ jobs:
       - name: Install what boots kernels and hosts, and what checks packages
         run: |
           sudo apt-get install -y --no-install-recommends qemu-system-x86 virtiofsd busybox-static cpio kmod \
-            wireguard-tools debian-archive-keyring debootstrap lintian mandoc locales
+            wireguard-tools debian-archive-keyring debootstrap lintian mandoc locales qemu-system-arm binutils-aarch64-linux-gnu
       - run: sudo --preserve-env=CI,GALE_KERNELS_MIRROR ./build.sh nightly --part ${{ matrix.part }}/4
         env:
           GALE_KERNELS_MIRROR: ${{ vars.GALE_KERNELS_MIRROR }} # Ubuntu's apt knows no mirror of Debian

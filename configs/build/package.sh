@@ -25,7 +25,7 @@ verb_package() {
 	done
 	if $image || $check; then
 		[[ -z ${names[*]} && $target == "$own_architecture" ]] ||
-			die 2 "package: --image and --check need all programs, for this machine"
+			die 2 "package: --image and --check need all programs, for this machine; release makes an image for both architectures"
 	fi
 	# Compilers that stay for the next project would keep their memory while the native compiler needs it.
 	if ((${#names[@]})); then export UseSharedCompilation=false MSBUILDDISABLENODEREUSE=1; fi
@@ -44,4 +44,25 @@ verb_package() {
 		sed 's,^,    .build/packages/,' "$logs/package-image.log"
 	fi
 	if $check; then spawn configs/package/check.sh "$out"; fi
+}
+
+verb_release() {
+	(($# == 0)) || die 2 "release: takes no arguments"
+	local out=.build/dist.new target other=arm64
+	[[ $own_architecture == amd64 ]] || other=amd64
+	hash rpmbuild python3 || die 1 "release: needs: apt-get install rpm python3"
+	select_architecture "$other" # fails early if a tool is missing
+	rm -rf "$out" .build/dist
+	for target in "$own_architecture" "$other"; do
+		select_architecture "$target"
+		build_all release
+		step "Debian packages and tarball for $target" package configs/package/build.sh -a "$target" "$bin" "$out"
+	done
+	step "RPM packages" package-rpm configs/package/rpm.sh "$out"
+	step "OCI image" package-image configs/package/image.sh bin "$out" "$other" "$bin" "$sysroot"
+	step "Helm chart" package-chart configs/package/chart.sh "$out"
+	step "bundled components" package-components configs/package/components.py "$out" / "$sysroot"
+	(cd "$out" && files=(*) && sha256sum "${files[@]}" >SHA256SUMS)
+	mv "$out" .build/dist
+	printf '    %s\n' .build/dist/*
 }

@@ -169,11 +169,19 @@ e2e_hosts() {
 	totals
 }
 
-# kernels [--interfaces | --compilers] [VERSION...] : e2e/kernels/run.sh tells what it finds, with totals as here.
+# kernels [--interfaces | --compilers | --arm64] [VERSION...] : e2e/kernels/run.sh tells what it finds, with totals as here.
 verb_kernels() {
 	need_root kernels
 	if [[ ${1:-} == --compilers ]]; then build_bpf; else build_all release; fi
-	step "packet tests" build-kernels dotnet build tests/GaleLb.Bpf.Tests -c Release -v quiet
+	if [[ ${1:-} == --arm64 ]]; then
+		[[ $own_architecture == amd64 ]] || die 2 "kernels: --arm64 is for x86-64 machines; here, run: sudo ./build.sh test"
+		select_architecture arm64
+		build_all release
+		step "packet tests" build-kernels dotnet publish tests/GaleLb.Bpf.Tests -c Release -r "$rid" --self-contained -v quiet \
+			-o .build/arm64/tests -p:IsPublishable=true -p:RunAnalyzers=false "${cross_options[@]}"
+	else
+		step "packet tests" build-kernels dotnet build tests/GaleLb.Bpf.Tests -c Release -v quiet
+	fi
 	spawn e2e/kernels/run.sh "$@"
 }
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# run.sh [--interfaces[=PUBLIC:PRIVATE,...] | --compilers] [VERSION...] - GaleLB in other kernels: called by `./build.sh kernels`, which builds first. Needs root.
+# run.sh [--interfaces[=PUBLIC:PRIVATE,...] | --compilers | --arm64] [VERSION...] - GaleLB in other kernels.
+# Called by `./build.sh kernels`, which builds first. Needs root.
 #
 # Each VERSION (6.1, 6.12.107; newest is the newest to be had) is a cloud kernel of Debian, fetched by this machine's apt from its own
 # mirror, booted by QEMU without hardware virtualization, with this machine's files below it: init mounts them, guest.sh checks. Fetched packages stay
@@ -11,6 +12,8 @@
 #
 # With --compilers it is compilers.sh, which only loads the programs, as each supported version of clang compiles them. A version that is not in PATH comes
 # from conda-forge, by micromamba.
+#
+# With --arm64 it is arm64.sh, which boots ARM64 kernels beside replicas of this machine. A VERSION such as 6.12-16k has pages of 16 KB.
 #
 #   GALE_KERNELS_SECONDS (2700, with an option 5400)  a kernel that is not done by then has failed
 #   GALE_KERNELS_MIRROR          a Debian mirror, where this machine's apt has none
@@ -27,6 +30,9 @@ guest=guest.sh seconds=2700 network=() pairs='' versions=(5.10 6.1 6.12 newest)
 if [[ ${1:-} == --compilers ]]; then
 	shift
 	guest=compilers.sh seconds=5400 versions=(5.10 6.1)
+elif [[ ${1:-} == --arm64 ]]; then
+	shift
+	guest=arm64.sh seconds=5400 versions=(6.1 6.12-16k) cache=$build/cache-arm64 architecture=arm64
 elif [[ ${1:-} == --interfaces || ${1:-} == --interfaces=?* ]]; then
 	if [[ $1 == *=* ]]; then pairs=${1#*=}; fi
 	shift
@@ -66,6 +72,10 @@ find_virtiofsd() { # of its own package, or of QEMU's before 8.0
 
 need_tools() {
 	local missing=()
+	if [[ $architecture == arm64 ]]; then
+		hash qemu-system-aarch64 cpio depmod || die "apt-get install qemu-system-arm cpio kmod"
+		return
+	fi
 	command -v qemu-system-x86_64 >/dev/null || missing+=(qemu-system-x86)
 	find_virtiofsd >/dev/null || missing+=(virtiofsd)
 	command -v cpio >/dev/null || missing+=(cpio)
@@ -79,8 +89,11 @@ need_tools() {
 # ---- packages ---------------------------------------------------------------------------------------------------------
 
 release_of() { # VERSION : the release of the newest kernel of that version
-	private_apt apt-cache pkgnames linux-image- | sed -nE 's/^linux-image-([0-9].*-cloud-amd64)$/\1/p' | sort -V |
-		awk -v version="$1" 'version == "newest" || index($0, version ".") == 1 || index($0, version "+") == 1 || index($0, version "-") == 1' | tail -n 1
+	local flavour=cloud-$architecture
+	[[ $1 != *-16k ]] || flavour=$architecture-16k
+	private_apt apt-cache pkgnames linux-image- | sed -nE "s/^linux-image-([0-9].*-$flavour)$/\1/p" | sort -V |
+		awk -v version="${1%-16k}" 'version == "newest" || index($0, version ".") == 1 || index($0, version "+") == 1 ||
+			index($0, version "-") == 1' | tail -n 1
 }
 
 unpack() { # RELEASE : from its one package, or its two since 7.2
@@ -213,13 +226,21 @@ if [[ $guest == compilers.sh ]]; then compile_with_each; fi
 for version; do
 	release=$(release_of "$version")
 	[[ -n $release ]] || die "no kernel $version in ${suites[*]}; there are: $(private_apt apt-cache pkgnames linux-image- |
-		sed -nE 's/^linux-image-([0-9]+\.[0-9]+).*-cloud-amd64$/\1/p' | sort -Vu | paste -sd' ')"
+		sed -nE 's/^linux-image-([0-9]+\.[0-9]+).*-cloud-a..64$/\1/p' | sort -Vu | paste -sd' ')"
 	unpack "$release"
 	directory=$build/$version
+	[[ $architecture == amd64 ]] || directory+=-$architecture
 	rm -rf "$directory"
 	mkdir -p "$directory"
-	make_initramfs "$release" "$directory/initramfs"
-	boot "$release" "$directory"
+	if [[ $architecture == arm64 ]]; then
+		touch "$directory"/{results,console.log}
+		timeout "$seconds" "$here/$guest" "$cache/$release" "$directory" >>"$directory/results" </dev/null &
+		machine=$!
+		running+=("$machine")
+	else
+		make_initramfs "$release" "$directory/initramfs"
+		boot "$release" "$directory"
+	fi
 	judge "$directory" "$version"
 done
 totals

@@ -1,0 +1,26 @@
+name: Release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: write
+  packages: write
+jobs:
+  release:
+    runs-on: ubuntu-24.04
+    container: debian:12 # both architectures get the same libraries
+    timeout-minutes: 90
+    env:
+      GALE_REGISTRY: ${{ vars.GALE_REGISTRY }}
+    steps:
+      - run: |
+          apt-get update
+          apt-get install -y --no-install-recommends ca-certificates git gh skopeo rpm python3 binutils-aarch64-linux-gnu
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with:
+          persist-credentials: false
+      - run: ./build.sh deps --build
+      - run: ./build.sh release
+      - run: configs/package/publish.sh .build/dist "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
