@@ -152,11 +152,11 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
     {
         var pinPath = PinPath().Match(File.ReadAllText(Path.Combine(packages.Tree, "etc/gale-lb/lb.toml"))).Groups["path"].Value;
 
-        Unit("gale-lb")["BindPaths"].Should().Equal(pinPath);
+        Unit("gale-lb")["BindPaths"].Should().Equal([$"-{pinPath}"], "a witness starts without it");
         Unit("gale-lb")["Requires"].Should().Equal("gale-lb-pins.service");
         Unit("gale-lb-pins")["StartLimitIntervalSec"].Should().Equal(Unit("gale-lb")["StartLimitIntervalSec"], "it is started as often");
         Unit("gale-lb-pins")["ExecStart"].Where(command => command.Contains("/sys/fs/bpf", StringComparison.Ordinal))
-            .Should().Equal($"/bin/mkdir -p -m 0700 {pinPath}", $"/bin/chown -R gale-lb:gale-lb {pinPath}");
+            .Should().Equal($"-/bin/mkdir -p -m 0700 {pinPath}", $"-/bin/chown -R gale-lb:gale-lb {pinPath}");
     }
 
     [Fact]

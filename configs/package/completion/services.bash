@@ -1,7 +1,7 @@
 # Completion of gale-lb, gale-node and gale-kube in bash.
 _gale_service() {
 	local words='--config --check-config --version --help'
-	[[ ${COMP_WORDS[0]##*/} != gale-lb ]] || words+=' --detach --reload --require-checks'
+	[[ ${COMP_WORDS[0]##*/} != gale-lb ]] || words+=' --detach --reload --require-checks --check-machine --run-programs'
 	[[ ${COMP_WORDS[0]##*/} != gale-kube ]] || words+=' --check --plan'
 	if [[ ${COMP_WORDS[COMP_CWORD - 1]} == --config ]]; then
 		mapfile -t COMPREPLY < <(compgen -f -- "${COMP_WORDS[COMP_CWORD]}")

@@ -88,7 +88,7 @@ public static class HostRequirements
         {
             throw new DataPlaneException(
                 $"packet programs cannot be loaded: missing capabilities {string.Join(", ", missing)}; run as root, or grant them to the "
-                + "service");
+                + "service. A container needs them too, as with --privileged");
         }
 
         bool Has((int Bit, string Name) capability) => (effective & (1ul << capability.Bit)) != 0;
