@@ -22,11 +22,11 @@ internal sealed class ProgramCalls(ProgramFile file, MachineProbe probe, TimePro
         if (!check.HasPrograms)
             return new(result.Outcome, result.Detail);
         ImmutableArray<string> exec = file.Find(check.Name)?.Exec ?? [];
+        string digest = exec.IsEmpty ? "" : DigestOf(exec);
         if (result == CheckResult.Passed && file.FindFault(check.Name) is { } fault)
             return new(CheckOutcome.Unreached, fault);
         if (result == CheckResult.Passed && check.RunsExec && !exec.IsEmpty)
             result = await WithinAsync(exec[0], CheckOutcome.Failed, limit => MachineProbe.ExecAsync(exec, limit));
-        string digest = exec.IsEmpty ? "" : Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', exec))));
         return new(result.Outcome, result.Detail, digest, file.Fault);
 
         async Task<CheckResult> WithinAsync(string program, CheckOutcome ifLate, Func<CancellationToken, Task<CheckResult>> run)
@@ -51,6 +51,14 @@ internal sealed class ProgramCalls(ProgramFile file, MachineProbe probe, TimePro
             return null;
         log.LogWarning("{Name}: {Key} has failed: {Reason}", hold.Name, key, failure);
         return $"{key} has failed: {failure}";
+    }
+
+    /// <summary>An edited script is a changed check too.</summary>
+    private static string DigestOf(ImmutableArray<string> exec)
+    {
+        FileInfo program = new(exec[0]);
+        string text = string.Join('\0', exec.Add(program.Exists ? $"{program.LastWriteTimeUtc.Ticks}" : ""));
+        return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 
     private async Task<string?> RunTrustedAsync(string[] command, Hold hold)

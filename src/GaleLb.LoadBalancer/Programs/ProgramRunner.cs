@@ -47,11 +47,9 @@ internal sealed partial class ProgramRunner
             _holds.Resume(JsonSerializer.Deserialize(File.ReadAllText(StoredPath), ProgramJson.Default.StartedHoldArray) ?? []);
         using Socket listener = TakeSocketOfSystemd() ?? Listen();
         using PeriodicTimer timer = new(HoldPrograms.TickInterval, _time);
-        _ = TickAsync(timer);
         try
         {
-            while (true)
-                _ = ServeAsync(await listener.AcceptAsync(stop), stop);
+            await await Task.WhenAny(TickAsync(timer), AcceptAsync(listener, stop));
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -105,6 +103,12 @@ internal sealed partial class ProgramRunner
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite);
         listener.Listen();
         return listener;
+    }
+
+    private async Task AcceptAsync(Socket listener, CancellationToken stop)
+    {
+        while (true)
+            _ = ServeAsync(await listener.AcceptAsync(stop), stop);
     }
 
     private async Task ServeAsync(Socket socket, CancellationToken stop)

@@ -152,6 +152,19 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Check_ProgramIsReplacedByOneThatFails_KeepsTheHolder()
+    {
+        await CheckProgram.RunAsync(["sh", "-c", $"cd {_folder}; printf '#!/bin/sh\\n' >c; chmod 700 c; touch -d @1 c"], _stop.Token);
+        Write($"exec = ['{_folder}/c']");
+        (await CheckAsync()).Should().StartWith("Passes");
+        _holder.Hold(new Dictionary<IPAddress, HeldAddress> { [Address] = new(new(Address, new(7)), Second) });
+
+        await CheckProgram.RunAsync(["sh", "-c", $"echo false >>{_folder}/c"], _stop.Token);
+
+        (await CheckAsync()).Should().StartWith("Yields");
+    }
+
+    [Fact]
     public async Task Check_RunsOncePerInterval_AndAtOnceAfterAChange()
     {
         Write($"exec = ['/bin/sh', '-c', 'echo >>{_folder}/runs']");
