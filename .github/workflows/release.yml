@@ -8,7 +8,7 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
-    container: debian:12 # both architectures get the same libraries
+    container: debian:12 # as the libraries for ARM64
     timeout-minutes: 90
     env:
       GALE_REGISTRY: ${{ vars.GALE_REGISTRY }}

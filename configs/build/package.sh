@@ -29,19 +29,22 @@ verb_package() {
 	fi
 	# Compilers that stay for the next project would keep their memory while the native compiler needs it.
 	if ((${#names[@]})); then export UseSharedCompilation=false MSBUILDDISABLENODEREUSE=1; fi
-	if [[ $target != "$own_architecture" ]]; then build_all quick galectl; fi # it writes its completions
+	if [[ $target != "$own_architecture" ]]; then
+		build_all quick galectl # it writes its completions
+		out=.build/$target/packages
+	fi
 	select_architecture "$target"
 	build_all release "${names[@]}"
 	rm -rf "$out"
 	step "packages" package configs/package/build.sh "${options[@]}" -a "$target" "$bin" "$out" "${names[@]}"
-	sed 's,^,    .build/packages/,' "$logs/package.log"
+	sed "s,^,    $out/," "$logs/package.log"
 	if $rpm; then
 		step "RPM packages" package-rpm configs/package/rpm.sh "$out"
-		sed 's,^,    .build/packages/,' "$logs/package-rpm.log"
+		sed "s,^,    $out/," "$logs/package-rpm.log"
 	fi
 	if $image; then
 		step "OCI image" package-image configs/package/image.sh bin "$out"
-		sed 's,^,    .build/packages/,' "$logs/package-image.log"
+		sed "s,^,    $out/," "$logs/package-image.log"
 	fi
 	if $check; then spawn configs/package/check.sh "$out"; fi
 }

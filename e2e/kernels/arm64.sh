@@ -21,7 +21,7 @@ check() { # NAME COMMAND...
 eventually() { # COMMAND...
 	local deadline=$((SECONDS + 600))
 	until "$@"; do
-		((SECONDS < deadline)) || return 1
+		((SECONDS < deadline)) && kill -0 "$guest" || return 1
 		sleep 2
 	done
 }
