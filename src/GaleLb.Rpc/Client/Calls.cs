@@ -71,5 +71,10 @@ public static class Calls
         {
             throw new RpcException(new Status(StatusCode.Unavailable, e.Message, e));
         }
+        catch (NullReferenceException e)
+        {
+            // .NET's Http2Stream.SendDataAsync reads its waiter for flow control outside the lock, and the end of a stream clears it.
+            throw new RpcException(new Status(StatusCode.Unavailable, "the call has ended during a write", e));
+        }
     }
 }

@@ -22,4 +22,25 @@ public sealed class CallsTests
 
         (await Failures.FailureOf(call)).StatusCode.Should().Be(StatusCode.PermissionDenied);
     }
+
+    [Theory]
+    [InlineData(typeof(IOException))]
+    [InlineData(typeof(NullReferenceException))]
+    public async Task SendAsync_StreamEndsDuringTheWrite_IsUnavailableWithThatCause(Type failure)
+    {
+        Exception cause = (Exception)Activator.CreateInstance(failure)!;
+
+        Status status = (await Failures.FailureOf(new FailingStream(cause).SendAsync("message"))).Status;
+
+        (status.StatusCode, status.Cause()).Should().Be((StatusCode.Unavailable, cause));
+    }
+
+    private sealed class FailingStream(Exception failure) : IClientStreamWriter<string>
+    {
+        public WriteOptions? WriteOptions { get; set; }
+
+        public Task WriteAsync(string message) => Task.FromException(failure);
+
+        public Task CompleteAsync() => Task.CompletedTask;
+    }
 }
