@@ -24,6 +24,7 @@ public sealed class KubeConfigurationTests
             class = "example.com/other"
             without_class = true
             ignore_exclude_label = true
+            local_ignores_exclude_label = true
             forwarding = "l4"
             node_check_port = 4240
             node_check_path = ""
@@ -40,6 +41,7 @@ public sealed class KubeConfigurationTests
                 Class = "example.com/other",
                 WithoutClass = true,
                 IgnoreExcludeLabel = true,
+                LocalIgnoresExcludeLabel = true,
                 Forwarding = KubeForwarding.L4,
                 NodeCheckPort = 4240,
                 NodeCheckPath = "",

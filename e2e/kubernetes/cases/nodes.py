@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import clients
 import network
-from checks import becomes, expect
+from checks import becomes, expect, stays
 from rest import Json
 from suite import Run, case
 
@@ -53,14 +53,15 @@ def being_deleted(run: Run, worker: int) -> Iterator[None]:
 
 @case(22)
 def excluded_nodes(run: Run) -> None:
-    """Excluded nodes and those that will be deleted drain. Cordoned and NotReady nodes stay."""
+    """Excluded and cordoned nodes, and those that will be deleted, keep only their open connections. NotReady nodes stay."""
     service = run.service("web")
     address = service.wait_until_served()
     service.wait_for_workers(1, 2, 3, 4)
-    with labelled(run, 1, "false"), cordoned(run, 2), not_ready(run, 3), labelled(run, 4, ""):
-        service.wait_for_workers(1, 2, 3)
+    with clients.Connections(address) as held, labelled(run, 1, "false"), cordoned(run, 2), not_ready(run, 3), labelled(run, 4, ""):
+        service.wait_for_workers(1, 3)
+        stays("the failures of open connections", lambda: held.failures, [], seconds=2)
     service.wait_for_workers(1, 2, 3, 4)
-    with contextlib.ExitStack() as stack:
+    with run.controllers.configured(ignore_exclude_label=False), contextlib.ExitStack() as stack:
         with clients.Connections(address) as held:
             for exclusion in (labelled(run, 2, "true"), tainted(run, 3), being_deleted(run, 4)):
                 stack.enter_context(exclusion)
@@ -73,14 +74,20 @@ def excluded_nodes(run: Run) -> None:
 
 @case(23)
 def all_nodes_excluded(run: Run) -> None:
-    """If the label leaves no node, an event says so, and a setting ignores the label."""
+    """Nodes with the label serve if no other can. A setting forbids that, or ignores the label."""
     service = run.service("web")
     address = service.wait_until_served()
     with contextlib.ExitStack() as stack:
-        for worker in (1, 2, 3, 4):
+        for worker in (1, 2, 3):
             stack.enter_context(labelled(run, worker, ""))
-        service.wait_for_problem("NoNodes")
-        becomes("an answer without nodes", lambda: clients.answers(address), False)
+        service.wait_for_workers(4)
+        with network.unplugged(run.prod.worker(4).machine):
+            service.wait_for_workers(1, 2, 3)
+        with labelled(run, 4, ""):
+            service.wait_for_workers(1, 2, 3, 4, seconds=60)
+            with run.controllers.configured(ignore_exclude_label=False):
+                service.wait_for_problem("NoNodes")
+                becomes("an answer without nodes", lambda: clients.answers(address), False)
         with run.controllers.configured(ignore_exclude_label=True):
             service.wait_for_workers(1, 2, 3, 4)
             expect("the address", service.wait_until_served(), address)

@@ -24,6 +24,8 @@ internal static class KubeReader
 
         if (options.CaFile is not null && !values.IsWrong(KubeSchema.Api) && options.Api.Scheme != Uri.UriSchemeHttps)
             values.Warn(KubeSchema.CaFile, "is not used, because api does not begin with https");
+        if (options.Pools is { IsDefault: false, Length: > 1 } && options.Pools.Contains(KubeOptions.AllPools))
+            values.Error(KubeSchema.Pools, "has \"*\" beside other pools; expected only names, or only \"*\"");
         if (report.HasErrors)
             return null;
 

@@ -7,6 +7,9 @@ public sealed record KubeOptions
 {
     public const ushort KubeProxyPort = 10256;
 
+    /// <summary>As the only item of <see cref="Pools"/>, it stands for all pools of the replicas.</summary>
+    public const string AllPools = "*";
+
     /// <summary>Null for the pod's service account.</summary>
     public string? Kubeconfig { get; init; }
 
@@ -21,7 +24,11 @@ public sealed record KubeOptions
 
     public string Class { get; init; } = "galelb.io/lb";
     public bool WithoutClass { get; init; }
-    public bool IgnoreExcludeLabel { get; init; }
+
+    /// <summary>Null if nodes with the label are a last resort.</summary>
+    public bool? IgnoreExcludeLabel { get; init; }
+
+    public bool LocalIgnoresExcludeLabel { get; init; }
 
     /// <summary>For Services without an annotation for it.</summary>
     public KubeForwarding Forwarding { get; init; }

@@ -22,9 +22,11 @@ internal static class KubeSchema
 
     public static readonly ConfigurationKey<ImmutableArray<string>> Pools = Section.Key("pools",
         ValueKinds.ListOf(
-            TextKinds.Text("the name of a pool", t => AddressPool.CheckName(t) is null), "a list of pools such as [\"public\"]",
-            mayBeEmpty: false),
-        null, (o, v) => o with { Pools = v }, "Pools that the addresses of Services come from, in this order.");
+            TextKinds.Text("the name of a pool", t => t == KubeOptions.AllPools || AddressPool.CheckName(t) is null),
+            "a list of pools such as [\"public\"]", mayBeEmpty: false),
+        null, (o, v) => o with { Pools = v },
+        "Pools that the addresses of Services come from, in this order. [\"*\"] stands for all: those with namespaces, then \"default\", "
+        + "then the others by name. It needs a token that may use all.");
 
     public static readonly ConfigurationKey<string> Group = Section.Key("group",
         TextKinds.Text("a name of 1 to 63 letters, digits, '_' and '-'", t => GroupRecord.CheckName(t) is null),
@@ -45,10 +47,13 @@ internal static class KubeSchema
         "Forwarding of Services without the annotation `galelb.io/forwarding`. With \"auto\", their fields decide. A change ends the "
         + "connections of the Services that it affects.");
 
-    public static readonly ConfigurationKey<bool> IgnoreExcludeLabel = Section.Key("ignore_exclude_label", ValueKinds.Boolean, "false",
-        (o, v) => o with { IgnoreExcludeLabel = v },
-        "Whether nodes with the label `node.kubernetes.io/exclude-from-external-load-balancers` get connections. In small clusters, "
-        + "often all nodes have it.");
+    public static readonly ConfigurationKey<bool?> IgnoreExcludeLabel = Section.Key("ignore_exclude_label", ValueKinds.OptionalBoolean,
+        "only if no other node can", (o, v) => o with { IgnoreExcludeLabel = v },
+        "Whether nodes with the label `node.kubernetes.io/exclude-from-external-load-balancers` get connections.");
+
+    public static readonly ConfigurationKey<bool> LocalIgnoresExcludeLabel = Section.Key("local_ignores_exclude_label", ValueKinds.Boolean,
+        "false", (o, v) => o with { LocalIgnoresExcludeLabel = v },
+        "Whether Services with the traffic policy `Local` use pods on those nodes like any others. ignore_exclude_label overrides it.");
 
     public static readonly ConfigurationKey<ushort> NodeCheckPort = Section.Key("node_check_port", ValueKinds.Port, "10256",
         (o, v) => o with { NodeCheckPort = v },

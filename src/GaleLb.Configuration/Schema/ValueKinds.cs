@@ -12,6 +12,13 @@ internal static class ValueKinds
 {
     public static readonly ValueKind<bool> Boolean = new("true or false", ReadBoolean);
 
+    public static readonly ValueKind<bool?> OptionalBoolean = new(
+        Boolean.Name, (TomlValue value, string path, ConfigurationReport report, out bool? result) =>
+        {
+            result = Boolean.TryRead(value, path, report, out bool flag) ? flag : null;
+            return result is not null;
+        });
+
     public static readonly ValueKind<ushort> Port = WholeNumber<ushort>("a port from 1 to 65535", n => n is >= 1 and <= ushort.MaxValue);
 
     /// <summary>A port or a range of ports: <c>443</c> or <c>"10000-10999"</c>.</summary>

@@ -16,6 +16,7 @@ internal sealed record KubeNode : IKubeObject
 internal sealed record NodeSpec
 {
     public IReadOnlyList<Taint> Taints { get; set; } = [];
+    public bool? Unschedulable { get; set; }
 }
 
 internal sealed record Taint(string? Key = null);

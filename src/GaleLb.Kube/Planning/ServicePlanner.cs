@@ -59,7 +59,8 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         IReadOnlyList<Ingress> ingress = desired.Service.Status.LoadBalancer.Ingress;
         bool awaitsStatus = wantsVip
             && (facts.Unsettled.Contains(desired.Key) || !ServicePlan.IngressOf(desired.Service, addresses, true).All(ingress.Contains));
-        bool bridgesWithL4 = awaitsStatus && desired.HasNodePorts && ServiceStatusPatch.FindCondition(desired.Service)?.Status == "True";
+        bool bridgesWithL4 = awaitsStatus && desired.HasNodePorts
+            && ServiceStatusPatch.FindCondition(desired.Service) is { Status: "True" } or { Reason: nameof(Reason.Outage) };
         bool isL2 = wantsVip && !bridgesWithL4;
         List<ServiceRequest> services = [], withNodes = [];
         ImmutableArray<IPEndPoint> nodePorts = [];
@@ -115,9 +116,9 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     /// <summary>Returns a node on another segment that would get connections of the Service.</summary>
     private Worker? FindDistant(DesiredService desired, Pods pods, AddressFamily[] families)
     {
-        Worker[] distant = [.. families.SelectMany(workers.Usable).Where(IsDistant)];
-        if (!desired.IsLocal || distant.Length == 0)
-            return distant.FirstOrDefault();
+        Worker[] usable = [.. families.SelectMany(workers.Usable)];
+        if (!desired.IsLocal || !usable.Any(IsDistant))
+            return FindDistant(desired, usable);
         HashSet<string?> used =
         [
             .. desired.Ports.Select(pods.Of).Distinct().SelectMany(found => found)
@@ -125,8 +126,13 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
             .. desired.Ports.Select(port => KeepList(desired, port)).OfType<Choice>()
                 .SelectMany(kept => kept.Nodes.Select(node => node.Name).Concat(kept.Backups)),
         ];
-        return distant.FirstOrDefault(worker => used.Contains(worker.Name));
+        return FindDistant(desired, Array.FindAll(usable, worker => used.Contains(worker.Name)));
     }
+
+    /// <summary>A change to L4 ends all connections. A node with the excluding label is a reason for that only if no node is near.</summary>
+    private Worker? FindDistant(DesiredService desired, Worker[] nodes) => nodes.All(IsDistant)
+        ? nodes.FirstOrDefault()
+        : nodes.FirstOrDefault(worker => IsDistant(worker) && !worker.For(desired).HasFlag(Standing.Labelled));
 
     private static Verdict ServedWithL4(DesiredService desired, Worker? distant)
     {
@@ -205,7 +211,7 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
 
     private Choice Choose(DesiredService desired, Pod[] found, AddressFamily[] families, bool isL2, long listCostMax)
     {
-        Choice choice = desired.IsLocal ? ChooseLocal(found, isL2, listCostMax) : ChooseAll(families, isL2, listCostMax);
+        Choice choice = desired.IsLocal ? ChooseByPods(desired, found, isL2, listCostMax) : ChooseAll(desired, families, isL2, listCostMax);
         // L4 keeps the family of a packet. L2 needs an address only to find the node's MAC address.
         AddressFamily[] missing = [.. families.Except(choice.Usable.Select(worker => worker.Address.AddressFamily))];
         if (missing.Length == 0 || (isL2 && choice.Usable.Length > 0))
@@ -214,28 +220,36 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         return choice with { Fault = workers.Explain($"{subject} can get connections over {GroupNames.WordOf(missing[0])}.") };
     }
 
-    /// <summary>Nodes with a broken pod network are backup nodes. If there are too many for that, the others are listed by name.</summary>
-    private Choice ChooseAll(AddressFamily[] families, bool isL2, long costMax)
+    /// <summary>If there are too many backup nodes, or L2 cannot reach all nodes, the nodes are listed by name.</summary>
+    private Choice ChooseAll(DesiredService desired, AddressFamily[] families, bool isL2, long costMax)
     {
         Worker[] usable = [.. families.SelectMany(workers.Usable)];
-        Worker[] broken = usable.All(worker => worker.LacksNetwork) ? [] : [.. usable.Where(worker => worker.LacksNetwork)];
-        if (broken.Length > ServiceDefinition.BackupNodesMax || (isL2 && usable.Any(IsDistant)))
+        Worker[] backups = [.. FindWorse(desired, usable)];
+        if (backups.Length > ServiceDefinition.BackupNodesMax || (isL2 && usable.Any(IsDistant)))
         {
             Pod[] everywhere = [.. usable.Select(worker => new Pod(worker.Node, worker.Address.AddressFamily, IsReady: true))];
-            return ChooseLocal(everywhere, isL2, costMax) with { Fault = null };
+            return ChooseByPods(desired, everywhere, isL2, costMax) with { Fault = null };
         }
 
         return new Choice(
-            [.. families.Select(family => new ListedNodeFields(_names.AllNodes(family)))], [.. broken.Select(worker => worker.Name)],
+            [.. families.Select(family => new ListedNodeFields(_names.AllNodes(family)))], [.. backups.Select(worker => worker.Name)],
             usable);
     }
 
+    /// <summary>Returns the nodes with a worse standing than another one of their family.</summary>
+    private static IEnumerable<Worker> FindWorse(DesiredService desired, IEnumerable<Worker> nodes) =>
+        from family in nodes.GroupBy(worker => worker.Address.AddressFamily)
+        let best = family.Min(worker => worker.For(desired))
+        from worker in family
+        where worker.For(desired) > best
+        select worker;
+
     /// <summary>
     /// The weight of a node is the number of its ready pods. A node with only terminating pods is a backup node: it keeps its flows, and
-    /// gets new ones while no other node can, such as before the first check of the node with the new pod. So is a node with a broken
-    /// pod network.
+    /// gets new ones while no other node can, such as before the first check of the node with the new pod. So is a node with a worse
+    /// <see cref="Standing"/>.
     /// </summary>
-    private Choice ChooseLocal(Pod[] found, bool isL2, long costMax)
+    private Choice ChooseByPods(DesiredService desired, Pod[] found, bool isL2, long costMax)
     {
         (Worker Worker, int Ready)[] nodes =
         [
@@ -244,8 +258,9 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
                 .Select(node => (Worker: node.Key!, Ready: Math.Min(node.Count(pod => pod.IsReady), NodeDescription.WeightMax)))
                 .OrderBy(node => node.Worker.Name, StringComparer.Ordinal),
         ];
-        if (nodes.Any(node => node is { Ready: > 0, Worker: { LacksNetwork: false, IsExcluded: false } }))
-            nodes = [.. nodes.Select(node => node.Worker.LacksNetwork ? (node.Worker, 0) : node)];
+        IEnumerable<Worker> ready = nodes.Where(node => node is { Ready: > 0, Worker.IsExcluded: false }).Select(node => node.Worker);
+        HashSet<Worker> worse = [.. FindWorse(desired, ready)];
+        nodes = [.. nodes.Select(node => worse.Contains(node.Worker) ? (node.Worker, 0) : node)];
         (Worker Worker, int Ready)[] affordable = TakeWithin(nodes, costMax);
         Worker[] backups =
             [.. affordable.Where(node => node.Ready == 0).Select(node => node.Worker).Take(ServiceDefinition.BackupNodesMax)];

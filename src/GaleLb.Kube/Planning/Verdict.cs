@@ -20,6 +20,7 @@ internal enum Reason
     Rejected,
     Unreadable,
     AddressKept,
+    Outage,
 }
 
 /// <summary>What gale-kube says about a Service.</summary>

@@ -7,13 +7,28 @@ using GaleLb.Kube.Model;
 
 namespace GaleLb.Kube.Planning;
 
+/// <summary>What speaks against a node. Those with the lowest value get new connections, and the others are backup nodes.</summary>
+[Flags]
+internal enum Standing
+{
+    None = 0,
+    Labelled = 1,
+    Cordoned = 2,
+    WithoutNetwork = 4,
+}
+
 /// <summary>One address of a Node, which is one node of GaleLB.</summary>
 /// <param name="Name">Its name in GaleLB.</param>
 /// <param name="IsExcluded">Whether it gets no new connections.</param>
 internal sealed record Worker(string Name, string Node, IPAddress Address, bool IsExcluded)
 {
-    /// <summary>Whether its pod network is reported broken.</summary>
-    public bool LacksNetwork { get; init; }
+    /// <summary>For Services with the traffic policy Cluster.</summary>
+    public Standing ForCluster { get; init; }
+
+    /// <summary>For those with Local. A cordon does not count, because the pods decide.</summary>
+    public Standing ForLocal { get; init; }
+
+    public Standing For(DesiredService service) => service.IsLocal ? ForLocal : ForCluster;
 
     public NodeRequest Request => new(Name, Address.ToString()) { Weight = IsExcluded ? 0 : null };
 }
@@ -40,7 +55,8 @@ internal sealed class Workers
             .SelectMany(node => AddressesOf(node).Select(address => new Worker(
                 names.Of(node.Metadata.Name, address.AddressFamily), node.Metadata.Name, address, IsExcluded(node, options))
             {
-                LacksNetwork = node.Status.Conditions is { Count: > 0 },
+                ForCluster = StandingOf(node, options, isLocal: false),
+                ForLocal = StandingOf(node, options, isLocal: true),
             }))
             .Concat(facts.Kept.Nodes).DistinctBy(worker => worker.Address).OrderBy(worker => worker.Name, StringComparer.Ordinal)];
         All = [.. all.Where(worker => rejections.Of(worker.Request) is null)];
@@ -49,7 +65,7 @@ internal sealed class Workers
             .ToLookup(worker => worker.Address.AddressFamily);
         _firstRejection = all.Select(w => rejections.Of(w.Request) is { } why ? $"GaleLB refuses the node {w.Node}: {why}." : null)
             .FirstOrDefault(text => text is not null);
-        _hasLabelled = !options.IgnoreExcludeLabel && newestFirst.Any(HasLabel);
+        _hasLabelled = options.IgnoreExcludeLabel == false && newestFirst.Any(HasLabel);
     }
 
     /// <summary>In the order of their names, without those that GaleLB has rejected.</summary>
@@ -64,7 +80,7 @@ internal sealed class Workers
     public Verdict Explain(string lack) => new(Reason.NoNodes, string.Join(' ', new[]
     {
         lack,
-        _hasLabelled ? $"Nodes with the label {KnownKeys.ExcludeNode} get none, unless gale-kube has ignore_exclude_label = true." : null,
+        _hasLabelled ? $"Nodes with the label {KnownKeys.ExcludeNode} get none, since gale-kube has ignore_exclude_label = false." : null,
         _firstRejection,
     }.OfType<string>()));
 
@@ -76,7 +92,15 @@ internal sealed class Workers
             .DistinctBy(address => address.AddressFamily);
 
     private static bool IsExcluded(KubeNode node, KubeOptions options) =>
-        IsBeingDeleted(node) || (!options.IgnoreExcludeLabel && HasLabel(node));
+        IsBeingDeleted(node) || (options.IgnoreExcludeLabel == false && HasLabel(node));
+
+    private static Standing StandingOf(KubeNode node, KubeOptions options, bool isLocal)
+    {
+        bool ignoresLabel = options.IgnoreExcludeLabel ?? (isLocal && options.LocalIgnoresExcludeLabel);
+        return (HasLabel(node) && !ignoresLabel ? Standing.Labelled : Standing.None)
+            | (node.Spec.Unschedulable == true && !isLocal ? Standing.Cordoned : Standing.None)
+            | (node.Status.Conditions is { Count: > 0 } ? Standing.WithoutNetwork : Standing.None);
+    }
 
     private static bool IsBeingDeleted(KubeNode node) =>
         node.Metadata.DeletionTimestamp is not null || node.Spec.Taints.Any(taint => taint.Key == AutoscalerTaint);

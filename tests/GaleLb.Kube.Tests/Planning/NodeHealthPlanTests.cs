@@ -1,4 +1,5 @@
 using GaleLb.Api;
+using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
 using static GaleLb.Kube.Tests.Planning.TestCluster;
 
@@ -40,10 +41,41 @@ public sealed class NodeHealthPlanTests
         foreach (string node in broken.Split(' '))
             _cluster.Node(node).Status.Conditions = [new("NetworkUnavailable", "True")];
 
-        ServiceRequest service = _cluster.Plan("web").Services.Single();
+        NodesAndBackups().Should().Be(expected);
+    }
 
-        $"{string.Join(' ', service.Nodes!.Select(node => node.Name))} | {string.Join(' ', service.BackupNodes!)}".Replace("prod.ipv4.", "")
-            .Should().Be(expected);
+    [Theory]
+    [InlineData("Cluster", "w1", "w2", null, true, "* | w1 w2")]
+    [InlineData("Cluster", "w1", "w2", true, false, "* | w1")]
+    [InlineData("Cluster", "w1", "w1 w2 w3 w4", null, false, "* | w1")]
+    [InlineData("Cluster", "w3 w4", "w1 w2", null, false, "* | w3 w4")]
+    [InlineData("Cluster", "w1 w2 w3 w4", "w1 w2 w3 w4", null, false, "* | ")]
+    [InlineData("Local", "w1", "w2", null, false, "w1 | w2")]
+    [InlineData("Local", "w1", "w2", null, true, "w1 w2 | ")]
+    [InlineData("Local", "w1", "w1 w2", null, false, "w1 w2 | ")]
+    public void Plan_CordonedAndLabelledNodes_AreTheLastResort(
+        string policy, string cordoned, string labelled, bool? ignores, bool localIgnores, string expected)
+    {
+        _cluster.Options = _cluster.Options with { IgnoreExcludeLabel = ignores, LocalIgnoresExcludeLabel = localIgnores };
+        _cluster.Add("web", spec => spec.ExternalTrafficPolicy = policy, "forwarding=l4");
+        _cluster.SetPods("web", "w1", "w2");
+        Array.ForEach(cordoned.Split(' '), node => _cluster.Node(node).Spec.Unschedulable = true);
+        Array.ForEach(labelled.Split(' '), node => Label(_cluster.Node(node)));
+
+        NodesAndBackups().Should().Be(expected);
+    }
+
+    [Theory]
+    [InlineData("Cluster", "far", true)]
+    [InlineData("Local", "far w1", true)]
+    [InlineData("Local", "far", false)]
+    public void Plan_LabelledNodeOnAnotherSegment_EndsL2OnlyWithoutAnotherNode(string policy, string pods, bool hasL2)
+    {
+        Label(_cluster.AddNode("far", "10.7.0.1"));
+        _cluster.Add("web", spec => spec.ExternalTrafficPolicy = policy, "forwarding=l2");
+        _cluster.SetPods("web", pods.Split(' '));
+
+        _cluster.Plan("web").WantsVip.Should().Be(hasL2);
     }
 
     [Fact]
@@ -56,5 +88,14 @@ public sealed class NodeHealthPlanTests
         ServiceRequest service = _cluster.Plan("web").Services.Single();
 
         (service.Nodes!.Count(node => node.Weight > 0), service.BackupNodes!.Count).Should().Be((4, 64));
+    }
+
+    private static void Label(KubeNode node) => node.Metadata.Labels = new Dictionary<string, string> { [KnownKeys.ExcludeNode] = "" };
+
+    private string NodesAndBackups()
+    {
+        ServiceRequest service = _cluster.Plan("web").Services.Single();
+        return $"{string.Join(' ', service.Nodes!.Select(node => node.Name))} | {string.Join(' ', service.BackupNodes!)}"
+            .Replace("prod.ipv4.", "");
     }
 }

@@ -103,6 +103,7 @@ public sealed class NodePlanTests
     [Fact]
     public void Plan_LabelOnAllNodes_NamesTheSetting()
     {
+        _cluster.Options = _cluster.Options with { IgnoreExcludeLabel = false };
         _cluster.Add("web");
         foreach (string node in (string[])["w1", "w2", "w3", "w4"])
             Label(node, "");
