@@ -83,8 +83,7 @@ internal sealed class PlanCommand(KubeOptions options, TextWriter output, TextWr
             .ToDictionary(one => one.Key, one => one.Value with { Spec = one.Value.Spec with { LoadBalancerClass = options.Class } });
         GroupPlan afterMove = moved.Count == 0 ? plan
             : await writer.PlanAsync(cluster with { Services = cluster.Services.SetItems(moved) }, view, segment, cancellation);
-        IEnumerable<string> unknown = options.Pools.Except(
-            (await client.ReadPoolsAsync(cancellation)).Pools.Where(pool => pool.Addresses.Count > 0).Select(pool => pool.Name));
+        IEnumerable<string> unknown = options.Pools.Except([KubeOptions.AllPools, .. await client.ListPoolsAsync(cancellation)]);
         return
         [
             .. unknown.Select(pool => $"The key pools names {pool}, but GaleLB has no such pool; see galectl pools."),

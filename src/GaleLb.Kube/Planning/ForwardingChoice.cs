@@ -35,6 +35,8 @@ internal static class ForwardingChoice
             return condition.Message.EndsWith(", with L2.", StringComparison.Ordinal);
         if (condition.Message.Contains(Advice, StringComparison.Ordinal))
             return desired.Annotations.WantsL2 != true || condition.Message.Contains(AdviceWithAnnotation, StringComparison.Ordinal);
+        if (condition.Reason is nameof(Reason.Outage))
+            return condition.Message.EndsWith(", with L2.", StringComparison.Ordinal);
         if (condition.Reason is nameof(Reason.ServedWithL4) or nameof(Reason.Unreadable))
             return true;
         // The condition is about something else. The service shows whether the fields that ask for L2 are new.

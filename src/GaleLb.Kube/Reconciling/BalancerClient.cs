@@ -75,8 +75,16 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
         (await SendAsync(new(HttpMethod.Get, $"groups/{group}/addresses"), BalancerJson.Default.AssignmentsDocument, cancellation))
         .Addresses;
 
-    public Task<PoolsDocument> ReadPoolsAsync(CancellationToken cancellation) =>
-        SendAsync(new(HttpMethod.Get, "pools"), BalancerJson.Default.PoolsDocument, cancellation);
+    /// <summary>Returns the names of the defined pools: those with namespaces, then "default", then the others.</summary>
+    public async Task<string[]> ListPoolsAsync(CancellationToken cancellation)
+    {
+        PoolsDocument all = await SendAsync(new(HttpMethod.Get, "pools"), BalancerJson.Default.PoolsDocument, cancellation);
+        IEnumerable<PoolDocument> defined = all.Pools.Where(pool => pool.Addresses.Count > 0).OrderBy(p => p.Name, StringComparer.Ordinal);
+        return [.. defined.OrderBy(pool => (pool.Namespaces.Count == 0, pool.Name != "default")).Select(pool => pool.Name)];
+    }
+
+    public Task<AddressesDocument> ReadHoldersAsync(CancellationToken cancellation) =>
+        SendAsync(new(HttpMethod.Get, "addresses?consistency=local"), BalancerJson.Default.AddressesDocument, cancellation);
 
     public Task<NodeDocument> ReadNodeAsync(string name, CancellationToken cancellation) =>
         SendAsync(new(HttpMethod.Get, $"nodes/{name}"), BalancerJson.Default.NodeDocument, cancellation);

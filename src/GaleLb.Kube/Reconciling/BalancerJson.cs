@@ -12,6 +12,7 @@ namespace GaleLb.Kube.Reconciling;
 [JsonSerializable(typeof(ServicesDocument))]
 [JsonSerializable(typeof(NodeDocument))]
 [JsonSerializable(typeof(PoolsDocument))]
+[JsonSerializable(typeof(AddressesDocument))]
 [JsonSerializable(typeof(AssignmentsDocument))]
 [JsonSerializable(typeof(WriteDocument))]
 [JsonSerializable(typeof(ProblemDocument))]

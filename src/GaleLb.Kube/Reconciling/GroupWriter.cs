@@ -27,6 +27,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     private Rejections _rejections = Rejections.None;
     private long _retriedAt = time.GetTimestamp();
     private HashSet<string> _logged = [];
+    private IReadOnlyList<string> _pools = options.Pools;
 
     /// <summary>The ETag that the group had after the last write; null before the first one.</summary>
     public ulong? GroupIndex => _written?.GroupIndex;
@@ -156,6 +157,8 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     private async Task<(Admitted Admitted, KeptState Kept)> AdmitAsync(
         ClusterSnapshot cluster, BalancerView view, CancellationToken cancellation)
     {
+        if (options.Pools is [KubeOptions.AllPools])
+            _pools = await client.ListPoolsAsync(cancellation);
         IReadOnlyList<AssignmentDocument> addresses = view.GroupIndex is null ? [] : await client.ReadAddressesAsync(cancellation);
         KeptState kept = await ReadKeptAsync(cluster, view, addresses, cancellation);
         int room = view.Room - kept.Services.Sum(services => services.Count());
@@ -179,7 +182,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     private byte[] Serialize(Admitted admitted) => Serialize(admitted.Claims.Select(claim => claim.Request));
 
     private byte[] Serialize(IEnumerable<ClaimRequest> claims) =>
-        JsonSerializer.SerializeToUtf8Bytes(new ClaimsRequest(options.Pools, [.. claims]), BalancerJson.Default.ClaimsRequest);
+        JsonSerializer.SerializeToUtf8Bytes(new ClaimsRequest(_pools, [.. claims]), BalancerJson.Default.ClaimsRequest);
 
     private void Log(WriteDocument answer)
     {

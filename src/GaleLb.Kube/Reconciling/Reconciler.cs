@@ -27,6 +27,7 @@ internal sealed class Reconciler
     private readonly GroupWriter _group;
     private readonly StatusWriter _statuses;
     private readonly Readiness _readiness;
+    private readonly Outages _outages;
     private readonly Standby _standby;
     private readonly Binding _binding;
     private readonly RefusalNotice _notice;
@@ -53,6 +54,7 @@ internal sealed class Reconciler
         _group = new GroupWriter(options, _client, log, time);
         _statuses = new StatusWriter(writer, log, time);
         _readiness = new Readiness(probe, time);
+        _outages = new Outages(new GroupNames(options.Group), time);
         _standby = new Standby(time);
         _binding = new Binding(options, _client, log, time);
         _notice = new RefusalNotice(options, writer, log, time);
@@ -148,6 +150,10 @@ internal sealed class Reconciler
             return IdleInterval;
         }
 
+        await _outages.ReadAsync(status, _client, cancellation);
+        if (!status.Raft.LeaderContact)
+            return await WarnWithoutLeaderAsync(first, cancellation) ? TimeSpan.Zero : IdleInterval;
+        _statuses.Told.Clear();
         BalancerView view = await ObserveAsync(status.Raft.AppliedIndex, cancellation);
         if (!await _binding.AllowsAsync(first, view, cancellation))
         {
@@ -168,12 +174,29 @@ internal sealed class Reconciler
         // What the view says of nodes is not about the services that were just written.
         if (_group.GroupIndex != view.GroupIndex)
             view = await ObserveAsync(_group.GroupIndex ?? 0, cancellation);
-        IReadOnlyList<Publication> publications = _readiness.Of(plan.Services, view, cancellation);
+        IReadOnlyList<Publication> publications = _outages.Explain(_readiness.Of(plan.Services, view, cancellation));
         if (publications.Any(publication => publication.IsPromise))
             await _group.WaitForKernelsAsync(cancellation);
         if (await _statuses.WriteAsync([.. publications, .. FindUnreadable(cluster)], FindReleased(cluster), cancellation))
             return TimeSpan.Zero;
         return _readiness.IsWaiting ? WaitingInterval : IdleInterval;
+    }
+
+    /// <summary>Only this replica may be cut off. So each Service is told once, and an instance with a leader has the last word.</summary>
+    /// <returns>Whether more is to be written.</returns>
+    private Task<bool> WarnWithoutLeaderAsync(ClusterSnapshot cluster, CancellationToken cancellation)
+    {
+        Become(Role.Standby);
+        _binding.Interrupt();
+        List<Publication> ready = [];
+        foreach (Service service in cluster.Services.Values.Where(service => DesiredService.IsWanted(service, _options)))
+        {
+            if (ServiceStatusPatch.FindCondition(service) is { Status: "True" } condition)
+                ready.Add(new(service, service.Status.LoadBalancer.Ingress, new(Reason.Served, condition.Message)));
+        }
+
+        Publication[] failing = Array.FindAll(_outages.Explain(ready), publication => !publication.Verdict.IsReady);
+        return _statuses.WriteAsync([.. failing.Where(one => !_statuses.Told.ContainsKey(one.Service.Metadata.Uid))], [], cancellation);
     }
 
     private async Task<BalancerView> ObserveAsync(ulong index, CancellationToken cancellation)

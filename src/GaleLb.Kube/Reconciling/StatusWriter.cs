@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using GaleLb.Executable;
 using GaleLb.Kube.Model;
@@ -21,6 +22,9 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
 
     private readonly Dictionary<string, Written> _byUid = new(StringComparer.Ordinal);
     private readonly List<Task> _running = [];
+
+    /// <summary>Its keys are the uids of the Services whose condition this instance has set to an outage. The caller clears it.</summary>
+    public ConcurrentDictionary<string, bool> Told { get; } = new(StringComparer.Ordinal);
 
     /// <returns>Whether more is to be written.</returns>
     public async Task<bool> WriteAsync(
@@ -85,6 +89,8 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
                 if (patched is null || (verdict is not null && ServiceStatusPatch.ConditionMatches(service, verdict)))
                     return;
                 Log(patched, verdict);
+                if (verdict?.Reason == Reason.Outage)
+                    Told[service.Metadata.Uid] = true;
             }
 
             written.EventAt = null;

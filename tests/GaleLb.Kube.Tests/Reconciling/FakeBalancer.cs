@@ -34,6 +34,12 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
     public string? Controller { get; private set; }
     public bool IsControllerAtWork { get; set; }
     public bool KnowsToken { get; set; } = true;
+    public bool HasLeader { get; set; } = true;
+    public FindingDocument[] Findings { get; set; } = [];
+    public PoolDocument[] Pools { get; set; } = [new() { Name = "public", Addresses = ["203.0.113.0/24"] }];
+
+    /// <summary>The pools of the last claims.</summary>
+    public IReadOnlyList<string>? AskedPools { get; private set; }
 
     /// <summary>The identity and the body of the last report.</summary>
     public string? Report { get; private set; }
@@ -75,7 +81,8 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
             ['P', ..] when Failure is { } failure => Problem(failure),
             "GET /status" => Ok(new StatusDocument
             {
-                Raft = new() { Role = IsLeader ? "leader" : "follower", AppliedIndex = _index },
+                Raft = new() { Role = IsLeader ? "leader" : "follower", AppliedIndex = _index, LeaderContact = HasLeader },
+                Health = new() { Findings = Findings },
                 DataPlane = new()
                 {
                     Interfaces = [new() { Side = "public", Networks = ["10.9.0.0/24"] }, new() { Side = "private", Networks = Networks }],
@@ -90,7 +97,8 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
                     Nodes = [.. Group.Nodes!.Select(node => node.Name!)],
                 })
                 : Problem(HttpStatusCode.NotFound),
-            "GET /pools" => Ok(new PoolsDocument { Pools = [new() { Name = "public", Addresses = ["203.0.113.0/24"] }] }),
+            "GET /pools" => Ok(new PoolsDocument { Pools = Pools }),
+            "GET /addresses" => Ok(new AddressesDocument { Addresses = [new() { Address = "203.0.113.1", HolderAddress = "holder" }] }),
             "GET /services" => Ok(new ServicesDocument { Total = Group.Services!.Count, Services = [.. Group.Services.Select(Describe)] }),
             "GET /groups/prod/addresses" => Ok(new AssignmentsDocument { Addresses = [.. Claims.Select(Describe)], Index = _claimsIndex }),
             "PUT /groups/prod/addresses" => Put(request, JsonSerializer.Deserialize(body, BalancerJson.Default.ClaimsRequest)!),
@@ -156,6 +164,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
 
     private HttpResponseMessage Put(HttpRequestMessage request, ClaimsRequest wanted)
     {
+        AskedPools = wanted.Pools;
         if (request.Headers.IfMatch.Any(expected => expected.Tag != $"\"{_claimsIndex}\""))
             return Problem(HttpStatusCode.PreconditionFailed);
         ClaimDocument[] answers = [.. wanted.Claims!.Select(cluster.Answer)];
