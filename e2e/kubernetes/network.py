@@ -105,6 +105,16 @@ def unplugged(machine: str) -> Iterator[None]:
             ip(switch, f"link set {machine} up")
 
 
+@contextlib.contextmanager
+def firewall(machine: str, rule: str) -> Iterator[None]:
+    """Applies a rule of nftables to packets that arrive from the private network."""
+    on(machine, "nft", f"table inet wall {{ chain arriving {{ type filter hook prerouting priority -300; iifname priv {rule}; }}; }}")
+    try:
+        yield
+    finally:
+        on(machine, "nft", "delete table inet wall")
+
+
 def up(nodes: int) -> None:
     down()
     call(ROOT / "e2e/topology.sh", "-p", PREFIX, "-l", len(REPLICAS) + 1, "-n", nodes, "up")

@@ -125,6 +125,9 @@ class Service:
         """Returns the status and the reason of GaleLB's condition."""
         return next(((c["status"], c["reason"]) for c in self.get()["status"].get("conditions", []) if c["type"] == CONDITION), None)
 
+    def message(self) -> str:
+        return "".join(c["message"] for c in self.get()["status"].get("conditions", []) if c["type"] == CONDITION)
+
     def has_event(self, reason: str) -> bool:
         path = f"/api/v1/namespaces/{self.namespace}/events?fieldSelector=involvedObject.uid={self.get()['metadata']['uid']}"
         return any(event["reason"] == reason and event["message"] for event in self.cluster.api.get(path)["items"])

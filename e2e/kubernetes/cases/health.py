@@ -1,4 +1,4 @@
-"""Behaviours 40 to 45: kube-proxy is away or hidden, nodes are distant or broken, and the choice of forwarding."""
+"""Behaviours 40 to 47: kube-proxy is away or hidden, nodes are distant or broken, and the choice of forwarding."""
 
 import contextlib
 import dataclasses
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import clients
 import network
 from cases.nodes import changed
-from checks import becomes, expect, stays
+from checks import becomes, expect, require, stays
 from lab import Layout
 from network import REPLICAS
 from services import LOCAL, Service, ports
@@ -82,6 +82,24 @@ def hidden_health_port(run: Run) -> None:
         becomes("the numbers of nodes", lambda: count_nodes(tcp, udp), [4, 4], seconds=60)
 
 
+@case(41)
+def closed_health_port(run: Run) -> None:
+    """Firewalls that close port 10256 stop no Service, and a dead worker still leaves."""
+    tcp, udp = run.service("tcp"), run.service("udp", UDP, pods=[run.pod(1)])
+    address = tcp.wait_until_served()
+    becomes("the numbers of nodes", lambda: count_nodes(tcp, udp), [4, 4])
+    with contextlib.ExitStack() as stack:
+        with clients.Requests(address) as stream:
+            for worker, verdict in zip(run.prod.workers, ["reject with icmpx admin-prohibited", "drop", "drop", "drop"]):
+                stack.enter_context(network.firewall(worker.machine, f"tcp dport 10256 {verdict}"))
+            run.service("new").wait_until_served()
+            stays("the numbers of nodes behind firewalls", lambda: count_nodes(tcp, udp), [4, 4], seconds=8)
+        run.count_failures("meanwhile", stream)
+        with network.unplugged(run.prod.worker(4).machine):
+            becomes("the numbers of nodes without a worker", lambda: count_nodes(tcp, udp), [3, 3])
+        becomes("the numbers of nodes", lambda: count_nodes(tcp, udp), [4, 4], seconds=60)
+
+
 @case(42)
 def distant_pod(run: Run) -> None:
     """A node on another segment changes a Local Service only when it gets a pod. The Service then keeps L4."""
@@ -139,3 +157,33 @@ def without_ip_mode(run: Run) -> None:
         address = service.wait_until_served()
         expect(f"the status of {service.name}", service.get()["status"]["loadBalancer"]["ingress"], [{"ip": address}])
         expect(f"the forwarding of {service.name}", forwarding(service), mode)
+
+
+@case(46)
+def outage_in_condition(run: Run) -> None:
+    """A Service whose clients fail says why, and keeps its address. Others stay ready."""
+    run.expected_findings |= {"source_blocked", "node_silent", "node_bypassed"}
+    dead, working = run.service("dead"), run.service("working", LOCAL)
+    address = dead.wait_until_served()
+    working.wait_until_served()
+    with contextlib.ExitStack() as stack:
+        for worker in run.prod.workers:
+            stack.enter_context(network.firewall(worker.machine, "ip saddr 10.98.2.201-10.98.2.203 tcp dport != 80 drop"))
+        becomes("the condition", dead.condition, ("False", "Outage"), seconds=60)
+        dead.wait_for_problem("Outage")
+        require(f"a remedy in {dead.message()!r}", "firewall" in dead.message())
+        expect("the other Service, and the address", (working.condition(), dead.addresses()), (("True", "Served"), [address]))
+    dead.wait_until_served()
+
+
+@case(47)
+def outage_without_quorum(run: Run) -> None:
+    """Services say that they are down when the replicas have no quorum."""
+    run.expected_findings.add("controller_silent")
+    service = run.service("web", LOCAL)
+    service.wait_until_served()
+    with run.gale.stopped([2, 3]):
+        service.wait_for_problem("Outage")
+        require(f"a remedy in {service.message()!r}", "quorum" in service.message())
+    service.wait_until_served()
+    expect("the forwarding", forwarding(service), "l2")

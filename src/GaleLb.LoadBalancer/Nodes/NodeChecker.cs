@@ -106,10 +106,12 @@ internal sealed partial class NodeChecker(
                 Array.ForEach(services, service => service.NewPortProbe = null);
         }
 
-        if (isRefused)
-            await Task.WhenAll(services.GroupBy(s => s.Check.FallbackPort).Select(s => FallBackAsync(s.Key, [.. s])));
+        if (isRefused || Array.Exists(services, service => IsFiltered(service, result)))
+            await Task.WhenAll(services.GroupBy(PortToTry).Select(s => FallBackAsync(s.Key, [.. s])));
         else
             Finish(node, services, result with { IsRefusal = false }, handshake: null, begun, stop);
+
+        ushort PortToTry(CheckedService service) => isRefused || IsFiltered(service, result) ? service.Check.FallbackPort : (ushort)0;
 
         async Task FallBackAsync(ushort port, CheckedService[] same)
         {
@@ -142,7 +144,7 @@ internal sealed partial class NodeChecker(
         bool Changes(CheckedService service)
         {
             (CheckOutcome? before, bool wasReached) = (service.State, IsReached(service));
-            Take(service, Judge(node.Record, service, result, handshake));
+            Take(service, Judge(node, service, result, handshake));
             if (wasReached != IsReached(service) && IsPresent(node) && node.Services.Contains(service))
                 _reached?[service.Service] = _reached.GetValueOrDefault(service.Service) + (wasReached ? -1 : 1);
             if (WasCutOffSince(begun.At))
@@ -166,13 +168,15 @@ internal sealed partial class NodeChecker(
     }
 
     /// <summary>Returns the result that counts for a service. Only a fallback changes it.</summary>
-    private CheckResult Judge(NodeRecord node, CheckedService service, CheckResult result, CheckResult? handshake)
+    private CheckResult Judge(CheckedNode node, CheckedService service, CheckResult result, CheckResult? handshake)
     {
         ServiceCheck check = service.Check;
         NoteUseOfPort(service, result);
+        if (IsFiltered(service, result))
+            return JudgeFiltered(node, service, result, handshake);
         if (!result.IsRefusal || service.Fallback is not { } fallback)
             return result;
-        CheckOutcome? agreed = IsPending(service) ? null : StateOf(node, service.Service);
+        CheckOutcome? agreed = IsPending(service) ? null : StateOf(node.Record, service.Service);
         // Whether the port is unused shows only after the other nodes have had the time to answer this process.
         bool passesOnlyIfUnused = agreed == CheckOutcome.Draining || (agreed is null && handshake is null);
         if (check.PortOptional && passesOnlyIfUnused && service.Last is null)
@@ -186,6 +190,7 @@ internal sealed partial class NodeChecker(
 
     private void NoteUseOfPort(CheckedService service, CheckResult? result)
     {
+        NoteOpenPort(service, result);
         if (service.Check is { PortOptional: true } check && result is { Outcome: CheckOutcome.Passed, IsRefusal: false })
             _portInUseUntil[service.Service] = Now + TimeSpan.FromMilliseconds((check.Fall * check.PeriodMsMax) + check.TimeoutMs);
     }
@@ -306,6 +311,8 @@ internal sealed partial class NodeChecker(
 
         foreach (string name in _portInUseUntil.Keys.Where(name => !served.Contains(name)).ToArray())
             _portInUseUntil.Remove(name);
+        foreach (string name in _portOpenUntil.Keys.Where(name => !served.Contains(name)).ToArray())
+            _portOpenUntil.Remove(name);
         ServiceDefinition[] definitions = [.. state.Services.Values.Select(s => s.Definition).Where(s => served.Contains(s.Name))];
         Volatile.Write(ref _served, definitions);
     }
@@ -418,6 +425,9 @@ internal sealed partial class NodeChecker(
 
         /// <summary>When its report may differ, although no state has changed.</summary>
         public TimeSpan ReportAt { get; set; }
+
+        /// <summary>Until when an answer at a fallback port shows that it runs.</summary>
+        public TimeSpan AliveUntil { get; set; }
 
         /// <summary>When a round has to look at it next.</summary>
         public TimeSpan DueAt { get; set; } = TimeSpan.MaxValue;

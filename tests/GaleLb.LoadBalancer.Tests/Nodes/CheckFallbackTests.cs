@@ -135,6 +135,35 @@ public sealed class CheckFallbackTests : IAsyncLifetime
         _group.Ring(1).Should().Be(All);
     }
 
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task Silence_OnAllNodes_IsPassedOnlyByHandshakesForAnOptionalPort(string kind)
+    {
+        _health["w1"] = _health["w2"] = _health["w3"] = NoAnswer;
+
+        await PutAsync(Of(kind));
+
+        await StaysAsync(5, kind == "cluster tcp" ? All : "");
+    }
+
+    [Fact]
+    public async Task Firewall_ClosesOnAllOtherMachines_KeepsTheNodesThatLive()
+    {
+        _group.Side.Checker.IsOwn = address => address.Equals(_group.State.Nodes["w1"].Place!.Address);
+        await PutAsync(Of("cluster tcp"), Of("cluster udp", number: 2));
+
+        _health["w2"] = _health["w3"] = NoAnswer;
+        await _group.RunAsync(10, () => (_group.Ring(1), _group.Ring(2)).Should().Be((All, All)));
+
+        _nodePorts["w3"] = NoAnswer;
+        await _group.RunAsync(10);
+        (_group.Ring(1), _group.Ring(2)).Should().Be(("w1 w2", "w1 w2"));
+
+        _nodePorts["w2"] = Refused;
+        await _group.RunAsync(10);
+        (_group.Ring(1), _group.Ring(2)).Should().Be(("w1", "w1 w2"), "a refusal is a sign of life");
+    }
+
     /// <summary>Patroni has stopped, and PostgreSQL still accepts connections.</summary>
     [Fact]
     public async Task Refusal_BesideAnOpenServicePortWithoutAFallback_TakesTheWritersAway()
