@@ -239,6 +239,9 @@ public sealed record NextHopStatus(NodeIndex Node, string Name, bool Resolved, s
 
     /// <summary>Why the second address of the node has no next hop; null if it has one, or if there is no such address.</summary>
     public string? SecondProblem { get; init; }
+
+    /// <summary>The MAC address of the node itself; null if it is unknown, or a router is between.</summary>
+    public Layout.MacAddress? Mac { get; init; }
 }
 
 /// <summary>The counters of the packet programs since they were first attached.</summary>

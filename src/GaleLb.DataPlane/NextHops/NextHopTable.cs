@@ -217,6 +217,7 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
             return [.. entries.Select(e => e.Node).Present().Select(node => StatusOf(node, resolutions[node.Index]) with
             {
                 SecondProblem = seconds[node.Index].Select(second => resolutions[second.Index].Problem).FirstOrDefault(),
+                Mac = resolutions[node.Index] is { Problem: null, L2Obstacle: null } near ? near.Value.DestinationMac : null,
             })];
         });
     }

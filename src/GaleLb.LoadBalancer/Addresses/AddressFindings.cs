@@ -12,8 +12,10 @@ internal static class AddressFindings
     private const int NamesMax = 5;
 
     /// <param name="configured">That of this replica's file; null if it asks for no leases.</param>
+    /// <param name="nodeAt">Returns the name of the node with a MAC address; null if none is known.</param>
     public static IEnumerable<Finding> Find(
-        FitnessView fitness, ClusterState state, IEnumerable<AddressConflict> conflicts, FailoverTime? configured) =>
+        FitnessView fitness, ClusterState state, IEnumerable<AddressConflict> conflicts, FailoverTime? configured,
+        Func<string, string?>? nodeAt = null) =>
     [
         .. Finding.Each(FindingCode.NodesUnreached, Unreached(fitness))
             .Select(finding => finding with { Service = fitness.Unreached is [var only] ? only : "" }),
@@ -24,11 +26,14 @@ internal static class AddressFindings
             FindingCode.AddressConflict,
             $"another machine, {machine.Key.Mac} on {machine.Key.Interface}, also answers for "
             + $"{List(machine.Select(c => c.Address.ToString()).Order(StringComparer.Ordinal))}; remove the address there, or "
-            + "stop the program that adds it, such as keepalived")
+            + "stop the program that adds it, such as keepalived" + AboutNode(nodeAt?.Invoke(machine.Key.Mac), state))
         {
             Subject = $"{machine.Key.Mac}",
         }),
     ];
+
+    private static string AboutNode(string? node, ClusterState state) => (node is null ? "" : $". That machine is the node {node}")
+        + (state.Groups.IsEmpty ? "" : ". If kube-proxy runs in IPVS mode there, set ipvs.strictARP to true");
 
     /// <summary>Finds what does not fit floating addresses on this machine.</summary>
     public static IEnumerable<Finding> OfMachine(ClusterState state, bool hasSmallFlowTable, Local.MachineView machine)

@@ -161,7 +161,8 @@ internal sealed class AddressModule : IAsyncDisposable
     public FitnessView Fitness => _fitness.View;
 
     public IEnumerable<Finding> Findings => AddressFindings.Find(
-        Fitness, _cluster.Machine.State, _plane.DataPlane.AddressConflicts, _holder is null ? null : _plane.Options.FailoverTime);
+        Fitness, _cluster.Machine.State, _plane.DataPlane.AddressConflicts, _holder is null ? null : _plane.Options.FailoverTime,
+        mac => _plane.DataPlane.Status.NextHops.FirstOrDefault(hop => hop.Mac?.ToString() == mac)?.Name);
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
