@@ -109,6 +109,8 @@ public sealed class ConfigurationErrorTests
         + "(101ms)" },
         { "load_balancer_quorum", "heartbeat_interval", "'1ms'", "\"1ms\" is out of range; expected a duration from \"5ms\" to \"10s\"" },
         { "load_balancer_quorum", "failover_time", "1", "1 is an integer" },
+        { "load_balancer_quorum", "auto_join", "true", "needs a proof of who joins; expected cluster_key or ca in [security]" },
+        { "load_balancer_quorum", "auto_reload", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "join_only", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "lease_reads", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "consensus", "\"paxos\"", "\"paxos\" is not known; expected \"builtin\" or \"dotnext\"" },

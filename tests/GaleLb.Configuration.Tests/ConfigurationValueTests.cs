@@ -183,6 +183,8 @@ public sealed class ConfigurationValueTests
             heartbeat_interval = "100ms"
             lease_reads = true
             join_only = true
+            auto_join = true
+            auto_reload = true
             consensus = "dotnext"
             [data_plane]
             xdp_mode = "generic"
@@ -245,6 +247,8 @@ public sealed class ConfigurationValueTests
             HasHeartbeatInterval = true,
             LeaseReads = true,
             JoinsOnly = true,
+            AutoJoin = true,
+            AutoReload = true,
             IsWitness = true,
         });
         options.DataPlane.Should().BeEquivalentTo(new ForwardingOptions

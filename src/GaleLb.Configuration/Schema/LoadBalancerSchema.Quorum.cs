@@ -35,6 +35,16 @@ internal static partial class LoadBalancerSchema
             "Whether this replica never creates a cluster. With an empty data_directory, it waits for `galectl cluster add`. Set it on "
             + "replicas that you add (docs/operations/maintenance.md). It has no effect on a member, and can stay in the file.");
 
+        public static readonly ConfigurationKey<bool> AutoJoin = Section.Key("auto_join", ValueKinds.Boolean, "false",
+            (o, v) => o with { AutoJoin = v },
+            "Whether an empty replica that the leader's file lists becomes a voter by itself, also in place of a lost member. It needs "
+            + "cluster_key or certificates (docs/operations/maintenance.md).");
+
+        public static readonly ConfigurationKey<bool> AutoReload = Section.Key("auto_reload", ValueKinds.Boolean, "false",
+            (o, v) => o with { AutoReload = v },
+            "Whether this replica reloads its file when it starts and when the file changes. Replace the file by renaming, because half "
+            + "a file can remove services.");
+
         public static readonly ConfigurationKey<string> DataDirectory = Section.Key("data_directory", TextKinds.DirectoryPath,
             "\"/var/lib/gale-lb\"", (o, v) => o with { DataDirectory = v }, "Directory of the Raft log, the snapshots and the member id.");
 

@@ -20,8 +20,8 @@ namespace GaleLb.LoadBalancer.Cluster;
 internal sealed record ReloadResult(bool IsOk, IReadOnlyList<string> Lines);
 
 /// <summary>
-/// Watches this replica's configuration file. It warns of differences from the cluster, and applies the file's changes on request. By
-/// itself it only records that the cluster already has them, so that a later reload does not apply them again.
+/// Watches this replica's configuration file. It warns of differences from the cluster, and applies the file's changes on request.
+/// Without auto_reload, it otherwise only records that the cluster already has them, so that a later reload does not repeat them.
 /// </summary>
 /// <param name="findObstacle">Returns why this replica refuses services or nodes; null if it does not.</param>
 /// <param name="ownAddresses">Returns the addresses of the public interface that do not move.</param>
@@ -38,12 +38,15 @@ internal sealed class FileReloader(
     private const string Update = "To update the file: copy the one that you applied, or save the output of galectl config export";
 
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
 
     private readonly FileOnDisk _file = new(path, running.Started);
     private readonly SemaphoreSlim _turn = new(1);
     private volatile Finding[] _findings = [];
     private string? _failure;
     private bool _wasSecurityFinished;
+    private bool _isUnapplied;
+    private long _reloadedAt;
 
     /// <summary>The state of the last comparison; null to compare again.</summary>
     private ClusterState? _compared;
@@ -109,6 +112,16 @@ internal sealed class FileReloader(
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
+        await WatchAsync(stop);
+        bool isDue = _isUnapplied || (_failure is not null && Time.GetElapsedTime(_reloadedAt) >= RetryInterval);
+        if (!running.Started.Quorum.AutoReload || !isDue || !replica.Status.LeaderContact)
+            return;
+        (_isUnapplied, _reloadedAt) = (false, Time.GetTimestamp());
+        await ReloadAsync(stop);
+    }
+
+    private async Task WatchAsync(CancellationToken stop)
+    {
         await _turn.WaitAsync(stop);
         try
         {
@@ -119,7 +132,7 @@ internal sealed class FileReloader(
             if (hasChanged)
             {
                 _file.Read();
-                _failure = null;
+                (_failure, _isUnapplied) = (null, true);
             }
 
             await CompareAsync(stop);

@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
@@ -58,6 +59,24 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         (await ReloadAsync()).Lines.Should().ContainSingle().Which.Should().EndWith(_conflict);
         Services.Should().Equal("web");
+    }
+
+    [Fact]
+    public async Task Round_WithAutoReload_AppliesEditsAndRepeatsAFailureLater()
+    {
+        await StartAsync(Web, autoReload: true);
+        _conflict = "a conflict";
+        await EditAsync(Web + Db);
+        _conflict = null;
+        await _reloader.RunOnceAsync(CancellationToken.None);
+        Services.Should().Equal("web");
+
+        _time.Advance(TimeSpan.FromSeconds(30));
+        await _reloader.RunOnceAsync(CancellationToken.None);
+        Services.Should().Equal("db", "web");
+
+        await EditAsync(Db);
+        Services.Should().Equal("db");
     }
 
     [Fact]
@@ -493,12 +512,13 @@ public sealed class FileReloaderTests : IAsyncLifetime
         return StartAsync(Web);
     }
 
-    private Task StartAsync(string services)
+    private Task StartAsync(string services, bool autoReload = false)
     {
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0");
         PeerNetwork network = new(identity, new PeerDirectory(), tls: null, _time, NullLogger<PeerNetwork>.Instance);
         TableView view = new(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null);
-        _running = new FileSettings(SampleOptions.Of(enforce: true, services: services));
+        LoadBalancerOptions options = SampleOptions.Of(enforce: true, services: services);
+        _running = new FileSettings(options with { Quorum = options.Quorum with { AutoReload = autoReload } });
         _handshake = new PeerHandshake(identity, _running, () => _replica.Status, _machine, () => view);
         _members = new MemberDigests(_replica, _running, network.Directory, _handshake);
         CommandProposer proposer = new(_replica, network, _machine, _time);

@@ -1,0 +1,64 @@
+using GaleLb.Consensus;
+using GaleLb.Executable;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Commands;
+
+namespace GaleLb.LoadBalancer.Cluster;
+
+/// <summary>Makes the requests that <see cref="JoinPolicy"/> asks for, as an operator would, and notices its own removal.</summary>
+/// <param name="listed">Returns the addresses that the file has now.</param>
+/// <param name="acceptsPlain">Returns whether replicas can call without a certificate.</param>
+internal sealed class AutoJoin(
+    IReplica replica, PeerNetwork network, MembershipService members, Func<string[]> listed, Func<bool> acceptsPlain, TimeProvider time,
+    ILogger<AutoJoin> log) : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
+{
+    /// <summary>So many rounds in a row must see the same. That outlasts an introduction, which counts for two seconds.</summary>
+    private const int JoinRounds = 4, RemovalRounds = 10;
+
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private (Join? Join, int Rounds) _seen;
+    private int _removalRounds;
+    private string? _lastLogged;
+
+    /// <summary>Completes when this replica has to give up its log, and start again as an empty one.</summary>
+    public Task Removed => _removed.Task;
+
+    protected override async ValueTask RoundAsync(CancellationToken stop)
+    {
+        if (acceptsPlain())
+            return;
+        network.Listed = listed();
+        ReplicaStatus status = replica.Status;
+        // A leader answers only those that it lists or has as members.
+        PeerRecord[] answering = [.. network.Directory.All.Where(peer => network.IsReachable(peer) && !peer.HasCallFailed)];
+        IEnumerable<Introduction> heard = answering.Select(peer => peer.Introduction).OfType<Introduction>();
+        _removalRounds = JoinPolicy.IsRemoved(status, heard.Where(theirs => !network.HasAnotherLog(theirs))) ? _removalRounds + 1 : 0;
+        if (_removalRounds >= RemovalRounds)
+            _removed.TrySetResult();
+
+        Join? next = JoinPolicy.Next(status, network.Listed, answering);
+        _seen = (next, next == _seen.Join ? _seen.Rounds + 1 : 1);
+        if (next is null || _seen.Rounds < JoinRounds)
+            return;
+        _seen = default;
+        if (next.Replaced is null || await RequestAsync(next, new() { Expel = new() { MemberId = next.Replaced.Id.Value } }, stop))
+            await RequestAsync(next, new() { Admit = new() { Address = next.Address } }, stop);
+    }
+
+    /// <summary>A request is not passed on, because the next leader may know better.</summary>
+    private async Task<bool> RequestAsync(Join join, MembersRequest request, CancellationToken stop)
+    {
+        using TimeLimit limit = new(RequestTimeout, Time, stop);
+        request.Origin = "auto_join";
+        ProposalResult result = await members.CarryOutAsync(request, limit.Token);
+        CommandAnswer? answer = result.Outcome == ProposalOutcome.Committed ? CommandAnswerCodec.Decode(result.Answer.Span) : null;
+        string outcome = answer?.Message ?? "the change of members was not confirmed, and will be tried again";
+        if (outcome != _lastLogged)
+            Log.LogWarning("auto_join for the empty replica at {Address}: {Outcome}", join.Address, _lastLogged = outcome);
+        return answer is { IsOk: true };
+    }
+}

@@ -1,0 +1,55 @@
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
+
+namespace GaleLb.LoadBalancer.Cluster;
+
+/// <param name="Replaced">The member that leaves first; null if the cluster grows.</param>
+internal sealed record Join(string Address, MemberId Newcomer, Member? Replaced);
+
+/// <summary>Decides who joins with auto_join. It keeps no state, so the next leader completes a replacement (docs/decisions/0004).</summary>
+internal static class JoinPolicy
+{
+    /// <summary>Returns the next change of a leader; null if there is none.</summary>
+    /// <param name="listed">The addresses in its file.</param>
+    /// <param name="answering">The replicas that answer its calls, with a certificate for their address.</param>
+    public static Join? Next(ReplicaStatus status, IReadOnlyList<string> listed, IEnumerable<PeerRecord> answering)
+    {
+        Membership members = status.Membership;
+        if (status.Role != RaftRole.Leader || members.Find(status.Self) is not { } own || !listed.Contains(own.Address))
+            return null;
+        IEnumerable<PeerRecord> newcomers =
+            answering.Where(peer => peer.Introduction is { Empty: true } && listed.Contains(peer.Address) && members.Find(peer.Id) is null);
+        IEnumerable<Join> possible = newcomers.Select(peer => Plan(peer, status, listed)).OfType<Join>();
+        return possible.Where(IsOnlyChange).MinBy(join => join.Replaced is not null);
+
+        bool IsOnlyChange(Join join) => members.Members.All(member => member.Role != MemberRole.Learner || member == join.Replaced);
+    }
+
+    /// <summary>Whether the leader of this replica's cluster says that it is no member any more.</summary>
+    /// <param name="heard">The introductions of the replicas with the same log.</param>
+    public static bool IsRemoved(ReplicaStatus status, IEnumerable<Introduction> heard)
+    {
+        return !status.DirectoryEmpty && heard.Where(IsPresentLeader).Any(leader => !leader.HasMember(status.Self));
+
+        bool IsPresentLeader(Introduction theirs) =>
+            theirs.LeaderId == theirs.MemberId && theirs.Members.Count > 0 && !status.End.IsNewerThan(theirs.End());
+    }
+
+    private static Join? Plan(PeerRecord peer, ReplicaStatus status, IReadOnlyList<string> listed)
+    {
+        Join join = new(peer.Address, peer.Id, status.Membership.Find(peer.Address));
+        // The engine replaces placeholders itself, and an observer must not come back as a voter.
+        if (join.Replaced is { } former)
+            return former is { Vacant: false, Role: not MemberRole.Observer } && IsSilent(former) ? join : null;
+        if (peer.Refusal is not null)
+            return null;
+        Member[] counted = [.. status.Membership.Members.Where(m => m.Role != MemberRole.Observer || listed.Contains(m.Address))];
+        if (counted.Length < listed.Count)
+            return join;
+        return Array.Find(counted, m => !listed.Contains(m.Address) && IsSilent(m)) is { } gone ? join with { Replaced = gone } : null;
+
+        bool IsSilent(Member member) => !status.Progress.Any(progress => progress.Id == member.Id && progress.RecentlyActive);
+    }
+}
