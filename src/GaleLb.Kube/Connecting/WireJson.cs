@@ -10,6 +10,8 @@ internal sealed record StatusDetails(IReadOnlyList<StatusCause>? Causes = null, 
 
 internal sealed record StatusCause(string? Reason = null);
 
+internal sealed record ConfigMap(Dictionary<string, string?>? Data = null);
+
 internal sealed class ListPage<T>
 {
     public string? Kind { get; set; }
@@ -25,6 +27,7 @@ internal sealed record ListMeta(string? ResourceVersion = null, string? Continue
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, GenerationMode = JsonSourceGenerationMode.Metadata, MaxDepth = int.MaxValue,
     Converters = [typeof(ServiceReader), typeof(SliceReader), typeof(NodeReader)])]
 [JsonSerializable(typeof(ApiStatus))]
+[JsonSerializable(typeof(ConfigMap))]
 [JsonSerializable(typeof(ListPage<Service>))]
 [JsonSerializable(typeof(ListPage<EndpointSlice>))]
 [JsonSerializable(typeof(ListPage<KubeNode>))]

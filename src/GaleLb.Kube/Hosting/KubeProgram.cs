@@ -24,8 +24,8 @@ internal static class KubeProgram
     {
         Option<bool> check = new("--check") { Description = "Like --check-config, and also check the files that the file names" };
         Option<bool> plan = PlanCommand.CreateOption();
-        Option<string[]> prepare = ReplicaFile.CreateOption();
-        return new ServiceCommand<KubeOptions>("gale-kube", Description, ConfigurationFile.LoadKube, check, plan, prepare).RunAsync(
+        Option<string[]> prepare = ReplicaFile.CreateOption(), follow = ConfigMapFollower.CreateOption();
+        return new ServiceCommand<KubeOptions>("gale-kube", Description, ConfigurationFile.LoadKube, check, plan, prepare, follow).RunAsync(
             arguments, output, errors, async (parsed, file, options) =>
             {
                 if (parsed.GetValue(prepare) is [var template, var written])
@@ -54,12 +54,13 @@ internal static class KubeProgram
                 else if (parsed.GetValue(plan))
                     return await new PlanCommand(options, output, errors, time).RunAsync(cluster, replica);
                 else
-                    await ServeAsync(options, cluster, replica, new LineLog(output, time), time);
+                    await ServeAsync(options, cluster, replica, parsed.GetValue(follow), new LineLog(output, time), time);
                 return 0;
             });
     }
 
-    private static async Task ServeAsync(KubeOptions options, ServerAccess cluster, ServerAccess replica, LineLog log, TimeProvider time)
+    private static async Task ServeAsync(
+        KubeOptions options, ServerAccess cluster, ServerAccess replica, string[]? follow, LineLog log, TimeProvider time)
     {
         using SystemdNotifier? systemd = SystemdNotifier.FromEnvironment(Environment.GetEnvironmentVariable, Environment.ProcessId);
         using CancellationTokenSource stop = new();
@@ -83,7 +84,14 @@ internal static class KubeProgram
         // Ready at once: the API server may itself be a service of GaleLB, or be away for long.
         if (systemd?.Ready(purpose) is { } unheard)
             log.Warn(unheard);
-        await Loops.RunAsync(stop.Token, mirror.RunAsync, reconciler.RunAsync, reporter.RunAsync, ShowStatusAsync);
+        List<Func<CancellationToken, Task>> loops = [mirror.RunAsync, reconciler.RunAsync, reporter.RunAsync, ShowStatusAsync];
+        if (follow is [var template, var file, var space, var name])
+        {
+            string? Write(string end) => ReplicaFile.TryWrite(template, end, file, Environment.GetEnvironmentVariable);
+            loops.Add(new ConfigMapFollower(api, space, name, Write, log, time).RunAsync);
+        }
+
+        await Loops.RunAsync(stop.Token, [.. loops]);
         log.Write("stopped");
 
         async Task ShowStatusAsync(CancellationToken cancellation)

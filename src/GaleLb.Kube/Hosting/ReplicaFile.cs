@@ -18,6 +18,7 @@ internal sealed record InterfaceAddress(string Interface, IPAddress Address, int
 internal static class ReplicaFile
 {
     private const string InterfaceMark = "_INTERFACE_", InstallationMark = "_INSTALLATION_", InstallationVariable = "GALE_INSTALLATION";
+    private const string EndVariable = "GALE_END_OF_FILE";
 
     public static Option<string[]> CreateOption() => new("--prepare-replica")
     {
@@ -30,15 +31,34 @@ internal static class ReplicaFile
     /// <summary>Returns the exit code.</summary>
     public static int Write(string template, string file, Func<string, string?> environment, TextWriter errors)
     {
+        if (TryWrite(template, environment(EndVariable) ?? "", file, environment) is not { } failure)
+            return 0;
+        errors.WriteLine(PrintableText.Of($"gale-kube: {failure}"));
+        // All pods see a mistake in the ConfigMap. Those that have run before must start again after a reboot.
+        return environment(EndVariable) is not null && File.Exists(file) ? 0 : ProgramCommandLine.BadUsage;
+    }
+
+    /// <summary>Replaces the file if it differs. Returns why that is impossible; otherwise null.</summary>
+    /// <param name="end">Continues the template with the replicas and the pools, which change without a restart.</param>
+    public static string? TryWrite(string template, string end, string file, Func<string, string?> environment)
+    {
         try
         {
-            File.WriteAllText(file, Fill(LimitedFile.ReadText(template), environment(InstallationVariable), ReadAddresses()));
-            return 0;
+            string text = Fill(LimitedFile.ReadText(template) + end, environment(InstallationVariable), ReadAddresses());
+            if (File.Exists(file) && File.ReadAllText(file) == text)
+                return null;
+            using (FileStream next = File.Create($"{file}.new"))
+            {
+                next.Write(Encoding.UTF8.GetBytes(text));
+                next.Flush(flushToDisk: true);
+            }
+
+            File.Move($"{file}.new", file, overwrite: true);
+            return null;
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException or ArgumentException)
         {
-            errors.WriteLine(PrintableText.Of($"gale-kube: {e.Message}"));
-            return ProgramCommandLine.BadUsage;
+            return e.Message;
         }
     }
 
@@ -50,6 +70,8 @@ internal static class ReplicaFile
             throw new InvalidDataException($"{InstallationVariable}: expected letters and digits, from the key installation of the Secret");
         ConfigurationResult<LoadBalancerOptions> read = ConfigurationFile.ReadLoadBalancer("lb.toml", Encoding.UTF8.GetBytes(template));
         LoadBalancerOptions options = read.Options ?? throw new InvalidDataException(string.Join("; ", read.Errors));
+        if (options.ToClusterSettings().Check(mayNameOthers: true) is { } wrong)
+            throw new InvalidDataException($"lb.toml: {wrong.Field}: {wrong.Message}");
         IPAddress[] replicas = [.. options.Quorum.Addresses.Select(entry => entry.Ip)];
 
         // Network plugins copy a node's address to their own devices, without its subnet.

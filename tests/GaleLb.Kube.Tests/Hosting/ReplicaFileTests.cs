@@ -46,6 +46,27 @@ public sealed class ReplicaFileTests
         errors.ToString().Should().Match("gale-kube: */nonexistent/template*");
     }
 
+    [Fact]
+    public void Write_MistakeInTheEndOfTheFile_StopsOnlyAPodThatHasNoFileYet()
+    {
+        const string end = "addresses = [{ ip = '127.0.0.1', port = 9090 }]\n";
+        string template = Path.GetTempFileName(), file = $"{template}.toml";
+        File.WriteAllText(template, Template[..Template.IndexOf("addresses = [", StringComparison.Ordinal)]);
+        try
+        {
+            (Write("wrong"), Write(end), Write("wrong")).Should().Be((2, 0, 0));
+
+            File.ReadAllText(file).Should().EndWith(end);
+        }
+        finally
+        {
+            File.Delete(template);
+            File.Delete(file);
+        }
+
+        int Write(string text) => ReplicaFile.Write(template, file, name => name == "GALE_END_OF_FILE" ? text : "a1", TextWriter.Null);
+    }
+
     private static InterfaceAddress[] Machine(string address) =>
     [
         new("eth0", IPAddress.Parse("10.0.1.1"), 24),
