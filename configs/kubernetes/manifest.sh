@@ -7,9 +7,12 @@ objects=$(helm template galelb "$(dirname "$0")/chart" --namespace kube-system -
 cat <<'HEAD'
 # GaleLB on three nodes of a cluster, without Helm. manifest.sh writes this file from the chart.
 #
-# 1. In a copy, replace the addresses in lb.toml below: those of the nodes, an unused source address in their subnet for each, and the pool.
+# 1. In a copy, replace the addresses in the ConfigMap: those of the nodes, an unused source address in their subnet for each, and the pool.
 # 2. kubectl label node NODE NODE NODE galelb.io/replica=true
 # 3. ./secret.sh ADDRESS ADDRESS ADDRESS | kubectl -n kube-system create -f -
 # 4. kubectl apply -f galelb.yaml
+#
+# Later changes of pools need only step 4. Set join_only when you add replicas. After a change of replicas, wait until all pods are ready,
+# and run: kubectl -n kube-system rollout restart daemonset/galelb
 HEAD
-printf '%s\n' "$objects" | sed '/^# Source: /d;/^$/d'
+printf '%s\n' "$objects" | sed '/^# Source: /d;/managed-by: Helm$/d;/helm.sh.chart: /d;/^$/d'

@@ -6,6 +6,6 @@ trap 'rm -rf "$work"' EXIT
 cp -rL "$(dirname "${BASH_SOURCE[0]}")/../kubernetes/chart" "$work/galelb"
 version=$(sed -n 's/^version: //p' "$work/galelb/Chart.yaml")
 if [[ -n ${GALE_REGISTRY:-} ]]; then
-	sed -i "s|^image: .*|image: $GALE_REGISTRY/${GITHUB_REPOSITORY,,}:$version|" "$work/galelb/values.yaml"
+	sed -i "s|^  repository: .*|  repository: $GALE_REGISTRY/${GITHUB_REPOSITORY,,}|" "$work/galelb/values.yaml"
 fi
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=u+w,go=rX --mtime=@0 -c galelb | gzip -9n >"$1/galelb-$version.tgz"

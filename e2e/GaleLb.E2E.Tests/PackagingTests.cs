@@ -57,7 +57,8 @@ public sealed class PackagingTests : IAsyncLifetime
 
     [Fact]
     public void Version_OfTheChart_IsThatOfThePrograms() =>
-        File.ReadLines(Path.Combine(_root, "configs/kubernetes/chart/Chart.yaml")).Should().Contain($"version: {Repository.Version}");
+        File.ReadLines(Path.Combine(_root, "configs/kubernetes/chart/Chart.yaml")).Should().Contain($"version: {Repository.Version}")
+            .And.Contain($"appVersion: \"{Repository.Version}\"");
 
     [Fact]
     public async Task Version_OfChangedSources_IsLaterThanThatOfTheirCommit()
@@ -112,7 +113,7 @@ public sealed class PackagingTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("", 0, "image: registry.example/some/one:")]
+    [InlineData("", 0, "repository: registry.example/some/one")]
     [InlineData("", 0, "docker://registry.example/some/one:")]
     [InlineData("GALE_REGISTRY=", 0, "--repo Some/One")]
     [InlineData("tag=v99.0.0", 1, "are not those of v99.0.0")]
@@ -125,7 +126,7 @@ public sealed class PackagingTests : IAsyncLifetime
             tag=v$0
             mkdir out
             configs/package/chart.sh out
-            tar -xOf out/galelb-$0.tgz galelb/values.yaml | grep ^image:
+            tar -xOf out/galelb-$0.tgz galelb/values.yaml | grep repository:
             (cd out && touch gale-lb-$0-oci.tar && sha256sum gale* >SHA256SUMS)
             {change}
             configs/package/publish.sh out $tag

@@ -14,16 +14,24 @@ pools: []
 # the pools, and upgrades keep them.
 sourceAddresses: []
 
-image: localhost/gale-lb:latest
-# When left out: Never for an image of localhost/, otherwise IfNotPresent.
-imagePullPolicy: ""
+# With true, the pods run only gale-kube, beside replicas from packages on the nodes in replicas. Pools then belong in their lb.toml.
+controllerOnly: false
+
+# A whole name, as a string, works too.
+image:
+  repository: localhost/gale-lb
+  # When left out: the chart's version. For localhost/gale-lb it is latest, as in the archive of "./build.sh package --image".
+  tag: ""
+  digest: ""
+  # When left out: Never for an image of localhost/, otherwise IfNotPresent.
+  pullPolicy: ""
 imagePullSecrets: []
 
 # Keys of gale-kube's file, such as without_class: true.
 kube:
   group: kubernetes
-  # Control planes often have the label that excludes them, and small clusters have no other nodes.
-  ignore_exclude_label: true
+  # Control planes often have the label that excludes them, but their pods are meant to serve.
+  local_ignores_exclude_label: true
 
 # Sections and keys of lb.toml, such as public_interface: {net_interface_public: eth1}.
 # Both interfaces default to the one that has the replica's address.
@@ -35,12 +43,35 @@ lb:
     load_balancer_port: 7562
     node_port: 7563
 
-# Labels that select the replicas' nodes. When left out, Helm finds the nodes by their addresses.
+# The names of the replicas' nodes, or labels that select them. Without both, Helm finds the nodes by their addresses.
+nodeNames: []
 nodeSelector: {}
-# A Secret that secret.sh has printed. When left out, Helm creates certificates and tokens.
+# A Secret whose key cluster.key is the file of "galectl key create".
+clusterKeySecret: ""
+# Or a Secret that secret.sh has printed. Without both, Helm creates certificates and tokens.
+# With controllerOnly, this one needs only the key kube-token.
 existingSecret: ""
 # Where gale-kube reaches the API server, as {host: 10.0.0.10, port: 6443}. When left out: at the Service "kubernetes".
 apiServer: {}
+
+# The objects have the name of the release, followed by nameOverride. fullnameOverride replaces both. Neither can change later.
+nameOverride: ""
+fullnameOverride: ""
+commonLabels: {}
+commonAnnotations: {}
+podLabels: {}
+podAnnotations: {}
+
+# These need the Prometheus operator. The labels are those by which your Prometheus selects such objects.
+podMonitor:
+  enabled: false
+  labels: {}
+  interval: 30s
+  # A Secret with the keys ca.crt and read-token. It is needed only with clusterKeySecret.
+  secret: ""
+prometheusRule:
+  enabled: false
+  labels: {}
 
 # The filter of system calls for gale-lb. Set Unconfined if your container runtime does not allow bpf() with the capability BPF.
 seccompProfile: RuntimeDefault

@@ -22,44 +22,63 @@
 {{- define "galelb.lbDefaults" -}}
 private_interface: {net_interface_private: _INTERFACE_}
 public_interface: {net_interface_public: _INTERFACE_, failover: arp}
-load_balancer_quorum: {data_directory: /var/lib/gale-lb/_INSTALLATION_}
+load_balancer_quorum: {data_directory: /var/lib/gale-lb/_INSTALLATION_, auto_join: true, auto_reload: true}
 data_plane: {shared_machines: true, on_exit: detach, pin_path: /run/pins}
 security:
+  {{- if .values.clusterKeySecret }}
+  cluster_key: /run/credentials/cluster.key
+  {{- else }}
   ca: /run/credentials/ca.crt
   certificate: /run/credentials/tls.crt
   key: /run/credentials/tls.key
   api_token_file: /run/credentials/api-tokens
+  {{- end }}
 {{- end -}}
 
-{{/* Prints lb.toml from .values and .plan. */}}
+{{/* Prints lb.toml from .values, up to the middle of [load_balancer_quorum]. */}}
 {{- define "galelb.lbFile" -}}
   {{- $file := mergeOverwrite (include "galelb.lbDefaults" . | fromYaml) (deepCopy .values.lb) -}}
-  {{- if or $file.pools $file.load_balancer_quorum.addresses $file.data_plane.source_addresses -}}
-    {{- fail "lb: has pools or addresses of replicas; expected them in the values pools, replicas and sourceAddresses" -}}
-  {{- end -}}
-  {{- $quorum := list -}}
-  {{- range $n, $address := .values.replicas -}}
-    {{- $own := list -}}
-    {{- range chunk (len $.values.replicas) $.plan.sources }}{{ $own = append $own (index . $n) }}{{ end -}}
-    {{- $quorum = append $quorum (dict "ip" $address "port" $file.private_interface.load_balancer_port "source_addresses" $own) -}}
-  {{- end -}}
-  {{- $_ := set $file.load_balancer_quorum "addresses" $quorum -}}
-  {{- $_ = set $file "pools" .plan.pools -}}
   {{- if not $file.services }}{{ print "services = []\n" }}{{ end -}}
-  {{- range $name, $section := $file -}}
+  {{- range $name, $section := omit $file "load_balancer_quorum" -}}
     {{- if kindIs "map" $section -}}
       {{- printf "[%s]\n%s" $name (include "galelb.keys" $section) -}}
     {{- else -}}
       {{- range $section }}{{ printf "[[%s]]\n%s" $name (include "galelb.keys" .) }}{{ end -}}
     {{- end -}}
   {{- end -}}
+  {{- printf "[load_balancer_quorum]\n%s" (include "galelb.keys" (omit $file.load_balancer_quorum "join_only" "addresses")) -}}
 {{- end -}}
 
-{{/* Prints the file of gale-kube from .values and .plan. */}}
+{{/* Prints the rest of that section from .values and .plan. No pod can see added replicas without seeing join_only. */}}
+{{- define "galelb.members" -}}
+  {{- $quorum := list -}}
+  {{- range $n, $address := .values.replicas -}}
+    {{- $own := list -}}
+    {{- range chunk (len $.values.replicas) $.plan.sources }}{{ $own = append $own (index . $n) }}{{ end -}}
+    {{- $quorum = append $quorum (dict "ip" $address "port" $.values.lb.private_interface.load_balancer_port "source_addresses" $own) -}}
+  {{- end -}}
+  {{- $joinsOnly := dig "load_balancer_quorum" "join_only" (.plan.hasGrown | default false) .values.lb -}}
+  {{- include "galelb.keys" (dict "addresses" $quorum "join_only" $joinsOnly) -}}
+{{- end -}}
+
+{{/* Prints the file of gale-kube from .values and .plan. It names the pools only if "*" would give them another order. */}}
 {{- define "galelb.kubeFile" -}}
-  {{- $pools := list -}}
-  {{- range .plan.pools }}{{ if .namespaces }}{{ $pools = append $pools .name }}{{ end }}{{ end -}}
-  {{- range .plan.pools }}{{ if not .namespaces }}{{ $pools = append $pools .name }}{{ end }}{{ end -}}
-  {{- $api := printf "http://127.0.0.1:%v" .values.lb.private_interface.api_port -}}
-  {{- include "galelb.keys" (mergeOverwrite (dict "pools" $pools "api" $api "token_file" "/run/credentials/kube-token") .values.kube) -}}
+  {{- $limited := list -}}
+  {{- $open := list -}}
+  {{- $named := list -}}
+  {{- range .plan.pools -}}
+    {{- if eq (toString .auto_assign) "false" }}{{ $named = append $named .name -}}
+    {{- else if .namespaces }}{{ $limited = append $limited .name -}}
+    {{- else }}{{ $open = append $open .name }}{{ end -}}
+  {{- end -}}
+  {{- $file := dict "pools" (list "*") -}}
+  {{- range list $limited $open -}}
+    {{- $sorted := concat (has "default" . | ternary (list "default") list) (without . "default" | sortAlpha) -}}
+    {{- if ne (join "," .) (join "," $sorted) }}{{ $_ := set $file "pools" (concat $limited $open $named) }}{{ end -}}
+  {{- end -}}
+  {{- if not .values.controllerOnly -}}
+    {{- $_ := set $file "api" (printf "http://127.0.0.1:%v" .values.lb.private_interface.api_port) -}}
+  {{- end -}}
+  {{- if .hasToken }}{{ $_ := set $file "token_file" "/run/credentials/kube-token" }}{{ end -}}
+  {{- include "galelb.keys" (mergeOverwrite $file .values.kube) -}}
 {{- end -}}

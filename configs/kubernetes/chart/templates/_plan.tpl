@@ -1,52 +1,15 @@
-{{/* Checks the values, and prints what follows from them and from the cluster, as JSON with pools, sources and nodes. */}}
+{{/* Checks the values, and prints what follows from them and from the cluster, as JSON. */}}
 {{- define "galelb.plan" -}}
-  {{- $plan := dict "values" .Values -}}
-  {{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace .Release.Name -}}
-  {{- $_ := set $plan "installed" (dig "metadata" "annotations" dict $installed) -}}
-  {{- $group := get $plan.installed "galelb.io/group" | default .Values.kube.group -}}
-  {{- if ne $group .Values.kube.group -}}
-    {{- fail (printf "kube.group: the Services have their addresses in the group %s; expected this name" $group) -}}
-  {{- end -}}
-  {{- /* Helm would delete the Secret that it has created, and pods with another one could not join the others. */ -}}
-  {{- $secret := dig "galelb.io/existing-secret" .Values.existingSecret $plan.installed -}}
-  {{- if ne $secret .Values.existingSecret -}}
-    {{- fail (printf "existingSecret: the installation has %q; expected the same, or a new installation" $secret) -}}
-  {{- end -}}
-  {{- range list "checkReplicas" "listPools" "findNodes" "chooseSources" "reducePools" -}}
-    {{- include (print "galelb." .) $plan -}}
-  {{- end -}}
+  {{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace (include "galelb.name" .) -}}
+  {{- $plan := dict "values" .Values "pools" list "sources" list "installed" (dig "metadata" "annotations" dict $installed) -}}
+  {{- $_ := set $plan "ready" (dig "status" "numberReady" 0 $installed) -}}
+  {{- $steps := list "checkUpgrade" "checkCommon" "checkReplicas" "listPools" "checkFiles" "findNodes" "chooseSources" "reducePools" -}}
+  {{- if .Values.controllerOnly }}{{ $steps = list "checkUpgrade" "checkCommon" "checkController" "findNodes" }}{{ end -}}
+  {{- /* "helm lint" has no values, and goes on after a failure. */ -}}
+  {{- if not .Values.replicas }}{{ $steps = list "checkReplicas" }}{{ end -}}
+  {{- range $steps }}{{ include (print "galelb." .) $plan }}{{ end -}}
   {{- include "galelb.checkOtherReleases" . -}}
-  {{- pick $plan "pools" "sources" "nodes" | toJson -}}
-{{- end -}}
-
-{{/* Two replicas on one node would remove each other's packet programs. */}}
-{{- define "galelb.checkOtherReleases" -}}
-  {{- range (lookup "apps/v1" "DaemonSet" "" "").items -}}
-    {{- $name := printf "%s/%s" .metadata.namespace .metadata.name -}}
-    {{- $isOther := ne $name (printf "%s/%s" $.Release.Namespace $.Release.Name) -}}
-    {{- range dig "annotations" "galelb.io/replicas" "" .metadata | splitList "," -}}
-      {{- if and $isOther (has . $.Values.replicas) -}}
-        {{- fail (printf "replicas: %s runs the installation %s already; expected other nodes, or an upgrade of that one" . $name) -}}
-      {{- end -}}
-    {{- end -}}
-  {{- end -}}
-{{- end -}}
-
-{{- define "galelb.checkReplicas" -}}
-  {{- $replicas := .values.replicas -}}
-  {{- if not (has (len $replicas) (list 1 3 5)) -}}
-    {{- fail (printf "replicas: has %d addresses; expected 1, 3 or 5, such as {10.0.0.1,10.0.0.2,10.0.0.3}" (len $replicas)) -}}
-  {{- end -}}
-  {{- include "galelb.checkAddresses" (dict "key" "replicas" "addresses" $replicas) -}}
-  {{- with get .installed "galelb.io/replicas" -}}
-    {{- /* Kubernetes would remove several members at once, and another order would exchange their source addresses. */ -}}
-    {{- $wrong := printf "replicas: the installation has {%s}; expected the same order, with at most one address replaced" . -}}
-    {{- $former := splitList "," . -}}
-    {{- if ne (len $former) (len $replicas) }}{{ fail $wrong }}{{ end -}}
-    {{- $changed := 0 -}}
-    {{- range $n, $address := $former }}{{ if ne $address (index $replicas $n) }}{{ $changed = add1 $changed }}{{ end }}{{ end -}}
-    {{- if gt $changed 1 }}{{ fail $wrong }}{{ end -}}
-  {{- end -}}
+  {{- pick $plan "pools" "sources" "nodes" "hasGrown" | toJson -}}
 {{- end -}}
 
 {{- define "galelb.listPools" -}}
@@ -75,14 +38,26 @@
     {{- range dig "status" "addresses" list $node }}{{ $_ := set $names .address $node.metadata.name }}{{ end -}}
   {{- end -}}
   {{- /* Without a cluster, each run would create other secrets, and a changed pool would change the source addresses. */ -}}
-  {{- if not (or $names (and .values.nodeSelector .values.existingSecret .values.sourceAddresses)) -}}
-    {{- fail "Helm sees no cluster; expected --dry-run=server, or all of the values nodeSelector, existingSecret and sourceAddresses" -}}
+  {{- $hasNodes := or .values.nodeNames .values.nodeSelector -}}
+  {{- $isFixed := and (or .values.clusterKeySecret .values.existingSecret) .values.sourceAddresses -}}
+  {{- if not (or $names (and $hasNodes (or $isFixed .values.controllerOnly))) -}}
+    {{- $needed := .values.controllerOnly | empty | ternary "all of nodeNames, clusterKeySecret and sourceAddresses" "nodeNames" -}}
+    {{- fail (print "Helm sees no cluster; expected --dry-run=server, or " $needed) -}}
   {{- end -}}
-  {{- $nodes := list -}}
-  {{- if not .values.nodeSelector -}}
+  {{- $nodes := .values.nodeNames | default list -}}
+  {{- range $nodes }}{{ if and $names (not (has . (values $names))) -}}
+    {{- fail (printf "nodeNames: there is no node %s; expected a name of \"kubectl get nodes\"" .) -}}
+  {{- end }}{{ end -}}
+  {{- if and $names (not $hasNodes) -}}
+    {{- /* A Node is missing while its machine is installed anew. */ -}}
+    {{- $former := dict -}}
+    {{- range $n, $name := get .installed "galelb.io/nodes" | splitList "," | compact -}}
+      {{- $address := index (get $.installed "galelb.io/replicas" | splitList ",") $n -}}
+      {{- if not (has $name (values $names)) }}{{ $_ := set $former $address $name }}{{ end -}}
+    {{- end -}}
     {{- range .values.replicas -}}
       {{- $wrong := printf "replicas: no node has %s; expected an address of \"kubectl get nodes -o wide\", or a nodeSelector" . -}}
-      {{- $name := get $names . | required $wrong -}}
+      {{- $name := get $names . | default (get $former .) | required $wrong -}}
       {{- if has $name $nodes }}{{ fail (printf "replicas: has two addresses of %s; expected one for each node" $name) }}{{ end -}}
       {{- $nodes = append $nodes $name -}}
     {{- end -}}
@@ -95,6 +70,11 @@
   {{- $count := len .values.replicas -}}
   {{- $kept := get .installed "galelb.io/source-addresses" | splitList "," | compact -}}
   {{- $sources := .values.sourceAddresses | default $kept -}}
+  {{- range $service := (lookup "v1" "Service" "" "").items -}}
+    {{- range dig "status" "loadBalancer" "ingress" list $service -}}
+      {{- $_ := set $.owners (get . "ip") (printf "the Service %s/%s" $service.metadata.namespace $service.metadata.name) -}}
+    {{- end -}}
+  {{- end -}}
   {{- if not $sources -}}
     {{- $range := required "sourceAddresses: is missing, and no pool has IPv4; expected an unused address for each replica" .firstRange -}}
     {{- $bounds := include "galelb.bounds" $range | splitList " " -}}
@@ -102,15 +82,15 @@
       {{- fail (printf "pool: %s is too small, because the replicas take %d addresses; expected more, or sourceAddresses" $range $count) -}}
     {{- end -}}
     {{- range until $count }}{{ $sources = prepend $sources (include "galelb.address" (sub (last $bounds) .)) }}{{ end -}}
+  {{- else if $kept -}}
+    {{- $before := get .installed "galelb.io/replicas" | splitList "," | len -}}
+    {{- if and (lt $before $count) (not .values.sourceAddresses) -}}
+      {{- $sources = include "galelb.addSources" (dict "plan" . "kept" $kept "before" $before) | splitList "," -}}
+    {{- end -}}
   {{- end -}}
   {{- include "galelb.checkAddresses" (dict "key" "sourceAddresses" "addresses" $sources) -}}
   {{- if mod (len $sources) $count -}}
     {{- fail (printf "sourceAddresses: has %d addresses; expected the same number for each of %d replicas" (len $sources) $count) -}}
-  {{- end -}}
-  {{- range $service := (lookup "v1" "Service" "" "").items -}}
-    {{- range dig "status" "loadBalancer" "ingress" list $service -}}
-      {{- $_ := set $.owners (get . "ip") (printf "the Service %s/%s" $service.metadata.namespace $service.metadata.name) -}}
-    {{- end -}}
   {{- end -}}
   {{- range $sources -}}
     {{- if and (hasKey $.owners .) (not (has . $kept)) -}}
@@ -118,6 +98,23 @@
     {{- end -}}
   {{- end -}}
   {{- $_ := set . "sources" $sources -}}
+{{- end -}}
+
+{{/* Prints the .kept source addresses of .before replicas, and then the last free addresses of the first range for the added ones. */}}
+{{- define "galelb.addSources" -}}
+  {{- $count := len .plan.values.replicas -}}
+  {{- $sources := .kept -}}
+  {{- $wrong := printf "sourceAddresses: the chart finds none for the added replicas; expected theirs beside {%s}" (join "," .kept) -}}
+  {{- if ne (len .kept) .before }}{{ fail $wrong }}{{ end -}}
+  {{- $bounds := required $wrong .plan.firstRange | include "galelb.bounds" | splitList " " -}}
+  {{- range min 1024 (sub (last $bounds) (first $bounds)) | int | until -}}
+    {{- $address := include "galelb.address" (sub (last $bounds) .) -}}
+    {{- if and (lt (len $sources) $count) (not (or (has $address $sources) (hasKey $.plan.owners $address))) -}}
+      {{- $sources = append $sources $address -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if lt (len $sources) $count }}{{ fail $wrong }}{{ end -}}
+  {{- join "," $sources -}}
 {{- end -}}
 
 {{/* Takes the source addresses out of the pools. */}}

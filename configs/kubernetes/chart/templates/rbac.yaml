@@ -1,13 +1,11 @@
+{{- $name := print (include "galelb.name" .) "-pods" -}}
 apiVersion: v1
 kind: ServiceAccount
-metadata:
-  name: {{ .Release.Name }}-pods
-  namespace: {{ .Release.Namespace }}
+{{ include "galelb.metadata" (dict "root" . "suffix" "-pods") }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
-metadata:
-  name: {{ .Release.Name }}-pods
+{{ include "galelb.metadata" (dict "root" . "suffix" "-pods" "isGlobal" true) }}
 rules:
   - apiGroups: [""]
     resources: [services, nodes]
@@ -25,13 +23,35 @@ rules:
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
-metadata:
-  name: {{ .Release.Name }}-pods
+{{ include "galelb.metadata" (dict "root" . "suffix" "-pods" "isGlobal" true) }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: {{ .Release.Name }}-pods
+  name: {{ $name }}
 subjects:
   - kind: ServiceAccount
-    name: {{ .Release.Name }}-pods
+    name: {{ $name }}
     namespace: {{ .Release.Namespace }}
+{{- if not .Values.controllerOnly }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+{{ include "galelb.metadata" (dict "root" . "suffix" "-pods") }}
+rules:
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [{{ $name }}]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+{{ include "galelb.metadata" (dict "root" . "suffix" "-pods") }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: {{ $name }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ $name }}
+    namespace: {{ .Release.Namespace }}
+{{- end }}

@@ -1,10 +1,11 @@
 {{- /* Masquerading gives pods the address of their node, so an address does not identify a replica. secret.sh prints the same keys. */ -}}
-{{- if not .Values.existingSecret -}}
+{{- if not (or .Values.existingSecret .Values.clusterKeySecret .Values.controllerOnly) -}}
+{{- $name := include "galelb.name" . -}}
 {{- include "galelb.checkAddresses" (dict "key" "replicas" "addresses" .Values.replicas) -}}
-{{- $data := (lookup "v1" "Secret" .Release.Namespace .Release.Name).data -}}
+{{- $data := (lookup "v1" "Secret" .Release.Namespace $name).data -}}
 {{- if not $data -}}
-  {{- if lookup "apps/v1" "DaemonSet" .Release.Namespace .Release.Name -}}
-    {{- fail (printf "the Secret %s is gone, and new pods could not join the others; restore it, or uninstall first" .Release.Name) -}}
+  {{- if lookup "apps/v1" "DaemonSet" .Release.Namespace $name -}}
+    {{- fail (printf "the Secret %s is gone, and new pods could not join the others; restore it, or uninstall first" $name) -}}
   {{- end -}}
   {{- $authority := genCA "GaleLB" 36500 -}}
   {{- $kube := randAlphaNum 40 -}}
@@ -21,8 +22,6 @@
 {{- end -}}
 apiVersion: v1
 kind: Secret
-metadata:
-  name: {{ .Release.Name }}
-  namespace: {{ .Release.Namespace }}
+{{ include "galelb.metadata" (dict "root" .) }}
 data: {{- toYaml $data | nindent 2 }}
 {{- end }}
