@@ -193,8 +193,9 @@ class Replicas(Program):
         return int(self.api().get("/api/v1/services?limit=1")["applied_index"])
 
     def events(self, after: int, kinds: str = "*") -> list[str]:
+        """Leaves out node_fails_reset, which a timer writes long after an earlier case has made a node fail."""
         events = self.api().get(f"/api/v1/events?after={after}&kind={kinds}")["events"]
-        return [f"{event['kind']} {event['subject']}: {event['cause']}" for event in events]
+        return [f"{event['kind']} {event['subject']}: {event['cause']}" for event in events if event["kind"] != "node_fails_reset"]
 
     def shares(self, service: str, n: int = 1) -> dict[str, float] | None:
         """Returns each node's share of the new connections, or None while the replica's kernel has an older table."""

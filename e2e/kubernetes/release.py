@@ -58,10 +58,15 @@ class Release(Replicas):
     def wait_until_gone(self) -> None:
         becomes("the workers with pods of GaleLB", lambda: list(self.pods()), [], seconds=90, pause=0.5)
 
+    def wait_for_rollout(self) -> None:
+        try:
+            self.kubectl("rollout", "status", "daemonset/galelb", "--timeout=240s")
+        finally:
+            self.keep_logs()
+
     def wait_until_ready(self) -> None:
-        self.kubectl("rollout", "status", "daemonset/galelb", "--timeout=240s")
+        self.wait_for_rollout()
         self.tokens["admin"] = self.secret("api-tokens").split()[1]
-        self.keep_logs()
 
     def keep_logs(self) -> None:
         """A kubelet removes the logs of a pod with it."""
@@ -81,6 +86,10 @@ class Release(Replicas):
     def container(self, n: int, name: str) -> str:
         statuses = self.pods()[f"worker-{n}"]["status"]["containerStatuses"]
         return str([status for status in statuses if status["name"] == name][0]["containerID"].removeprefix("containerd://"))
+
+    def members(self) -> dict[str, str]:
+        """Returns the ids of the voters by their IP addresses."""
+        return {m["address"].partition(":")[0]: m["id"] for m in self.get("cluster")["members"] if m["role"] == "voter"}
 
     def galectl(self, *arguments: str) -> str:
         """Does what "kubectl exec" does, which needs the server of a kubelet."""

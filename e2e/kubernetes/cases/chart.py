@@ -212,12 +212,20 @@ def chart_mistakes(run: Run) -> None:
             "sourceAddresses: has 2 addresses": {"sourceAddresses": SOURCES[:2]},
             "from the Service chart-mistakes/web-local;": {"pool": f"10.98.2.90-{addresses['web-local']}", "replicas": gale.addresses([1])},
             "colour": {"colour": "red"},
+            "pool: 10.98.2.110 overlaps": {"pools": [{"name": "more", "addresses": ["10.98.2.110"]}]},
+            "kube.pools: there is no pool more": {"kube": {"pools": ["more"]}},
+            "three different ports": {"lb": {"private_interface": {"node_port": API_PORT}}},
+            "all pods would be witnesses": {"lb": {"load_balancer_quorum": {"role": "witness"}}},
+            "cannot keep files there": {"lb": {"load_balancer_quorum": {"data_directory": "/data"}}},
+            "selects the pods": {"podLabels": {"app.kubernetes.io/name": "other"}},
+            "pool: is for the chart's own replicas": {"controllerOnly": True},
             "runs the installation kube-system/galelb already": {},
         }
         for words, values in mistakes.items():
             said = refusal(values)
             require(f"one error with {words!r} in {said!r}", words in said and said.count("Error:") == 1)
         require("an upgrade keeps a majority", "at most one address" in refusal({"replicas": gale.addresses([1, 4, 5])}, "galelb"))
+        require("an upgrade keeps the replicas", "controllerOnly: " in refusal({"controllerOnly": True, "pool": ""}, "galelb"))
         require("an upgrade keeps the Secret", "existingSecret: " in refusal({"existingSecret": "galelb"}, "galelb"))
         require("an upgrade keeps the group", "kube.group: " in refusal({"kube": {"group": "other"}}, "galelb"))
         mistakes = {
@@ -238,23 +246,14 @@ def chart_mistakes(run: Run) -> None:
 
 @case(87, CHART)
 def chart_replace(run: Run) -> None:
-    """Another node takes the place of a replica, without a lost connection."""
+    """Another node takes the place of a replica, and gives it back, without a lost connection."""
     gale = release_of(run)
     with served(run, 1, 4) as addresses, without_loss(run, addresses):
-        gale.upgrade(replicas=gale.addresses([1, 2, 4]))
-        old, new = (f"{address}:{API_PORT + 1}" for address in gale.addresses([3, 4]))
-        members = {member["address"]: member["id"] for member in gale.api().get("/api/v1/cluster")["members"]}
-
-        def replace() -> str | None:
-            try:
-                gale.galectl("cluster", "replace", members[old], new)
-            except RuntimeError as error:
-                return str(error)
-            return None
-
-        becomes("the error of galectl cluster replace", replace, None, seconds=180, pause=2)
-        gale.wait_until_ready()
-        becomes("the holders of the source addresses", lambda: [gale.holder(source) for source in SOURCES], [1, 2, 4])
+        for workers in ([1, 2, 4], [1, 2, 3]):
+            gale.upgrade(replicas=gale.addresses(workers))
+            gale.wait_until_ready()
+            expect("the voters", set(gale.members()), set(gale.addresses(workers)))
+            becomes("the holders of the source addresses", lambda: [gale.holder(source) for source in SOURCES], workers)
 
 
 @case(88, CHART)

@@ -129,7 +129,9 @@ def no_pods(run: Run) -> None:
         service.set_pods(run.pod(3))
         service.wait_until_served()
         for address in addresses:
-            expect("the pod by TCP and UDP", {clients.get(address).pod, clients.get_by_udp(address).pod}, {run.pod(3).name})
+            # kube-proxy changes its rules once a second at most, so it may still have the first pods.
+            becomes("the pods by TCP and UDP", lambda: {ask(address).pod for ask in [clients.get, clients.get_by_udp] * 20},
+                    {run.pod(3).name})
 
 
 @case(16)
