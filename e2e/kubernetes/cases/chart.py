@@ -214,6 +214,7 @@ def chart_mistakes(run: Run) -> None:
             "colour": {"colour": "red"},
             "pool: 10.98.2.110 overlaps": {"pools": [{"name": "more", "addresses": ["10.98.2.110"]}]},
             "kube.pools: there is no pool more": {"kube": {"pools": ["more"]}},
+            'pool: "fd00::zz" is no IP address': {"pool": [POOL, "fd00::zz/120"]},
             "three different ports": {"lb": {"private_interface": {"node_port": API_PORT}}},
             "all pods would be witnesses": {"lb": {"load_balancer_quorum": {"role": "witness"}}},
             "cannot keep files there": {"lb": {"load_balancer_quorum": {"data_directory": "/data"}}},

@@ -183,7 +183,7 @@ def outage_without_quorum(run: Run) -> None:
     service = run.service("web", LOCAL)
     service.wait_until_served()
     with run.gale.stopped([2, 3]):
-        service.wait_for_problem("Outage")
+        becomes("the condition", service.condition, ("False", "Outage"), seconds=60)
         require(f"a remedy in {service.message()!r}", "quorum" in service.message())
     service.wait_until_served()
     expect("the forwarding", forwarding(service), "l2")

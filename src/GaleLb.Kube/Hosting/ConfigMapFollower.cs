@@ -13,7 +13,9 @@ internal sealed class ConfigMapFollower(KubeApi api, string space, string name, 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private string? _written;
-    private string? _lastLogged;
+
+    /// <summary>Why the ConfigMap cannot be used; null if it can. New pods cannot start until then.</summary>
+    public string? Problem { get; private set; }
 
     public static Option<string[]> CreateOption() => new("--follow-replica")
     {
@@ -34,10 +36,12 @@ internal sealed class ConfigMapFollower(KubeApi api, string space, string name, 
 
     internal async Task RoundAsync(CancellationToken cancellation)
     {
-        string? failure = await FollowAsync(cancellation);
-        if (failure is not null && failure != _lastLogged)
-            log.Warn($"the ConfigMap {space}/{name} is not applied, and the replica keeps its file: {failure}");
-        _lastLogged = failure;
+        string? problem = await FollowAsync(cancellation) is { } failure
+            ? $"the ConfigMap {space}/{name} is not applied, and the replica keeps its file: {failure}"
+            : null;
+        if (problem is not null && problem != Problem)
+            log.Warn(problem);
+        Problem = problem;
     }
 
     private async Task<string?> FollowAsync(CancellationToken cancellation)

@@ -77,7 +77,10 @@ internal static class KubeProgram
         ServiceWriter writer = new(api, Environment.MachineName, time);
         using NodePortProbe probe = new(time);
         Reconciler reconciler = new(options, mirror, writer, replicaClient, log, time, probe.AnswersAsync);
-        Reporter reporter = reconciler.CreateReporter(() => mirror.Problem);
+        ConfigMapFollower? follower = follow is [var template, var file, var space, var name]
+            ? new(api, space, name, end => ReplicaFile.TryWrite(template, end, file, Environment.GetEnvironmentVariable), log, time)
+            : null;
+        Reporter reporter = reconciler.CreateReporter(() => mirror.Problem ?? follower?.Problem);
 
         string purpose = $"group {options.Group}, API server {cluster.Address.Authority}";
         log.Write($"gale-kube {ProgramCommandLine.Version} starting; {purpose}, replica {replica.Address.Authority}");
@@ -85,12 +88,8 @@ internal static class KubeProgram
         if (systemd?.Ready(purpose) is { } unheard)
             log.Warn(unheard);
         List<Func<CancellationToken, Task>> loops = [mirror.RunAsync, reconciler.RunAsync, reporter.RunAsync, ShowStatusAsync];
-        if (follow is [var template, var file, var space, var name])
-        {
-            string? Write(string end) => ReplicaFile.TryWrite(template, end, file, Environment.GetEnvironmentVariable);
-            loops.Add(new ConfigMapFollower(api, space, name, Write, log, time).RunAsync);
-        }
-
+        if (follower is not null)
+            loops.Add(follower.RunAsync);
         await Loops.RunAsync(stop.Token, [.. loops]);
         log.Write("stopped");
 

@@ -21,6 +21,9 @@ internal sealed class Reconciler
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RefreshLimit = TimeSpan.FromMinutes(2);
 
+    /// <summary>A replica that starts, or whose link fails for less than this, says nothing about the Services.</summary>
+    private static readonly TimeSpan LeaderWait = TimeSpan.FromSeconds(20);
+
     private readonly KubeOptions _options;
     private readonly IClusterMirror _mirror;
     private readonly BalancerClient _client;
@@ -43,6 +46,7 @@ internal sealed class Reconciler
     /// <summary>The view before the last new list. Null after a write has failed because somebody else has written.</summary>
     private BalancerView? _listedAfter;
     private long _listedAt;
+    private long? _hadLeaderAt;
 
     /// <param name="probe">As <see cref="NodePortProbe.AnswersAsync"/>.</param>
     public Reconciler(
@@ -154,6 +158,7 @@ internal sealed class Reconciler
         if (!status.Raft.LeaderContact)
             return await WarnWithoutLeaderAsync(first, cancellation) ? TimeSpan.Zero : IdleInterval;
         _statuses.Told.Clear();
+        _hadLeaderAt = _time.GetTimestamp();
         BalancerView view = await ObserveAsync(status.Raft.AppliedIndex, cancellation);
         if (!await _binding.AllowsAsync(first, view, cancellation))
         {
@@ -188,6 +193,8 @@ internal sealed class Reconciler
     {
         Become(Role.Standby);
         _binding.Interrupt();
+        if (_binding.Refusal is not null || _time.GetElapsedTime(_hadLeaderAt ??= _time.GetTimestamp()) < LeaderWait)
+            return Task.FromResult(false);
         List<Publication> ready = [];
         foreach (Service service in cluster.Services.Values.Where(service => DesiredService.IsWanted(service, _options)))
         {

@@ -11,6 +11,10 @@ internal static class FormerMember
     /// <summary>Asks for the move. The next start carries it out, also after a crash.</summary>
     public static void Mark(string directory) => Directory.CreateDirectory(Path.Combine(directory, Partial));
 
+    /// <summary>Whether a replica with this directory has been in a cluster, so that it must create no other.</summary>
+    public static bool WasIn(string directory) =>
+        Directory.Exists(directory) && Directory.EnumerateDirectories(directory, "former-member*").Any();
+
     /// <exception cref="StorageException">Another process uses the directory.</exception>
     public static void SetAsideIfMarked(string directory, TimeProvider time)
     {

@@ -19,8 +19,11 @@ internal static class JoinPolicy
         Membership members = status.Membership;
         if (status.Role != RaftRole.Leader || members.Find(status.Self) is not { } own || !listed.Contains(own.Address))
             return null;
-        IEnumerable<PeerRecord> newcomers =
-            answering.Where(peer => peer.Introduction is { Empty: true } && listed.Contains(peer.Address) && members.Find(peer.Id) is null);
+        PeerRecord[] newcomers =
+            [.. answering.Where(p => p.Introduction is { Empty: true } && listed.Contains(p.Address) && members.Find(p.Id) is null)];
+        // Two voters fail sooner than one, so a single one waits for both others.
+        if (members.Members.Length == 1 && newcomers.Count(peer => peer.Refusal is null) < Math.Min(2, listed.Count - 1))
+            return null;
         IEnumerable<Join> possible = newcomers.Select(peer => Plan(peer, status, listed)).OfType<Join>();
         return possible.Where(IsOnlyChange).MinBy(join => join.Replaced is not null);
 

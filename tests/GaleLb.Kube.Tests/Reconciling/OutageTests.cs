@@ -52,6 +52,18 @@ public sealed class OutageTests : IDisposable
         Reason.Should().Be(reason);
     }
 
+    [Theory]
+    [InlineData(Web, "Outage")]
+    [InlineData("prod.default.other.80-tcp", "Served")]
+    public async Task Holder_ReachesNoNodeOfTwoServices_MarksOnlyThose(string second, string reason)
+    {
+        await _fixture.ServeAsync();
+
+        await RunAsync(Outage("nodes_unreached") with { Replica = "holder", Message = $"no node of db, {second}; check it" });
+
+        Reason.Should().Be(reason);
+    }
+
     [Fact]
     public async Task Message_Changes_IsWrittenAgainOnlyAfterAMinute()
     {
@@ -73,6 +85,8 @@ public sealed class OutageTests : IDisposable
         (_fixture.Balancer.IsLeader, _fixture.Balancer.HasLeader) = (false, false);
 
         await RunAsync(Outage("address_unserved"));
+        Reason.Should().Be("Served");
+        await _fixture.RunAsync(20);
         Reason.Should().Be("Outage");
 
         Service.Status.Conditions = served;

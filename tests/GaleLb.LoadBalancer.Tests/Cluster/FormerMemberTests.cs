@@ -13,12 +13,14 @@ public sealed class FormerMemberTests : IDisposable
     {
         string identity = Path.Combine(_directory, "identity");
         File.WriteAllText(identity, "former");
+        FormerMember.WasIn(_directory).Should().BeFalse();
         FormerMember.Mark(_directory);
 
         FormerMember.SetAsideIfMarked(_directory, new ManualTime());
         File.AppendAllText(identity, "new");
         FormerMember.SetAsideIfMarked(_directory, new ManualTime());
 
+        FormerMember.WasIn(_directory).Should().BeTrue();
         File.ReadAllText(identity).Should().Be("new");
         File.ReadAllText(Path.Combine(Directory.GetDirectories(_directory, "former-member-*").Single(), "identity")).Should().Be("former");
     }

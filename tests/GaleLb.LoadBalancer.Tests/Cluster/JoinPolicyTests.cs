@@ -28,6 +28,8 @@ public sealed class JoinPolicyTests
     [InlineData("a b c?", "b d e", "d", null)]
     [InlineData("a b c?O", "a b d", "d", "d for ")]
     [InlineData("a", "a b c", "b c", "b for ")]
+    [InlineData("a", "a b c", "b cR", null)]
+    [InlineData("a", "a b", "b", "b for ")]
     [InlineData("a bL", "a b c", "c", null)]
     [InlineData("a b c d?", "a b c d e", "dR e", "e for ")]
     public void Next_TheseReplicas_IsOneSafeChange(string members, string listed, string answering, string? expected)

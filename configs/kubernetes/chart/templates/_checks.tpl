@@ -81,8 +81,11 @@
     {{- $changes := ternary 1 0 $grows -}}
     {{- range $n, $address := $former }}{{ if ne $address (index $replicas $n) }}{{ $changes = add1 $changes }}{{ end }}{{ end -}}
     {{- if gt $changes 1 }}{{ fail $wrong }}{{ end -}}
-    {{- if and $grows (not (hasKey $.installed "galelb.io/replica-port")) -}}
+    {{- if and $changes (not (hasKey $.installed "galelb.io/replica-port")) -}}
       {{- fail "replicas: the installed release adds no replicas; expected an upgrade with the same ones first" -}}
+    {{- end -}}
+    {{- if and $grows (not (dig "load_balancer_quorum" "join_only" true $.values.lb)) -}}
+      {{- fail "lb.load_balancer_quorum.join_only: added replicas could create a second cluster; expected true, or no such key" -}}
     {{- end -}}
     {{- $_ := set $ "hasGrown" (or $grows (hasKey $.installed "galelb.io/has-grown")) -}}
   {{- end -}}
@@ -115,7 +118,10 @@
   {{- range .pools -}}
     {{- if has .name $names }}{{ fail (printf "pools: has %s twice; expected each name once" .name) }}{{ end -}}
     {{- $names = append $names .name -}}
-    {{- range $item := .addresses }}{{ if not (contains ":" $item) -}}
+    {{- range $item := .addresses }}{{ if contains ":" $item -}}
+      {{- $ends := regexReplaceAll `/(12[0-8]|1[01]\d|\d?\d)$` $item "" | nospace | splitList "-" | uniq -}}
+      {{- include "galelb.checkAddresses" (dict "key" "pool" "addresses" $ends) -}}
+    {{- else -}}
       {{- $bounds := include "galelb.bounds" $item | splitList " " -}}
       {{- $own := dict "item" $item "first" (first $bounds | int64) "last" (last $bounds | int64) -}}
       {{- range $ranges }}{{ if and (le .first $own.last) (le $own.first .last) -}}

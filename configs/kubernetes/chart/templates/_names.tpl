@@ -37,7 +37,8 @@ metadata:
   {{- $name := .Values.image -}}
   {{- $policy := .Values.imagePullPolicy -}}
   {{- if kindIs "map" $name -}}
-    {{- $image := merge dict $name (dict "repository" "localhost/gale-lb") -}}
+    {{- $image := $name -}}
+    {{- $_ := required "image.repository: is missing; expected it beside the tag" $image.repository -}}
     {{- if regexMatch `[:@][^/]*$` $image.repository -}}
       {{- fail (printf "image.repository: %s has a tag or a digest; expected them in image.tag and image.digest" $image.repository) -}}
     {{- end -}}
