@@ -30,8 +30,9 @@ public sealed partial record ServiceRequest
 
     /// <summary>
     /// Distribution of new connections among nodes. "maglev": by weight. "least_load": by weight, with fewer connections for busy nodes.
-    /// "least_connections": to the node with the fewest, for forwarding "l4". "first": all to the first node of the list that can take them
-    /// (docs/operations/scheduling.md). One of maglev, least_load, first, least_connections. Default: "maglev".
+    /// "least_connections": to the node with the fewest, for forwarding "l4". "first": all to the first node of the list that can take
+    /// them. "round_robin": in turns, by weight (docs/operations/scheduling.md). One of maglev, least_load, first, least_connections,
+    /// round_robin. Default: "maglev".
     /// </summary>
     [KeyField("scheduler"), JsonPropertyOrder(-3)]
     public string? Scheduler { get; set; }
@@ -151,6 +152,29 @@ public sealed partial record ServiceRequest
     /// </summary>
     [KeyField("probes"), JsonPropertyOrder(25), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? Probes { get; set; }
+
+    /// <summary>
+    /// A client stays with its node until it has had no connection for this time (docs/operations/scheduling.md). A duration such as "30s".
+    /// Default: none, which "0s" restores.
+    /// </summary>
+    [KeyField("persistence"), JsonPropertyOrder(26), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Persistence { get; set; }
+
+    /// <summary>With persistence: IPv4 clients in a network with this prefix length share their node. From 0 to 32. Default: 32.</summary>
+    [KeyField("persistence_prefix"), JsonPropertyOrder(27), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? PersistencePrefix { get; set; }
+
+    /// <summary>
+    /// With persistence: IPv6 clients in a network with this prefix length share their node. From 1 to 128. Default: 128.
+    /// </summary>
+    [KeyField("persistence_prefix6"), JsonPropertyOrder(28), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? PersistencePrefix6 { get; set; }
+
+    /// <summary>
+    /// Whether each UDP datagram gets a node by itself, as for syslog. Answers return with every forwarding. Default: false.
+    /// </summary>
+    [KeyField("per_datagram"), JsonPropertyOrder(29), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? PerDatagram { get; set; }
 }
 
 public sealed partial record CheckFields
@@ -423,6 +447,29 @@ public sealed partial record ServiceDocument
     /// </summary>
     [KeyField("probes"), JsonPropertyOrder(25)]
     public bool Probes { get; set; } = true;
+
+    /// <summary>
+    /// A client stays with its node until it has had no connection for this time (docs/operations/scheduling.md). A duration such as "30s".
+    /// Default: none, which "0s" restores.
+    /// </summary>
+    [KeyField("persistence"), JsonPropertyOrder(26)]
+    public string? Persistence { get; set; }
+
+    /// <summary>With persistence: IPv4 clients in a network with this prefix length share their node. From 0 to 32. Default: 32.</summary>
+    [KeyField("persistence_prefix"), JsonPropertyOrder(27)]
+    public int PersistencePrefix { get; set; } = 32;
+
+    /// <summary>
+    /// With persistence: IPv6 clients in a network with this prefix length share their node. From 1 to 128. Default: 128.
+    /// </summary>
+    [KeyField("persistence_prefix6"), JsonPropertyOrder(28)]
+    public int PersistencePrefix6 { get; set; } = 128;
+
+    /// <summary>
+    /// Whether each UDP datagram gets a node by itself, as for syslog. Answers return with every forwarding. Default: false.
+    /// </summary>
+    [KeyField("per_datagram"), JsonPropertyOrder(29)]
+    public bool PerDatagram { get; set; }
 }
 
 public sealed partial record ServiceStateDocument
@@ -451,6 +498,29 @@ public sealed partial record ServiceStateDocument
     /// </summary>
     [KeyField("probes"), JsonPropertyOrder(25)]
     public bool Probes { get; set; } = true;
+
+    /// <summary>
+    /// A client stays with its node until it has had no connection for this time (docs/operations/scheduling.md). A duration such as "30s".
+    /// Default: none, which "0s" restores.
+    /// </summary>
+    [KeyField("persistence"), JsonPropertyOrder(26)]
+    public string? Persistence { get; set; }
+
+    /// <summary>With persistence: IPv4 clients in a network with this prefix length share their node. From 0 to 32. Default: 32.</summary>
+    [KeyField("persistence_prefix"), JsonPropertyOrder(27)]
+    public int PersistencePrefix { get; set; } = 32;
+
+    /// <summary>
+    /// With persistence: IPv6 clients in a network with this prefix length share their node. From 1 to 128. Default: 128.
+    /// </summary>
+    [KeyField("persistence_prefix6"), JsonPropertyOrder(28)]
+    public int PersistencePrefix6 { get; set; } = 128;
+
+    /// <summary>
+    /// Whether each UDP datagram gets a node by itself, as for syslog. Answers return with every forwarding. Default: false.
+    /// </summary>
+    [KeyField("per_datagram"), JsonPropertyOrder(29)]
+    public bool PerDatagram { get; set; }
 }
 
 public sealed partial record NodeDocument

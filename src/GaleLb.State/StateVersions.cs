@@ -155,6 +155,9 @@ public static class StateVersions
     /// <summary>Addresses without a service, which follow checks of the replicas' own machines.</summary>
     public const uint FloatingAddresses = 9;
 
+    /// <summary>The scheduler round_robin, and the keys persistence and per_datagram.</summary>
+    public const uint Turns = 9;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -181,6 +184,7 @@ public static class StateVersions
         (PublicNetworks, "service addresses that follow the links of several public interfaces"),
         (Withdrawals, "withdraw_after and announce_after of services"),
         (ConnectionLog, "log_connections of services"),
+        (Turns, "the scheduler round_robin, persistence and per_datagram"),
         (ProbeSwitch, "probes = false"),
         (Tokens, "galectl tokens, and galectl security finish"),
         (FloatingAddresses, "floating addresses"),

@@ -37,7 +37,7 @@ public sealed class ConfigurationReferenceTests
         declared.Description.Should().MatchRegex(
             "^(?!(What|When|Where|Who|Whom|How)\\b)[A-Z].*\\.$", "a description begins with a noun for the value");
         declared.TypeName.Should().NotBeEmpty();
-        declared.Name.Should().MatchRegex("^[a-z][a-z_]*$");
+        declared.Name.Should().MatchRegex("^[a-z][a-z_]*6?$");
     }
 
     internal static ConfigurationKey Declared(string key)

@@ -102,7 +102,7 @@ public sealed class ProjectSampleTests
     private static TomlTable Uncommented(string file)
     {
         IEnumerable<string> lines = File.ReadLines(Path.Combine(Configs, file)).Select(line =>
-            Regex.Replace(line, @"^# (?=[a-z_]+ = |\[\[?[a-z_.]+\]\]?$)", "", RegexOptions.ExplicitCapture, Regex.InfiniteMatchTimeout));
+            Regex.Replace(line, @"^# (?=[a-z_]+6? = |\[\[?[a-z_.]+\]\]?$)", "", RegexOptions.ExplicitCapture, Regex.InfiniteMatchTimeout));
         return TomlReader.Read(Encoding.UTF8.GetBytes(string.Join('\n', lines)));
     }
 

@@ -67,6 +67,9 @@ public sealed class SettingsWriterTests
         announce_after = "1m"
         log_connections = true
         probes = false
+        persistence = "10m"
+        persistence_prefix = 24
+        persistence_prefix6 = 64
         client_limits = { connections = 10, per_second = 5, except = ["10.0.0.0/8"] }
         [services.check]
         type = "https"
@@ -92,6 +95,9 @@ public sealed class SettingsWriterTests
 
         [[services]]
         name = "patient"
+        protocol = "udp"
+        scheduler = "round_robin"
+        per_datagram = true
         port = 7002
         check = { port = 10256, refusal_grace = "5m" }
 

@@ -20,6 +20,8 @@ public sealed class PlanTests
             "security.cluster_key security.former_cluster_key security.accept_plain",
         ["they do what the events do by commands; the cases of the Helm chart have them under load"] =
             "load_balancer_quorum.auto_join load_balancer_quorum.auto_reload",
+        ["the oracle has no rule for the node that they choose; SchedulingTests has their failover"] =
+            "services.persistence services.persistence_prefix services.persistence_prefix6 services.per_datagram",
         ["clients cannot notice them"] = "private_interface.node_port private_interface.api_port private_interface.load_balancer_port "
             + "data_plane.protected_ports connection_log.format connection_log.recent_records node_health.forget_after",
         ["they ask for outages that the oracle has no rule for"] =

@@ -159,6 +159,17 @@ public sealed record ServiceRow(
     /// <summary>Whether a new connection goes to the node with the fewest, relative to <see cref="RingRow.Weights"/>.</summary>
     public bool LeastConnections { get; init; }
 
+    /// <summary>Whether new connections take the slots of the ring one after the other.</summary>
+    public bool RoundRobin { get; init; }
+
+    /// <summary>Whether each datagram takes the next slot.</summary>
+    public bool PerDatagram { get; init; }
+
+    public Persistence? Persistence { get; init; }
+
+    /// <summary>Whether the ring and a hash do not determine the node of a new flow.</summary>
+    public bool HasOwnChoice => this is not { LeastConnections: false, RoundRobin: false, PerDatagram: false, Persistence: null };
+
     /// <summary>The time without a packet after which an established flow is forgotten; 0 for the timeouts of the replica.</summary>
     public long IdleTimeoutMs { get; init; }
 

@@ -87,6 +87,9 @@ public sealed class ForwardingTableBuilder
                     ProxyProtocol = defined.ProxyProtocol,
                     Allow = defined.Allow,
                     LeastConnections = defined.Scheduler == Scheduler.LeastConnections,
+                    RoundRobin = defined.Scheduler == Scheduler.RoundRobin,
+                    PerDatagram = defined.PerDatagram,
+                    Persistence = defined.Persistence.TimeMs == 0 ? null : defined.Persistence,
                     IdleTimeoutMs = defined.IdleTimeoutMs,
                     ClientLimits = defined.ClientLimits,
                     LogConnections = defined.LogConnections,
@@ -118,11 +121,11 @@ public sealed class ForwardingTableBuilder
     {
         ServiceRecord service = state.Services.Values.First(s => s.Ring == id);
         NodeRecord[] nodes = [.. records.Where(service.HasInRing)];
-        RingRow row = new(id, Maglev.Build(state.HashSeed, nodes, service.RingWeightOf))
-        {
-            Weights = input.Scheduler != Scheduler.LeastConnections
-                ? [] : [.. nodes.Select(node => new RingWeight(node.Place!.Index, service.RingWeightOf(node)))],
-        };
+        IEnumerable<RingWeight> weights = nodes.Select(node => new RingWeight(node.Place!.Index, service.RingWeightOf(node)));
+        ImmutableArray<NodeIndex> slots = input.Scheduler == Scheduler.RoundRobin
+            ? TurnRing.Build([.. weights.Where(node => node.Weight > 0)])
+            : Maglev.Build(state.HashSeed, nodes, service.RingWeightOf);
+        RingRow row = new(id, slots) { Weights = input.Scheduler == Scheduler.LeastConnections ? [.. weights] : [] };
         return new BuiltRing(input, row, ForwardingTableDigest.OfSlots(row.Slots));
     }
 

@@ -79,7 +79,7 @@ internal static class ForwardingTableDigest
 
     private static void Write(CanonicalWriter writer, ServiceRow service)
     {
-        bool hasPolicy = service.LeastConnections || service.IdleTimeoutMs != 0 || service.ClientLimits is not null;
+        bool hasPolicy = service.HasOwnChoice || service.IdleTimeoutMs != 0 || service.ClientLimits is not null;
         writer.U16(service.Id.Value);
         writer.Text(service.Name);
         writer.OptionalAddress(service.Address);
@@ -102,6 +102,13 @@ internal static class ForwardingTableDigest
         writer.U32(service.ClientLimits?.Connections ?? 0);
         writer.U32(service.ClientLimits?.PerSecond ?? 0);
         Write(writer, service.ClientLimits?.Except ?? []);
+        if (service is { RoundRobin: false, PerDatagram: false, Persistence: null })
+            return;
+        writer.Bool(service.RoundRobin);
+        writer.Bool(service.PerDatagram);
+        writer.I64(service.Persistence?.TimeMs ?? 0);
+        writer.U8(service.Persistence?.Prefix ?? 0);
+        writer.U8(service.Persistence?.Prefix6 ?? 0);
     }
 
     private static void Write(CanonicalWriter writer, ImmutableArray<ClientPrefix> ranges)

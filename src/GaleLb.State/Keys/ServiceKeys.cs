@@ -69,7 +69,7 @@ public static class ServiceKeys
     {
         Help = "Distribution of new connections among nodes. \"maglev\": by weight. \"least_load\": by weight, with fewer connections "
             + "for busy nodes. \"least_connections\": to the node with the fewest, for forwarding \"l4\". \"first\": all to the first "
-            + "node of the list that can take them (docs/operations/scheduling.md).",
+            + "node of the list that can take them. \"round_robin\": in turns, by weight (docs/operations/scheduling.md).",
         InDigest = InDigest.Always,
     });
 
@@ -249,6 +249,42 @@ public static class ServiceKeys
         Help = "Whether replicas send the nodes SYNs beside the checks. Without them, only checks and heartbeats find a dead node, and no "
             + "address leaves a replica that cannot reach the nodes.",
         Since = StateVersions.ProbeSwitch,
+    });
+
+    public static readonly Key<ServiceDefinition> PersistenceTime = All.Add<long>(new(
+        tag: 26, "persistence", new DurationKind(Persistence.TimeMsMin, Persistence.TimeMsMax), s => s.Persistence.TimeMs,
+        (s, v) => s with { Persistence = s.Persistence with { TimeMs = v } })
+    {
+        Help = "A client stays with its node until it has had no connection for this time (docs/operations/scheduling.md).",
+        Since = StateVersions.Turns,
+        WhenOmitted = "none",
+        ResetWord = "0s",
+    });
+
+    public static readonly Key<ServiceDefinition> PersistencePrefix = All.Add<long>(new(
+        tag: 27, "persistence_prefix", new NumberKind(0, 32), s => s.Persistence.Prefix,
+        (s, v) => s with { Persistence = s.Persistence with { Prefix = (byte)v } })
+    {
+        Help = "With persistence: IPv4 clients in a network with this prefix length share their node.",
+        Since = StateVersions.Turns,
+        AppliesTo = s => s.Persistence.TimeMs > 0,
+    });
+
+    public static readonly Key<ServiceDefinition> PersistencePrefix6 = All.Add<long>(new(
+        tag: 28, "persistence_prefix6", new NumberKind(1, 128), s => s.Persistence.Prefix6,
+        (s, v) => s with { Persistence = s.Persistence with { Prefix6 = (byte)v } })
+    {
+        Help = "With persistence: IPv6 clients in a network with this prefix length share their node.",
+        Since = StateVersions.Turns,
+        AppliesTo = s => s.Persistence.TimeMs > 0,
+    });
+
+    public static readonly Key<ServiceDefinition> PerDatagram = All.Add<bool>(new(
+        tag: 29, "per_datagram", KeyKinds.Flag, s => s.PerDatagram, (s, v) => s with { PerDatagram = v })
+    {
+        Help = "Whether each UDP datagram gets a node by itself, as for syslog. Answers return with every forwarding.",
+        Since = StateVersions.Turns,
+        AppliesTo = s => s.Protocol == State.Forwarding.Protocol.Udp,
     });
 
     private static DurationKind RouteHold => new(ServiceDefinition.RouteHoldMsMin, ServiceDefinition.RouteHoldMsMax);

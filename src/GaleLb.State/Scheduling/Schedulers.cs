@@ -19,6 +19,9 @@ public enum Scheduler : byte
 
     /// <summary>The packet programs compare the connections of the ring's nodes.</summary>
     LeastConnections = 3,
+
+    /// <summary>New connections take the slots of a <see cref="TurnRing"/> one after the other.</summary>
+    RoundRobin = 4,
 }
 
 /// <param name="Name">The name in configuration files and in the REST API.</param>
@@ -39,6 +42,7 @@ public static class Schedulers
         new("least_load", StateVersions.LeastLoad, UsesLoad: true),
         new("first", StateVersions.ServicePolicy),
         new("least_connections", StateVersions.ServicePolicy),
+        new("round_robin", StateVersions.Turns),
     ];
 
     public static SchedulerKind Implementation(this Scheduler scheduler) => All[(int)scheduler];

@@ -55,6 +55,11 @@ public sealed partial record ServiceDefinition
     /// <summary>Whether replicas send its nodes SYNs beside the checks.</summary>
     public bool Probes { get; init; } = true;
 
+    public Persistence Persistence { get; init; } = Persistence.None;
+
+    /// <summary>Whether each datagram gets a node by itself.</summary>
+    public bool PerDatagram { get; init; }
+
     /// <summary>The keys of the policy and of later state versions that differ from their defaults.</summary>
     public IEnumerable<Setting> Policy => ServiceKeys.All.Stored
         .Where(key => key.Since >= StateVersions.ServicePolicy && key.IsSetIn(this)).Select(key => new Setting(key.Name, key.TextIn(this)));
@@ -72,6 +77,8 @@ public sealed partial record ServiceDefinition
             return ("scheduler", "replicas see the end of connections only with forwarding \"l4\"; expected that, or another scheduler");
         if (Scheduler == Scheduler.LeastConnections && Hash == HashPolicy.Source)
             return ("hash", "\"least_connections\" does not keep a client with one node; expected another scheduler, or no hash");
+        if (CheckChoice() is { } choice)
+            return choice;
         if (BackupUse != BackupUse.All && BackupNodes.IsEmpty)
             return ("backup_use", "there are no backup_nodes; expected those too, or nothing");
         if ((ServiceKeys.FlowGrace.Check(this) ?? ServiceKeys.IdleTimeout.Check(this)) is { } beyondLimits)
@@ -82,6 +89,26 @@ public sealed partial record ServiceDefinition
             return ("client_limits", "replicas see whole connections only of TCP with forwarding \"l4\"; expected that, or nothing");
         return ClientLimits?.Check() is { } limits ? ($"client_limits.{limits.Field}", limits.Message) : CheckWithdrawal();
     }
+
+    private (string Field, string Message)? CheckChoice() => this switch
+    {
+        { Scheduler: Scheduler.RoundRobin, Hash: HashPolicy.Source } =>
+            ("hash", "\"round_robin\" uses no hash; expected persistence to keep clients with their node, or another scheduler"),
+        { Persistence: { TimeMs: 0, Prefix: not 32 } } => ("persistence_prefix", "there is no persistence; expected that too, or nothing"),
+        { Persistence: { TimeMs: 0, Prefix6: not 128 } } =>
+            ("persistence_prefix6", "there is no persistence; expected that too, or nothing"),
+        { Persistence.TimeMs: not 0, Scheduler: Scheduler.First } =>
+            ("persistence", "the scheduler \"first\" gives all clients to one node; expected another scheduler, or nothing"),
+        { PerDatagram: false } => null,
+        { Protocol: not Protocol.Udp } => ("per_datagram", "TCP has no datagrams; expected the protocol \"udp\", or nothing"),
+        { Persistence.TimeMs: not 0 } or { Hash: HashPolicy.Source } =>
+            ("per_datagram", "it keeps no client with one node; expected neither persistence nor the hash \"source\""),
+        { Scheduler: Scheduler.First or Scheduler.LeastConnections } =>
+            ("per_datagram", "datagrams follow the weights; expected the scheduler \"round_robin\", \"maglev\" or \"least_load\""),
+        { LogConnections: true, Forwarding: not ForwardingMode.L4 } =>
+            ("per_datagram", "with \"l2\" and \"l3\" there are no flows to log; expected forwarding \"l4\", or no log_connections"),
+        _ => null,
+    };
 
     private (string Field, string Message)? CheckWithdrawal()
     {

@@ -43,7 +43,11 @@ public sealed class KeyTableTests
         new(22, "withdraw_after", "0", 10_000L),
         new(23, "announce_after", "30000", 60_000L),
         new(24, "log_connections", "false", true),
-        new(25, "probes", "true", false));
+        new(25, "probes", "true", false),
+        new(26, "persistence", "0", 60_000L),
+        new(27, "persistence_prefix", "32", 0L),
+        new(28, "persistence_prefix6", "128", 64L),
+        new(29, "per_datagram", "false", true));
 
     [Fact]
     public void Check_EachKey_IsPinnedStoredAndCompared() => Verify(

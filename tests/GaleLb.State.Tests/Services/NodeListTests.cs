@@ -83,6 +83,23 @@ public sealed class NodeListTests
     }
 
     [Fact]
+    public void Table_RoundRobinWithPersistence_HasTheTurnsAndADigestOfItsOwn()
+    {
+        ServiceDefinition web = Cluster.Web with { Nodes = List("node-2=50", "node-1"), Scheduler = Scheduler.RoundRobin };
+        _cluster.Apply(new ReplaceService(web));
+        ForwardingTable before = _cluster.Table();
+
+        _cluster.Apply(new ReplaceService(web with { Persistence = new(60_000, 24) }));
+
+        ForwardingTable table = _cluster.Table();
+        ServiceRow row = table.Services.Single(service => service.RoundRobin);
+        table.Rings.Single(ring => ring.Id == row.Ring).Slots.Take(3).Select(slot => table.Nodes.Single(n => n.Index == slot).Name)
+            .Should().Equal("node-1", "node-2", "node-1");
+        table.Services.Where(service => service.Persistence is not null).Should().Equal(row);
+        table.Digest.Should().NotBe(before.Digest);
+    }
+
+    [Fact]
     public void Table_LeastConnections_HasTheWeightsOfTheService()
     {
         _cluster.Apply(new ReplaceService(Cluster.Web with { Nodes = List("node-2=5", "node-1"), Scheduler = Scheduler.LeastConnections }));

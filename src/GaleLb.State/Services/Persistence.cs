@@ -1,0 +1,16 @@
+using System.Net.Sockets;
+
+namespace GaleLb.State.Services;
+
+/// <summary>How clients stay with their node.</summary>
+/// <param name="TimeMs">The time without a connection after which a client is forgotten; 0 if none is remembered.</param>
+/// <param name="Prefix">IPv4 clients with so many equal bits count as one.</param>
+public sealed record Persistence(long TimeMs = 0, byte Prefix = 32, byte Prefix6 = 128)
+{
+    public const long TimeMsMin = 1_000, TimeMsMax = 7 * 86_400_000L;
+
+    public static Persistence None { get; } = new();
+
+    /// <summary>The length of the prefix in an IPv6 address, to which those of IPv4 are mapped.</summary>
+    public ushort BitsOf(AddressFamily family) => (ushort)(family == AddressFamily.InterNetwork ? 96 + Prefix : Prefix6);
+}
