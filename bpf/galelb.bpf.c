@@ -23,6 +23,7 @@ struct gale_enums {
 	enum gale_refusal refusal;
 	enum gale_node_flag node_flag;
 	enum gale_service_flag service_flag;
+	enum gale_service_extra service_extra;
 	enum gale_next_hop_state next_hop_state;
 	enum gale_next_hop_reach next_hop_reach;
 	enum gale_config_flag config_flag;

@@ -14,6 +14,7 @@
 #include "maps/node_copies.h"
 #include "packets/host.h"
 #include "services/ring.h"
+#include "flows/persistence.h"
 #include "flows/silence.h"
 
 /* The low half of a word; the high half is of the flow's hash. */
@@ -304,6 +305,86 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 	return current;
 }
 
+/* Returns the low half of a flow's word. Without one, it returns the best enum known_room of its bucket, which has no state. */
+__attribute__((noinline)) __u32 known_find(__u64 hash)
+{
+	struct flow_opening *opening = flow_opening();
+	struct flow_node_set *set = opening ? flow_node_set(&opening->packet, hash) : NULL;
+	enum known_room room = ROOM_NONE;
+	__u64 word;
+
+	if (!set)
+		return room;
+	for (int i = 0; i < FLOW_NODE_WAYS; i++) {
+		word = set->known[i];
+		if (word >> 32 == hash >> 32 && word & KNOWN_STATE)
+			return word;
+		if (known_room(word) > room)
+			room = known_room(word);
+	}
+	return room;
+}
+
+/* What the packet in opening is for its flow. */
+enum direct_step { DIRECT_OTHER = 0, DIRECT_OPENS = 1, DIRECT_REPEATS = 2, DIRECT_CONTINUES = 3 };
+
+/* known is the result of known_find. */
+static __always_inline enum direct_step direct_step(const struct packet *packet, __u64 hash, __u32 known)
+{
+	__u32 state = known & KNOWN_STATE;
+
+	if (packet->traits & (PACKET_QUOTED | PACKET_FRAGMENT_LATER))
+		return DIRECT_OTHER;
+	if (is_syn(packet)) {
+		if (state == KNOWN_SETTLED)
+			return DIRECT_OTHER;
+		return state == KNOWN_HALF_OPEN && node_suits(known & KNOWN_NODE) ? DIRECT_REPEATS : DIRECT_OPENS;
+	}
+	if (packet->key.protocol == IPPROTO_TCP)
+		return state ? DIRECT_CONTINUES : DIRECT_OTHER;
+	if (state)
+		return known_mark(known & KNOWN_NODE) ? DIRECT_CONTINUES : DIRECT_OPENS;
+	return copy_find(copy_set_index(packet, hash), hash >> 32) ? DIRECT_CONTINUES : DIRECT_OPENS;
+}
+
+/*
+ * Returns the node that round_robin or persistence put in place of the one in the ring, for the packet in opening. A flow whose word has
+ * no room takes no turn, because its later packets will follow the hash.
+ * Writes opening->direct_step and is_kept.
+ */
+__attribute__((noinline)) int direct_choose(__u64 hash, int current)
+{
+	struct flow_opening *opening = flow_opening();
+	__u32 known = known_find(hash);
+	int chosen;
+
+	if (!opening)
+		return current;
+	opening->direct_step = direct_step(&opening->packet, hash, known);
+	if (opening->direct_step == DIRECT_REPEATS)
+		return known & KNOWN_NODE;
+	chosen = client_recall(opening);
+	if (chosen >= 0 || opening->direct_step != DIRECT_OPENS)
+		return chosen >= 0 ? chosen : current;
+	if (opening->service.extras & GALE_EXTRA_TURNS && known >= ROOM_LOOSE)
+		chosen = turn_choose(0);
+	return client_claim(opening, chosen >= 0 ? chosen : current);
+}
+
+/* Notes the node of the packet in opening for persistence, and returns it. */
+__attribute__((noinline)) int direct_note(int node_index)
+{
+	struct flow_opening *opening = flow_opening();
+
+	if (!opening || node_index < 0 || !(opening->service.extras & GALE_EXTRA_PERSISTENCE))
+		return node_index;
+	if (opening->direct_step == DIRECT_CONTINUES)
+		client_confirm(&opening->packet.key, &opening->service, node_index);
+	else if (opening->direct_step != DIRECT_OTHER)
+		client_follow(opening, node_index);
+	return node_index;
+}
+
 /* Returns the hash of a flow's word. hash is that for the ring, and kind its enum gale_hash. */
 static __always_inline __u64 known_hash(const struct packet *packet, __u32 kind, __u32 hash)
 {
@@ -332,7 +413,7 @@ static __always_inline int flow_node(struct public_md *ctx, struct packet *packe
 		return current;
 	known = set->known[(own >> 16) % FLOW_NODE_WAYS];
 	if (likely(known >> 32 == own >> 32 && (known & KNOWN_CURRENT) == (__u32)(KNOWN_SPOKE | KNOWN_SETTLED | current) &&
-		   !(packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST))))
+		   !((packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST)) | (service->extras & EXTRAS_CHOOSING))))
 		return current;
 	if (packet->key.protocol == IPPROTO_UDP)
 		copy_prefetch(copy_set_index(packet, own));
@@ -343,7 +424,11 @@ static __always_inline int flow_node(struct public_md *ctx, struct packet *packe
 		return current;
 	opening->packet = *packet;
 	opening->service = *service;
-	return flow_node_changing(own, current);
+	if (likely(!(service->extras & EXTRAS_CHOOSING)))
+		return flow_node_changing(own, current);
+	if (service->extras & GALE_EXTRA_PER_DATAGRAM)
+		return turn_choose(datagram_hash(packet));
+	return direct_note(flow_node_changing(own, direct_choose(own, current)));
 }
 
 #endif

@@ -7,6 +7,7 @@
 #include "flows/conntrack.h"
 #include "flows/inherited_port.h"
 #include "flows/least.h"
+#include "flows/persistence.h"
 #include "services/choice.h"
 #include "services/service.h"
 #include "flows/silence.h"
@@ -85,6 +86,12 @@ static __always_inline void flow_note_created(const struct packet *packet, const
 	}
 }
 
+/* Whether flow_apply_policy has a part in the new flows of a service. */
+static __always_inline int has_policy(const struct gale_service *service)
+{
+	return (service->flags & (GALE_SERVICE_LEAST | GALE_SERVICE_CLIENT_LIMITS)) | (service->extras & EXTRAS_CHOOSING);
+}
+
 enum syn_outlook {
 	SYN_HAS_NO_FLOW = 0,
 	SYN_MAY_HAVE_FLOW = 1,
@@ -100,7 +107,7 @@ static __always_inline int node_is_crowded(const struct flow_opening *opening, c
 	struct gale_node_ports *ports = node_ports_lookup(opening->node_index);
 	struct gale_node *node = node_lookup(opening->node_index);
 
-	if (opening->service.flags & (GALE_SERVICE_LEAST | GALE_SERVICE_CLIENT_LIMITS))
+	if (has_policy(&opening->service))
 		return 0;
 	if (!ports || !node || ports->crowded_port != service_port_at(&opening->service, node, port))
 		return 0;
@@ -303,14 +310,14 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 
 /*
  * Applies the policy of its service to the packet in opening, which is to open a flow. 0, or the reason to refuse it.
- * Reads opening->packet, service and moves, and args->key. With least_connections, writes opening->node_index and moves.
+ * Reads opening->packet, service and moves, and args->key. Unless the hash decides, writes opening->node_index and moves.
  */
 __attribute__((noinline)) int flow_apply_policy(void)
 {
 	struct flow_opening *opening = flow_opening();
 	struct gale_config *settings = config_lookup();
 	struct gale_service *service;
-	int reason, least;
+	int reason, chosen;
 
 	if (!opening || !settings)
 		return 0;
@@ -320,11 +327,21 @@ __attribute__((noinline)) int flow_apply_policy(void)
 		count_refused(service->service_id);
 		return reason;
 	}
-	if (!(service->flags & GALE_SERVICE_LEAST) || service->ring == GALE_RING_NONE || opening->moves)
+	opening->is_kept = 0;
+	if (service->ring == GALE_RING_NONE || opening->moves)
 		return 0;
-	least = least_choose(service->service_id, hash_flow(&opening->packet.key, service->hash, settings->hash_seed));
-	if (least >= 0)
-		open_at(opening, least, opening->packet.key.protocol == IPPROTO_UDP);
+	chosen = service->extras & GALE_EXTRA_PER_DATAGRAM ? key_node(&opening->packet.key) : client_recall(opening);
+	if (chosen < 0) {
+		if (service->flags & GALE_SERVICE_LEAST)
+			chosen = least_choose(service->service_id, hash_flow(&opening->packet.key, service->hash, settings->hash_seed));
+		else if (service->extras & GALE_EXTRA_TURNS)
+			chosen = turn_choose(0);
+		else if (service->extras & GALE_EXTRA_PERSISTENCE)
+			chosen = choose_node(&opening->packet, service, settings);
+		chosen = client_claim(opening, chosen);
+	}
+	if (chosen >= 0)
+		open_at(opening, chosen, opening->packet.key.protocol == IPPROTO_UDP);
 	return 0;
 }
 
@@ -338,6 +355,9 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
 	struct gale_config *settings = config_lookup();
 
 	if (!opening || !settings)
+		return -1;
+	/* Such a client waits for room at its node. */
+	if (opening->service.extras & GALE_EXTRA_PERSISTENCE && opening->is_kept && reason != GALE_DROP_UNRESOLVED)
 		return -1;
 	if (reason == GALE_DROP_NODE_FULL)
 		return ring_choose_free(opening->service.ring, hash_flow(&opening->packet.key, opening->service.hash, settings->hash_seed),
@@ -361,12 +381,14 @@ __attribute__((noinline)) int flow_open_global(void)
 		return GALE_DROP_NO_FLOW;
 	if (opening->half_open) {
 		result = flow_continue(&opening->packet, &opening->service, &opening->flow);
+		if (!result && !(opening->packet.tcp_flags & (TCP_SYN | TCP_RST)))
+			client_confirm(&opening->packet.key, &opening->service, opening->flow.node_index);
 		if (result >= 0)
 			return result;
 	}
 	if (!is_opening(&opening->packet))
 		return GALE_DROP_NO_FLOW;
-	if (unlikely(opening->service.flags & (GALE_SERVICE_LEAST | GALE_SERVICE_CLIENT_LIMITS))) {
+	if (unlikely(has_policy(&opening->service))) {
 		result = flow_apply_policy();
 		if (result)
 			return result;
@@ -385,7 +407,40 @@ __attribute__((noinline)) int flow_open_global(void)
 		count_refused(opening->service.service_id);
 	else
 		flow_note_created(&opening->packet, &opening->flow);
+	if (unlikely(opening->service.extras & GALE_EXTRA_PERSISTENCE) && !result)
+		client_follow(opening, opening->flow.node_index);
 	return result;
+}
+
+/*
+ * Chooses the node of the datagram in opening, for per_datagram. Without source NAT, a flow that was copied or opened without that key
+ * would keep the sender's port from the new one.
+ * Writes args->key, and what flow_find writes.
+ */
+__attribute__((noinline)) int datagram_choose(void)
+{
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+	int node_index;
+
+	if (!args || !opening || !settings)
+		return -1;
+	node_index = turn_choose(datagram_hash(&opening->packet));
+	if (node_index >= 0 && settings->flags & GALE_CONFIG_NO_SOURCE_NAT && flow_find(args, &opening->packet.key) >= 0)
+		flow_change(FLOW_DELETE, GALE_CAUSE_MOVED, 0);
+	return node_index;
+}
+
+static __always_inline void datagram_spread(struct packet *packet, const struct gale_service *service)
+{
+	struct flow_opening *opening = flow_opening();
+
+	if (!opening)
+		return;
+	opening->packet = *packet;
+	opening->service = *service;
+	key_set_node(&packet->key, datagram_choose());
 }
 
 /*

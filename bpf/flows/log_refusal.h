@@ -55,7 +55,7 @@ __attribute__((noinline)) int log_refusal_global(struct public_md *ctx, __u32 se
 
 static __always_inline void log_refusal(struct public_md *ctx, const struct gale_service *service, __u32 reason)
 {
-	if (unlikely(service->logs))
+	if (unlikely(service->extras & GALE_EXTRA_LOGS))
 		log_refusal_global(ctx, service->service_id, reason);
 }
 

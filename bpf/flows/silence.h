@@ -22,6 +22,7 @@ enum {
 	SILENCE_PAUSE_MS = 4000,   /* older SYNs say nothing about a node: clients repeat theirs after 1, 2 and 4 s */
 	SYN_REPEAT_MS = 500,	   /* clients repeat a SYN after 1 s. What comes sooner is a duplicate */
 	SYN_OTHER_REPLY_MS = 2000, /* the node has answered something else, and the repeated SYN may suit it */
+	SYN_PERSISTENT_MS = 2500,  /* one lost SYN does not take a client from its node */
 	SYN_NODES_MAX = 3,	   /* the client is told of the third refusal */
 	DEAD_MS = 900,		   /* L2 and L3: a node has not answered for so long, and */
 	DEAD_FLOWS = 4,		   /* at least about so many clients */
@@ -217,7 +218,7 @@ __attribute__((noinline)) int ring_choose_free(__u32 ring_number, __u32 hash, __
 
 /*
  * Returns where a repeated SYN goes that no node has answered, or -1 to leave it with its node. If that node answers others, the SYN or its
- * answer was lost. Then the SYN goes to no doubtful node, and with hash = "source" to no other node at all.
+ * answer was lost. Then the SYN goes to no doubtful node, and with hash = "source" or persistence to no other node at all.
  */
 static __always_inline int syn_successor(const struct packet *packet, const struct gale_service *service,
 					 const struct gale_config *settings, const struct gale_flow *flow, __u32 now_ms)
@@ -232,6 +233,8 @@ static __always_inline int syn_successor(const struct packet *packet, const stru
 		silence = silence_lookup(flow->node_index);
 		answers = silence && silence->answered_ms && (__s32)(silence->answered_ms - flow->created_ms) >= 0;
 		if (service->hash == GALE_HASH_SOURCE && answers)
+			return -1;
+		if (service->extras & GALE_EXTRA_PERSISTENCE && (answers || ms_since(flow->created_ms, now_ms) < SYN_PERSISTENT_MS))
 			return -1;
 	}
 	other = choose_other(&packet->key, service, settings, flow->node_index);

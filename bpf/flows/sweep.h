@@ -9,6 +9,7 @@
 
 #include "maps/atomic.h"
 #include "flows/conntrack.h"
+#include "flows/persistence.h"
 #include "services/service.h"
 
 enum {
@@ -43,6 +44,26 @@ static __always_inline void sweep_count(const struct gale_flow_slot *slot, __u32
 	state = limit_state(node_index, slot->state, slot_seen_ms(slot));
 	atomic_add(&limit->swept, connections_of(state));
 	tally_flow(node_index, slot_number, GALE_FLOW_NONE, state, TALLY_SWEPT);
+}
+
+/* Keeps the client of an open flow with its node. A copied flow counts too, because its replica may have failed. */
+__attribute__((noinline)) int sweep_keep_client(__u32 slot_number)
+{
+	struct flow_args *args = flow_args(FLOW_ARGS_SWEEP);
+	struct gale_flow_slot *slot = tally_slot(slot_number);
+	struct gale_service *service;
+	int is_one_way;
+
+	if (!args || !slot)
+		return 0;
+	is_one_way = slot->state == GALE_FLOW_UDP_ONE_WAY && slot->client_datagrams;
+	if (!slot->protocol || !(STATES_CONFIRMED >> slot->state & 1 || is_one_way))
+		return 0;
+	service = slot_service(slot, slot_number, args);
+	if (!service || !(service->extras & GALE_EXTRA_PERSISTENCE))
+		return 0;
+	return client_store(client_hash(&args->key, service), slot->node_index | CLIENT_CONFIRMED | (slot->copied ? CLIENT_QUIETLY : 0),
+			    CLIENT_UNKNOWN, service->persistence > CLIENT_SWEPT_TICKS ? service->persistence : CLIENT_SWEPT_TICKS);
 }
 
 /* Checks the flow in a slot. */
@@ -133,6 +154,8 @@ static __always_inline void sweep_next(void)
 	} else {
 		counts->next++;
 		sweep_slot(number << SLOT_BITS | index, SWEEP_OF_USER);
+		if (unlikely(settings->flags & GALE_CONFIG_PERSISTENCE) && index < GALE_FLOW_SLOTS)
+			sweep_keep_client(number << SLOT_BITS | index);
 	}
 	if (counts->next >> SLOT_BITS >= settings->flow_sets)
 		tally_end_pass();

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
- * L2 and L3, with direct server return. The ring alone determines the node of a new flow, so all replicas choose the same one, and the node
- * answers the client directly. Flows keep their node when the ring changes, also at another replica (flows/flow_nodes.h). Unknown flows
+ * L2 and L3, with direct server return. Usually the ring alone determines the node of a new flow, so all replicas choose the same one. The node answers the client directly. Flows keep their node when the ring changes, also at another replica (flows/flow_nodes.h). Unknown flows
  * follow the ring.
  */
 #ifndef GALELB_DSR_H
@@ -72,7 +71,7 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 			return refuse_client(ctx, packet, service, GALE_DROP_DEAD_MAN);
 	}
 	hash = hash_flow(&choosing->key, service->hash, settings->hash_seed);
-	if (unlikely(service->logs) && reason != GALE_FORWARDED_ICMP)
+	if (unlikely(service->extras & GALE_EXTRA_LOGS) && reason != GALE_FORWARDED_ICMP)
 		log_direct_begin(service->hash, hash);
 	node_index = flow_node(ctx, choosing, service, hash, stateless_choose(service, hash));
 	if (unlikely(node_index == NODE_IS_HOST))
@@ -88,7 +87,7 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 	/* Only the MAC address of an L2 packet determines its node. No tunnel leads to this machine. */
 	if (unlikely(!hop || (service->forwarding == GALE_FORWARD_L2 ? !next_hop_takes_l2(hop) : hop->is_local)))
 		return refuse_client(ctx, packet, service, GALE_DROP_UNRESOLVED);
-	if (unlikely(service->logs) && reason != GALE_FORWARDED_ICMP)
+	if (unlikely(service->extras & GALE_EXTRA_LOGS) && reason != GALE_FORWARDED_ICMP)
 		log_direct_packet(service->service_id, node_index);
 	if (service->forwarding == GALE_FORWARD_L3)
 		overhead = address_is_ipv4(&node->address) ? sizeof(struct iphdr) : sizeof(struct ipv6hdr);

@@ -30,6 +30,7 @@ enum gale_config_flag {
 	GALE_CONFIG_SHARED = 16384,	  /* nodes may be on the replicas' machines, and moving addresses are on no interface */
 	GALE_CONFIG_XDP_ATTACHED = 32768, /* gale_xdp_public has seen what gale_tc_public gets from outside */
 	GALE_CONFIG_RELEASED = 65536,	  /* some leases have GALE_LEASE_RELEASED */
+	GALE_CONFIG_PERSISTENCE = 131072, /* some services have GALE_EXTRA_PERSISTENCE */
 
 	GALE_CONFIG_ROUTES_V4 = 0x1000000,   /* answers to IPv4 clients follow client_routes */
 	GALE_CONFIG_ROUTES_ULA = 0x2000000,  /* so do those to fc00::/7 */

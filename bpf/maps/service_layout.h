@@ -27,6 +27,13 @@ enum gale_service_flag {
 	GALE_SERVICE_CONTROL_PORTS = 128, /* on an address that is not this host's own, so it gets control ports too */
 };
 
+enum gale_service_extra {
+	GALE_EXTRA_LOGS = 1,	     /* log_connections */
+	GALE_EXTRA_TURNS = 2,	     /* round_robin: new flows take the slots of the ring one after the other */
+	GALE_EXTRA_PERSISTENCE = 4,  /* clients stay with their node in client_nodes */
+	GALE_EXTRA_PER_DATAGRAM = 8, /* each datagram takes the next slot */
+};
+
 enum gale_node_flag {
 	GALE_NODE_VALID = 1,
 	GALE_NODE_REFUSE = 2,	/* the node was given up: the next packet of its flows is refused */
@@ -68,13 +75,15 @@ struct gale_range_key {
 /* Value of services. It is always replaced as a whole, so a packet sees the old value or the new one. */
 struct gale_service {
 	__u32 ring;	    /* index in the map rings, or GALE_RING_NONE */
-	__u32 zero[2];	    /* earlier releases had something here, and their pinned map is taken over */
+	__u32 persistence;  /* in units of 1,024 ms. This and the next two count only with extras: earlier releases had other data here */
+	__u16 first_id;	    /* of the service's addresses, which share turns and clients */
+	__u16 client_bits;  /* so many of the 128 bits of an address identify a client */
 	__u16 service_id;   /* index of its counters and its policy */
 	__be16 target_port; /* for all nodes with GALE_SERVICE_TARGET_PORT, otherwise for nodes without a port of their own */
 	__u8 forwarding;    /* enum gale_forwarding */
 	__u8 hash;	    /* enum gale_hash */
 	__u8 flags;	    /* enum gale_service_flag */
-	__u8 logs;	    /* 1: log_connections */
+	__u8 extras;	    /* enum gale_service_extra */
 };
 
 /*

@@ -43,11 +43,11 @@ static __always_inline int choose_node(const struct packet *packet, const struct
 	return ring_choose(service->ring, hash_flow(&packet->key, service->hash, settings->hash_seed), packet->traits & PACKET_IPV6);
 }
 
-/* Whether the ring no longer gives a client's packet to a node. With least_connections, each node of the ring may have it. */
+/* Whether the ring no longer gives a client's packet to a node. If no hash has chosen it, each node of the ring may have it. */
 static __always_inline int ring_has_moved(const struct packet *packet, const struct gale_service *service,
 					  const struct gale_config *settings, __u32 node_index)
 {
-	if (unlikely(service->flags & GALE_SERVICE_LEAST))
+	if (unlikely(service->flags & GALE_SERVICE_LEAST || service->extras & EXTRAS_CHOOSING))
 		return service->ring == GALE_RING_NONE || ring_lacks(service->ring, node_index);
 	return choose_node(packet, service, settings) != node_index;
 }

@@ -9,6 +9,9 @@
 #include "maps/maps.h"
 #include "packets/packet.h"
 
+/* With these, a hash does not decide about the node. */
+enum { EXTRAS_CHOOSING = GALE_EXTRA_TURNS | GALE_EXTRA_PERSISTENCE | GALE_EXTRA_PER_DATAGRAM };
+
 /* Multiplying by an odd constant carries every bit upward; the shift brings the high half down again. */
 static __always_inline __u64 hash_word(__u64 h, __u64 word)
 {

@@ -61,8 +61,10 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
 			flow_give_up(flow);
 		return GALE_DROP_NODE_REFUSED;
 	}
-	if (packet->tcp_flags & (TCP_FIN | TCP_RST))
+	if (packet->tcp_flags & (TCP_FIN | TCP_RST)) {
 		flow_track_close(flow, packet->tcp_flags);
+		client_confirm(&packet->key, service, flow->node_index);
+	}
 	/* The node's answer to such a SYN reopens the flow. */
 	return flow->state == GALE_FLOW_CLOSED && is_syn(packet) ? client_refusal(service) : 0;
 }
@@ -200,6 +202,8 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 	int slot = -1, outlook, confirmed, refused, reason = 0;
 	struct gale_node *node;
 
+	if (unlikely(service->extras & GALE_EXTRA_PER_DATAGRAM))
+		datagram_spread(packet, service);
 	args->key = packet->key;
 	outlook = likely(!is_syn(packet)) ? SYN_MAY_HAVE_FLOW : syn_outlook(packet, service);
 	if (outlook == SYN_MAY_HAVE_FLOW)

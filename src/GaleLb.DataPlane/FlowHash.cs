@@ -43,6 +43,14 @@ public static class FlowHash
         return (uint)(Take(hash, 0) >> 32);
     }
 
+    /// <summary>As client_hash in bpf/flows/persistence.h.</summary>
+    internal static ulong OfClient(IPAddress client, int bits, ushort firstId, uint seed)
+    {
+        UInt128 address = BinaryPrimitives.ReadUInt128BigEndian(client.MapToIPv6().GetAddressBytes());
+        ulong high = (ulong)(address >> (128 - Math.Min(bits, 64))), low = bits > 64 ? (ulong)address >> (128 - bits) : 0;
+        return Take(Take(Take(Take(seed, high), low), ((ulong)bits << 16) | firstId), 0);
+    }
+
     private static ulong Take(ulong hash, IPAddress address)
     {
         Span<byte> bytes = stackalloc byte[16];

@@ -119,6 +119,9 @@ public interface IDataPlane : IDisposable
     /// <summary>Copies L2 and L3 flows from and to other replicas; null if this replica forwards nothing.</summary>
     Copies.IDirectCopier? DirectCopier => null;
 
+    /// <summary>Returns what persistence remembers of a client; null for nothing.</summary>
+    Copies.KeptClient? FindClient(string service, System.Net.IPAddress client) => null;
+
     /// <summary>
     /// Runs the packet programs on a generated packet and returns their decision. Changes nothing. Returns null if no programs are loaded.
     /// </summary>

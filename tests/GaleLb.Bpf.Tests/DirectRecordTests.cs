@@ -48,10 +48,10 @@ public sealed class DirectRecordTests(PacketRig rig) : IClassFixture<PacketRig>
     public void Connection_OlderThanTheSetting_HasARecordButAStraySegmentHasNone()
     {
         using RecordRig log = new(rig, ForwardingMode.L2);
-        log.ChangeServices(service => service with { Logs = 0 });
+        log.ChangeServices(service => service with { Extras = GaleServiceExtra.None });
         log.Play("SA");
         log.Play("SAF", 2);
-        log.ChangeServices(service => service with { Logs = 1 });
+        log.ChangeServices(service => service with { Extras = GaleServiceExtra.Logs });
         log.Play("FF");
         log.Play("A", 3);
         log.Advance(BeyondTimeouts);

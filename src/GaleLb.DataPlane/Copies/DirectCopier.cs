@@ -31,6 +31,9 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
     private readonly long _begun = time.GetTimestamp();
     private long _tcpAged = time.GetTimestamp(), _udpAged = time.GetTimestamp();
     private DirectMaps? _maps;
+
+    /// <summary>Null until a service has persistence, or another replica sends a client.</summary>
+    private ClientTable? _clients;
     private int _nextMark;
     private bool _disposed;
 
@@ -53,8 +56,15 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
     }
 
     /// <summary>Sets <see cref="IsInUse"/>. Called by one thread at a time, before the kernel gets the services.</summary>
-    public void Use(bool isInUse)
+    public void Use(bool hasDirectFlows, bool hasPersistence = false)
     {
+        if (hasPersistence)
+        {
+            lock (_gate)
+                OpenClients();
+        }
+
+        bool isInUse = hasDirectFlows || hasPersistence;
         if (isInUse == IsInUse)
             return;
         lock (_gate)
@@ -74,6 +84,7 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
             int first = _nextMark, limit = found.Count + ChangesMax;
             ReadMarks(first, DirectFlow.Sets, limit, found);
             ReadMarks(0, first, limit, found);
+            _clients?.ReadChanged(Now, found.Count + ChangesMax, found);
         }
     }
 
@@ -84,6 +95,8 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
         lock (_gate)
         {
             uint now = Now;
+            const int share = DirectFlow.Sets / ClientTable.Sets;
+            _clients?.ReadSets(first / share, (first + count) / share, found);
             for (int set = first; set < first + count; set++)
             {
                 if (Maps.Own(set).ContainsAnyExcept(0ul))
@@ -103,8 +116,19 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
         {
             uint now = Now;
             foreach (DirectFlow flow in flows)
-                Insert(flow, now);
+            {
+                if (flow.Set < DirectFlow.Sets)
+                    Insert(flow, now);
+                else
+                    OpenClients().Insert(flow);
+            }
         }
+    }
+
+    public KeptClient? FindClient(ulong hash)
+    {
+        lock (_gate)
+            return _clients?.Find(hash);
     }
 
     /// <summary>Whether the flow with this hash has only a copy here, because another replica has reported it.</summary>
@@ -122,6 +146,7 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
         {
             Expire(0, tcpTimeout, ref _tcpAged);
             Expire(DirectMaps.TcpSets, udpTimeout, ref _udpAged);
+            _clients?.Expire();
         }
     }
 
@@ -130,8 +155,15 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
         lock (_gate)
         {
             _maps?.Dispose();
-            (_maps, _disposed) = (null, true);
+            _clients?.Dispose();
+            (_maps, _clients, _disposed) = (null, null, true);
         }
+    }
+
+    private ClientTable OpenClients()
+    {
+        ObjectDisposedException.ThrowIf(_disposed, this);
+        return _clients ??= new ClientTable(map(ClientTable.Map), time);
     }
 
     private static ulong CopyOf(ulong own) => (own & ~Spoke) | Rounds | ((own & State) == Ending ? Closed : 0);

@@ -5,7 +5,7 @@ namespace GaleLb.DataPlane.Copies;
 /// <summary>The encoding of L2 and L3 flows between replicas (docs/internals/wire-format.md).</summary>
 public static class DirectFlowCodec
 {
-    private const int Size = 16;
+    private const int Size = 16, Sets = DirectFlow.Sets + ClientTable.Sets;
     private const uint CopyFlag = 1u << 31, UnknownAge = uint.MaxValue;
 
     public static byte[] Encode(ReadOnlySpan<DirectFlow> flows, uint now)
@@ -33,8 +33,8 @@ public static class DirectFlowCodec
         {
             uint place = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]), age = BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]);
             int set = (int)(place & ~CopyFlag);
-            if (set >= DirectFlow.Sets)
-                throw new InvalidDataException($"bucket {set} of an L2 or L3 flow; expected one of {DirectFlow.Sets}");
+            if (set >= Sets)
+                throw new InvalidDataException($"bucket {set} of an L2 or L3 flow; expected one of {Sets}");
             uint changedAt = age == UnknownAge ? 0 : Math.Max(1, unchecked(sentAt - age));
             flow = new DirectFlow(set, BinaryPrimitives.ReadUInt64LittleEndian(bytes), changedAt, (place & CopyFlag) != 0);
             bytes = bytes[Size..];

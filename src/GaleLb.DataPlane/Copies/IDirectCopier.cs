@@ -6,7 +6,7 @@ namespace GaleLb.DataPlane.Copies;
 /// </summary>
 public interface IDirectCopier
 {
-    /// <summary>Whether this replica has an L2 or L3 service.</summary>
+    /// <summary>Whether this replica has an L2 or L3 service, or one with persistence, whose clients travel in the same way.</summary>
     bool IsInUse { get; }
 
     /// <summary>Whether the other replicas report the connections that move to them.</summary>

@@ -3,12 +3,13 @@ using System.Net;
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
+using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Kernel;
 
-/// <content>The open connections of L2 and L3.</content>
+/// <content>The open connections of L2 and L3, and the clients of services with persistence.</content>
 public sealed partial class KernelDataPlane
 {
     private readonly DirectConnections _direct;
@@ -32,6 +33,20 @@ public sealed partial class KernelDataPlane
 
         using (memory)
             return _direct.Count(WordsOf(memory), table.Nodes);
+    }
+
+    public KeptClient? FindClient(string service, IPAddress client)
+    {
+        ForwardingTable? table = Volatile.Read(ref _table);
+        return table?.Services.FirstOrDefault(row => row.Name == service) is { Persistence: { } persistence } first
+            ? _directCopier.FindClient(FlowHash.OfClient(client, persistence.BitsOf(client.AddressFamily), first.Id.Value, table.HashSeed))
+            : null;
+    }
+
+    private void UseDirectCopier(bool hasDirectFlows, bool hasPersistence)
+    {
+        _directCopier.Use(hasDirectFlows, hasPersistence);
+        _programs.Maps.SetFlag(GaleConfigFlag.Persistence, hasPersistence);
     }
 
     private static bool IsDirect(ServiceRow row) => row is { Forwarding: not ForwardingMode.L4, Protocol: Protocol.Tcp };

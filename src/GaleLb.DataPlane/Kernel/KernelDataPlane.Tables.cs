@@ -62,7 +62,7 @@ public sealed partial class KernelDataPlane
             int limits = WriteLimits(next);
             int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
             UpdateReplicas(next);
-            _directCopier.Use(next.Services.Any(row => row.Forwarding != ForwardingMode.L4));
+            UseDirectCopier(next.Services.Any(s => s.Forwarding != ForwardingMode.L4), next.Services.Any(s => s.Persistence is not null));
             bound = bound with { MovingSources = _options.CopyFlows ? _options.SourceAddresses : [] };
             _records.Follow(next, bound);
             Execute(plan, next);

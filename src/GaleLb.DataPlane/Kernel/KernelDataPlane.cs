@@ -200,7 +200,9 @@ public sealed partial class KernelDataPlane : IDataPlane
         _directCopier = new(MapPinned, options.Timeouts.Established, options.Timeouts.Udp, time) { HasSpoken = _direct.HasSpoken };
         rollback.OnFailure(_directCopier.Dispose);
         _records = OpenRecords(rollback);
-        _directCopier.Use(_image.Services.Values.Any(service => service.Forwarding != ForwardingMode.L4));
+        UseDirectCopier(
+            _image.Services.Values.Any(service => service.Forwarding != ForwardingMode.L4),
+            _image.Services.Values.Any(service => service.Extras.HasFlag(GaleServiceExtra.Persistence)));
         _sweeper = new FlowSweeper(
             _programs.Sweep, maps.Sweep, maps.Limits, () => CounterReader.ReadPackets(maps, GaleReason.ForwardedL4), config.FlowSets, time,
             ReleaseRings, ForgetRemoved, datagrams.Expire, FollowDirectConnections, _directCopier.Expire, _records.Expire);

@@ -536,6 +536,12 @@ public partial record struct GaleService
 {
     /// <summary>index in the map rings, or GALE_RING_NONE</summary>
     [FieldOffset(0)] public uint Ring;
+    /// <summary>in units of 1,024 ms. This and the next two count only with extras: earlier releases had other data here</summary>
+    [FieldOffset(4)] public uint Persistence;
+    /// <summary>of the service's addresses, which share turns and clients</summary>
+    [FieldOffset(8)] public ushort FirstId;
+    /// <summary>so many of the 128 bits of an address identify a client</summary>
+    [FieldOffset(10)] public ushort ClientBits;
     /// <summary>index of its counters and its policy</summary>
     [FieldOffset(12)] public ushort ServiceId;
     /// <summary>for all nodes with GALE_SERVICE_TARGET_PORT, otherwise for nodes without a port of their own</summary>
@@ -543,8 +549,7 @@ public partial record struct GaleService
     [FieldOffset(16)] public ForwardingMode Forwarding;
     [FieldOffset(17)] public HashPolicy Hash;
     [FieldOffset(18)] public GaleServiceFlag Flags;
-    /// <summary>1: log_connections</summary>
-    [FieldOffset(19)] public byte Logs;
+    [FieldOffset(19)] public GaleServiceExtra Extras;
 }
 
 /// <summary>Key of services (HASH). A range of ports has one entry, with its first port and range = 1. An entry with protocol ICMP (1) or ICMPv6 (58) and port 0 means that the address belongs to a service.</summary>
@@ -792,6 +797,8 @@ public enum GaleConfigFlag : uint
     XdpAttached = 32768,
     /// <summary>some leases have GALE_LEASE_RELEASED</summary>
     Released = 65536,
+    /// <summary>some services have GALE_EXTRA_PERSISTENCE</summary>
+    Persistence = 131072,
     /// <summary>answers to IPv4 clients follow client_routes</summary>
     RoutesV4 = 16777216,
     /// <summary>so do those to fc00::/7</summary>
@@ -1118,6 +1125,20 @@ public static class GaleRouteLimit
     public const int ViewSources = 0;
     /// <summary>of service addresses that have no such entry</summary>
     public const int ViewCommon = 1;
+}
+
+[Flags]
+public enum GaleServiceExtra : byte
+{
+    None = 0,
+    /// <summary>log_connections</summary>
+    Logs = 1,
+    /// <summary>round_robin: new flows take the slots of the ring one after the other</summary>
+    Turns = 2,
+    /// <summary>clients stay with their node in client_nodes</summary>
+    Persistence = 4,
+    /// <summary>each datagram takes the next slot</summary>
+    PerDatagram = 8,
 }
 
 [Flags]

@@ -230,8 +230,10 @@ public static class Planner
         [.. ServiceKeys.Of(table, binding, (_, _) => default).Warnings, .. new ServicePolicies(table).Warnings];
 
     private static ServiceKeys WantedServices(
-        ForwardingTable table, LocalBinding binding, SecondRings seconds, Dictionary<RingId, RingSlot> slots) =>
-        ServiceKeys.Of(table, binding, (row, family) => new GaleService
+        ForwardingTable table, LocalBinding binding, SecondRings seconds, Dictionary<RingId, RingSlot> slots)
+    {
+        ILookup<string, ushort> ids = table.Services.Where(row => row.HasOwnChoice).ToLookup(row => row.Name, row => row.Id.Value);
+        return ServiceKeys.Of(table, binding, (row, family) => new GaleService
         {
             Ring = RingSlotOf(row, seconds.Of(row, family), slots),
             ServiceId = row.Id.Value,
@@ -239,8 +241,13 @@ public static class Planner
             Forwarding = row.Forwarding,
             Hash = row.Hash,
             Flags = FlagsOf(row),
-            Logs = row.LogConnections ? (byte)1 : (byte)0,
+            Extras = (row.LogConnections ? GaleServiceExtra.Logs : 0) | (row.RoundRobin ? GaleServiceExtra.Turns : 0)
+                | (row.Persistence is null ? 0 : GaleServiceExtra.Persistence) | (row.PerDatagram ? GaleServiceExtra.PerDatagram : 0),
+            FirstId = ids[row.Name].FirstOrDefault(),
+            Persistence = Copies.ClientTable.TicksOf(row.Persistence),
+            ClientBits = row.Persistence?.BitsOf(family) ?? 0,
         });
+    }
 
     private static uint RingSlotOf(ServiceRow row, RingId? id, Dictionary<RingId, RingSlot> slots)
     {

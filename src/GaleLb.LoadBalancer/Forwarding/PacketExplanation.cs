@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
+using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
@@ -40,7 +41,7 @@ internal sealed record PacketExplanation(
             + (verdict == "forward" && node is not null ? $", to {node.Name}." : ".");
         if (verdict == Verdict && (verdict != "forward" || node == Node))
             return this with { Why = Why.Add(asked) };
-        if (verdict == Verdict && !KnownFlow && service is { LeastConnections: true })
+        if (verdict == Verdict && !KnownFlow && service is { HasOwnChoice: true })
             return this with { Node = node, NodePort = port, Why = Why.Add(asked) };
         if (decision.Reason is "drop_client_connections" or "drop_client_rate" && service?.ClientLimits is { } limits)
         {
@@ -70,6 +71,19 @@ internal sealed record PacketExplanation(
         return new PacketExplanation(
             verdict, service?.Name, verdict == "forward" ? node : null, verdict == "forward" ? port : null, Slot: null, KnownFlow,
             [asked, $"The cluster state gives another result. It may have just changed{full}:", .. Why]);
+    }
+
+    /// <summary>Adds the client's entry, if the service has persistence.</summary>
+    public PacketExplanation WithClient(ForwardingTable table, Func<string, KeptClient?> find)
+    {
+        if (table.Services.FirstOrDefault(row => row.Name == Service) is not { Persistence: not null } service)
+            return this;
+        if (find(service.Name) is not { } kept)
+            return this with { Why = Why.Add("Persistence: this replica has no entry for the client.") };
+        string node = table.Nodes.FirstOrDefault(row => row.Index == kept.Node)?.Name ?? "a removed node";
+        string entry = $"Persistence: the client has an {(kept.IsConfirmed ? "entry" : "unconfirmed entry")} for {node}, with "
+            + $"{kept.Left.TotalSeconds:F0} s left. It overrides the scheduler while that node takes new connections.";
+        return this with { Why = Why.Add(entry), Slot = null };
     }
 
     /// <param name="self">This replica's public addresses, for services without an address.</param>
@@ -176,6 +190,12 @@ internal sealed record PacketExplanation(
             why.Add(
                 "The scheduler is least_connections: the node with the fewest connections through this replica for its weight gets the "
                 + "packet. So the choice depends on the moment and on the replica.");
+            return Result("forward", found);
+        }
+        if (found.RoundRobin || found.PerDatagram)
+        {
+            string unit = found.PerDatagram ? "datagram (per_datagram)" : "new connection (round_robin)";
+            why.Add($"Each {unit} takes the next slot of the ring. So the choice depends on the moment and on the replica.");
             return Result("forward", found);
         }
         string hashed = found.Hash == HashPolicy.Source ? "source address" : "addresses and ports";

@@ -88,7 +88,8 @@ internal sealed class PacketApi(
     {
         TableView view = tables.View;
         FlowRow? flow = dataPlane.FindFlow(protocol, source, destination);
-        PacketExplanation model = Trace(view.Table, flow, dataPlane.Status.NextHops, source, destination, protocol);
+        PacketExplanation model = Trace(view.Table, flow, dataPlane.Status.NextHops, source, destination, protocol)
+            .WithClient(view.Table, service => dataPlane.FindClient(service, source.Address));
         PacketDecision? decision;
         try
         {

@@ -18,7 +18,7 @@ internal sealed class RecordRig : IDisposable
     {
         _rig = rig;
         World.SetUp(rig, 2, _ => 0, forwarding: forwarding);
-        ChangeServices(service => service with { Logs = 1 });
+        ChangeServices(service => service with { Extras = GaleServiceExtra.Logs });
         using (BpfMappedArray state = rig.Map("log_state").MapMemory())
             state.Bytes.Clear();
         IEnumerable<ServiceRow> services =

@@ -17,7 +17,7 @@ public sealed class DirectFlowCodecTests
 
     [Theory]
     [InlineData("00", "1 bytes of L2 and L3 flows; expected a multiple of 16")]
-    [InlineData("01C00000000000000000020000000000", "bucket 131072 of an L2 or L3 flow; expected one of 131072")]
+    [InlineData("01C00000000000000000030000000000", "bucket 196608 of an L2 or L3 flow; expected one of 196608")]
     public void Decode_MalformedBytes_SaysWhy(string bytes, string reason) =>
         FluentActions.Invoking(() => DirectFlowCodec.Decode(Convert.FromHexString(bytes), 1))
             .Should().Throw<InvalidDataException>().WithMessage(reason);

@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Planning;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
@@ -34,6 +35,17 @@ public sealed class SecondRingsTests
         image.Services.Should().HaveCount(2).And.AllSatisfy(service => image.Rings[new((int)service.Value.Ring)]
             .SequenceEqual(Tables.Ring(1, service.Key.Address.IsIPv4 ? [1, 2, 3] : ofSix).Slots).Should().BeTrue());
         Planner.Plan(image, table, Self, 0, 0).Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Plan_Persistence_HasThePrefixOfEachVersion()
+    {
+        ServiceRow row = Tables.Service(7, null, 80, 1) with { RoundRobin = true, Persistence = new(60_000, 24, 64) };
+        const GaleServiceExtra extras = GaleServiceExtra.Turns | GaleServiceExtra.Persistence;
+
+        Planner.Plan(new(), Tables.Of(1, [row], [Tables.Ring(1, 1, 3)], Nodes), Self, 0, 0).OfType<WriteService>()
+            .Select(s => $"{s.Key.Address.IsIPv4} {s.Value.ClientBits} {s.Value.Persistence} {s.Value.FirstId} {s.Value.Extras}")
+            .Should().BeEquivalentTo($"True 120 60 7 {extras}", $"False 64 60 7 {extras}");
     }
 
     [Fact]

@@ -56,6 +56,17 @@ public sealed class PacketExplanationTests
     }
 
     [Fact]
+    public void WithClient_ServiceWithPersistence_ShowsTheEntryOrItsAbsence()
+    {
+        ForwardingTable table = Table() with { Services = [Table().Services[0] with { RoundRobin = true, Persistence = new(60_000) }] };
+
+        Trace(table).WithClient(table, _ => new(Second.Index, TimeSpan.FromSeconds(42), IsConfirmed: true)).Why
+            .Should().ContainMatch("*an entry for node-2, with 42 s left*").And.ContainMatch("*round_robin*");
+        Trace(table).WithClient(table, _ => null).Why[^1].Should().Contain("no entry");
+        Trace(Table()).WithClient(Table(), _ => null).Why.Should().NotContainMatch("Persistence*");
+    }
+
+    [Fact]
     public void AsDecided_LeastConnections_NamesTheKernelsNodeAndSaysThatItMayChange()
     {
         ForwardingTable table = Table() with { Services = [Table().Services[0] with { LeastConnections = true }] };
