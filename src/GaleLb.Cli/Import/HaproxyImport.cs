@@ -250,7 +250,10 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
         HaproxyLine? balance = back.Last("balance");
         switch (balance?.Words[1].Split('(')[0])
         {
-            case null or "roundrobin" or "static-rr" or "random":
+            case null or "roundrobin" or "static-rr":
+                service = service with { Definition = service.Definition with { Scheduler = Scheduler.RoundRobin } };
+                break;
+            case "random":
                 break;
             case "leastconn":
                 service = service with { Definition = service.Definition with { Scheduler = Scheduler.LeastConnections } };
@@ -274,7 +277,7 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
         }
 
         foreach (HaproxyLine stick in back.Lines.Where(line => line.Words[0] == "stick"))
-            service = Stick(stick, service);
+            service = Stick(stick, back, service);
         if (servers.FirstOrDefault(server => server.Value("on-marked-up") is not null) is not { } returning
             || service.Definition.Scheduler == Scheduler.First || !servers.Any(server => server.Imported.IsBackup))
         {
@@ -303,18 +306,21 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
             .OrderBy(server => server.Item.IsBackup && !usesAllBackups ? 0 : ids[server.Index]).Select(server => server.Item)];
     }
 
-    private ImportedService Stick(HaproxyLine stick, ImportedService service)
+    private ImportedService Stick(HaproxyLine stick, HaproxySection back, ImportedService service)
     {
         switch (stick.Words is [.. var rule, "table", _] ? rule : stick.Words)
         {
-            case [_, "on" or "match" or "store-request", "src"]:
-                setup.Note(stick.At, $"stick on src: {IpvsScheduling.HashIsNoTable}");
-                return BySource(service);
+            case [_, "on" or "match" or "store-request", var key] when key.Split(',', '(', ')') is ["src"] or ["src", "ipmask", .., ""]:
+                HaproxyLine? table = stick.Words is [.., "table", var name] ? _servers.FindTable(name) : back.Last("stick-table");
+                string? expire = table?.Words.SkipWhile(word => word != "expire").ElementAtOrDefault(1);
+                TimeSpan? time = ImportText.Parse("expire", expire, text => ImportText.Time(text, "ms"), (table ?? stick).At, setup);
+                string[] masks = [.. key.Split(',', '(', ')').Skip(2).SkipLast(1)];
+                return service.Persist(time is { Ticks: > 0 } given ? given : TimeSpan.MaxValue, masks, stick.At, setup);
             case [_, "on" or "match" or "store-request", var key] when key is "dst" or "dst_port" or "be_id" or "fe_id" or "always_true"
                 || key.Split('(')[0] is "int" or "str" or "bool":
                 return OneAtATime(service, failback: false, stick.At);
             default:
-                setup.Note(stick.At, "stick: GaleLB has no such table, so clients do not return to their server; hash = \"source\" keeps "
+                setup.Note(stick.At, "stick: GaleLB has no such table, so clients do not return to their server; persistence keeps "
                     + "them by address");
                 return service;
         }

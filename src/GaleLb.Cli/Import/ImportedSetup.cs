@@ -54,6 +54,28 @@ internal sealed record ImportedService(SourceLine At, ServiceDefinition Definiti
     /// <summary>Returns a TCP service that has neither address nor port yet.</summary>
     public static ServiceDefinition Named(string name) => new(name, [], 0, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 0);
 
+    /// <param name="masks">For IPv4 and then IPv6, each as a netmask or a length; null for whole addresses.</param>
+    public ImportedService Persist(TimeSpan time, string?[] masks, SourceLine at, ImportedSetup setup)
+    {
+        if (time.TotalMilliseconds > Persistence.TimeMsMax)
+            setup.Note(at, "GaleLB forgets a client after at most 7 days without a connection");
+        if (Servers.Any(server => server.IsBackup))
+            setup.Note(at, "clients of a backup server leave it when another server returns");
+        long timeMs = (long)Math.Clamp(time.TotalMilliseconds, Persistence.TimeMsMin, Persistence.TimeMsMax);
+        return this with { Definition = Definition with { Persistence = new(timeMs, Length(0, 32), Math.Max((byte)1, Length(1, 128))) } };
+
+        byte Length(int n, byte bits) =>
+            (byte)(ImportText.Parse("mask", masks.ElementAtOrDefault(n), m => Read(m, bits), at, setup) ?? bits);
+
+        static int? Read(string mask, int bits)
+        {
+            int? length = ImportText.Number(mask) ?? (IPAddress.TryParse(mask, out IPAddress? ones) ? CountOnes(ones) : null);
+            return length <= bits ? length : null;
+        }
+
+        static int CountOnes(IPAddress mask) => mask.GetAddressBytes().Sum(part => byte.PopCount(part));
+    }
+
     /// <summary>Returns the service at these addresses and ports.</summary>
     public ImportedService On(SourceLine at, IEnumerable<IPAddress> addresses, ushort first, ushort last) => this with
     {

@@ -7,9 +7,6 @@ namespace GaleLb.Cli.Import;
 /// <summary>Converts the settings of IPVS, which keepalived and ipvsadm share.</summary>
 internal static class IpvsScheduling
 {
-    public const string HashIsNoTable =
-        "GaleLB keeps a client with its server by a hash, not by a table, so some clients move when a server comes or goes";
-
     /// <summary>The time for which IPVS keeps a UDP flow by default. That of GaleLB is shorter.</summary>
     public static readonly TimeSpan UdpTimeout = TimeSpan.FromMinutes(5);
 
@@ -30,7 +27,7 @@ internal static class IpvsScheduling
         switch (scheduler)
         {
             case "rr" or "wrr":
-                return service;
+                return service with { Definition = definition with { Scheduler = Scheduler.RoundRobin } };
             case "sh" or "mh":
                 return hashesPort ? service : service with { Definition = definition with { Hash = HashPolicy.Source } };
             case "lc" or "wlc" or "sed" or "nq" or "twos" when definition.Forwarding != ForwardingMode.L4:
@@ -53,13 +50,12 @@ internal static class IpvsScheduling
         }
     }
 
-    /// <summary>Keeps clients with their server, as persistence does.</summary>
-    public static ImportedService Persist(ImportedService service, string? mask, SourceLine at, ImportedSetup setup)
+    /// <param name="seconds">Empty for the default of IPVS.</param>
+    /// <param name="mask">A netmask for IPv4, or the length of a prefix for IPv6.</param>
+    public static ImportedService Persist(ImportedService service, string seconds, string? mask, SourceLine at, ImportedSetup setup)
     {
-        setup.Note(at, $"persistence: {HashIsNoTable}");
-        if (mask is not null and not ("255.255.255.255" or "128"))
-            setup.Note(at, $"persistence for networks ({mask}): GaleLB keeps each client address with its server, not whole networks");
-        return service with { Definition = service.Definition with { Hash = HashPolicy.Source, Scheduler = Scheduler.Maglev } };
+        TimeSpan? time = seconds.Length == 0 ? null : ImportText.Parse("persistence", seconds, s => ImportText.Time(s, "s"), at, setup);
+        return service.Persist(time ?? TimeSpan.FromMinutes(6), ImportText.Number(mask) is null ? [mask] : [null, mask], at, setup);
     }
 
     public static void NoteTunnel(string type, SourceLine at, ImportedSetup setup)

@@ -32,9 +32,8 @@ internal static class IpvsadmImport
     private static readonly Vocabulary Options = new Vocabulary()
         .Harmless("""
             --tcp-service --udp-service --scheduler --netmask --real-server --weight --u-threshold --sched-flags --persistent --gatewaying
-            --ipip --masquerading --tun-* -6 --ipv6 -n
+            --ipip --masquerading --tun-* --ops -6 --ipv6 -n
             """)
-        .Noted("--ops", "GaleLB sends all packets of a UDP flow to one node")
         .Noted("--pe", "GaleLB does not read SIP, so it keeps a client with its node by its address")
         .Noted("--l-threshold", "a node gets connections again as soon as it is below its limit");
 
@@ -116,12 +115,15 @@ internal static class IpvsadmImport
         {
             Protocol = isUdp ? Protocol.Udp : Protocol.Tcp,
             Forwarding = servers.Count > 0 ? servers[0].Forwarding : ForwardingMode.L2,
+            PerDatagram = line["--ops"] is not null,
             IdleTimeoutMs = isUdp ? (long)IpvsScheduling.UdpTimeout.TotalMilliseconds : 0,
         };
         ImportedService service = IpvsScheduling.Apply(
             new ImportedService(line.At, definition, [.. servers.Select(server => Server(server, setup))]), line["--scheduler"] ?? "wlc",
             (line["--sched-flags"] ?? "").Split(',').Any(flag => flag is "sh-port" or "mh-port" or "flag-2"), line.At, setup);
-        return line["--persistent"] is null or "0" ? service : IpvsScheduling.Persist(service, line["--netmask"], line.At, setup);
+        return line["--persistent"] is { } seconds and not "0"
+            ? IpvsScheduling.Persist(service, seconds, line["--netmask"], line.At, setup)
+            : service;
     }
 
     private static ImportedServer Server(Line line, ImportedSetup setup)

@@ -171,6 +171,7 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
         {
             Protocol = protocol == "udp" ? Protocol.Udp : Protocol.Tcp,
             Forwarding = forwarding,
+            PerDatagram = own.Find("ops") is not null,
             FlowGraceMs = KeepsConnections(own, reals) ? ServiceDefinition.Forever : 0,
             IdleTimeoutMs = idle > TimeSpan.Zero ? ImportText.IdleTimeout(idle, (timeout ?? server).At, setup) : 0,
         };
@@ -188,7 +189,8 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
             new ImportedService(server.At, definition, servers), scheduler?.Words.ElementAtOrDefault(1) ?? "wlc",
             own.Find("sh-port", "mh-port", "flag-2") is not null, (scheduler ?? server).At, setup);
         return own.Find("persistence_timeout") is { Words: not [_, "0"] } persistence
-            ? IpvsScheduling.Persist(service, own.Value("persistence_granularity"), persistence.At, setup)
+            ? IpvsScheduling.Persist(
+                service, persistence.Words.ElementAtOrDefault(1) ?? "", own.Value("persistence_granularity"), persistence.At, setup)
             : service;
     }
 

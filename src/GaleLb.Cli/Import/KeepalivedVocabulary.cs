@@ -70,9 +70,8 @@ internal static class KeepalivedVocabulary
         .Harmless($"""
             {OfChecks} ha_suspend hysteresis inhibit_on_failure ip_family lb_algo lb_kind lvs_method lvs_sched nat_mask omega flag-1 flag-2
             mh-fallback mh-port sh-fallback sh-port persistence_granularity persistence_timeout protocol real_server smtp_alert snmp_name
-            sorry_server sorry_server_inhibit sorry_server_lvs_method
+            sorry_server sorry_server_inhibit sorry_server_lvs_method ops
             """)
-        .Noted("ops", "GaleLB sends all packets of a UDP flow to one node")
         .Noted("persistence_engine", "GaleLB does not read SIP, so it keeps a client with its node by its address")
         .Noted("quorum", "GaleLB uses the servers that are left, however few; min_nodes lets backup nodes help them")
         .Noted("quorum_up quorum_down", NoScripts);

@@ -21,11 +21,10 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
             access_log allow deny error_log geo geoip_* limit_conn limit_conn_log_level limit_conn_zone listen log_format map map_hash_*
             match open_log_file_cache preread_* proxy_buffer_size proxy_connect_timeout proxy_next_upstream* proxy_pass proxy_protocol
             proxy_protocol_timeout proxy_ssl proxy_ssl_* proxy_timeout resolver resolver_timeout server set split_clients
-            ssl_* status_zone tcp_nodelay upstream variables_hash_* proxy_half_close
+            ssl_* status_zone tcp_nodelay upstream variables_hash_* proxy_half_close proxy_requests proxy_responses
             """)
         .Noted("proxy_bind", "servers see the address of a replica; see source_addresses and source_nat")
         .Noted("proxy_download_rate proxy_upload_rate", "GaleLB does not limit the speed of a connection")
-        .Noted("proxy_requests proxy_responses", "GaleLB sends all packets of a UDP flow to one node")
         .Noted("proxy_socket_keepalive", "GaleLB sends no keepalive packets; clients and servers must send their own")
         .Blocking("health_check", $"this check is not converted, so {ImportedChecks.WrongServers}; write it as check")
         .Blocking(
@@ -133,8 +132,12 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
             setup.Note(header.At, "proxy_protocol: GaleLB sends version 2 of the header; the servers must accept that");
         ServiceDefinition definition = ImportedService.Named(upstream is null ? "" : target) with
         {
-            Scheduler = upstream?.Find("least_conn") is not null || upstream?.Value("random") == "two"
-                ? Scheduler.LeastConnections : Scheduler.Maglev,
+            Scheduler = upstream?.Find("least_conn", "random", "hash")?.Words switch
+            {
+                null => Scheduler.RoundRobin,
+                ["least_conn", ..] or ["random", "two", ..] => Scheduler.LeastConnections,
+                _ => Scheduler.Maglev,
+            },
             ProxyProtocol = header is not null,
             FlowGraceMs = ServiceDefinition.Forever,
             IdleTimeoutMs = ImportText.IdleTimeout(idle, (timeout ?? server).At, setup),
@@ -167,6 +170,11 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
     {
         if (service.Definition is { ProxyProtocol: true } or { ClientLimits: not null })
             setup.Block(server.At, "proxy_protocol and limit_conn were left out for UDP, because GaleLB has them only for TCP");
+        Statement? requests = Find(server, "proxy_requests");
+        if (requests is { Words: [_, "1"] })
+            service = service with { Definition = service.Definition with { PerDatagram = true } };
+        else if ((requests is { Words: not [_, "0"] } ? requests : Find(server, "proxy_responses")) is { } limit)
+            setup.Note(limit.At, $"{limit.Words[0]}: a UDP flow stays with its node; per_datagram = true gives each datagram its own");
         return new(
             service.At, service.Definition with { Protocol = Protocol.Udp, FlowGraceMs = 0, ProxyProtocol = false, ClientLimits = null },
             service.Servers.Count == 1 ? service.Servers

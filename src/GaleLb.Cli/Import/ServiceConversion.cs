@@ -53,11 +53,12 @@ internal static class ServiceConversion
 
     public static ServiceDefinition Of(ImportedService service, ImportedNodes nodes, ImportedSetup setup)
     {
-        ServiceDefinition definition = service.Definition;
+        ServiceDefinition definition = WithOneChoice(service, setup);
         ushort? target = ImportedNodes.TargetPort(service);
         string[] backups = [.. service.Servers.Where(server => server.IsBackup).Select(server => nodes.Of(server).Names).Distinct()];
         NoteServers(service, setup);
-        bool isQuic = definition is { Protocol: Protocol.Udp, Port: Quic, Scheduler: Scheduler.Maglev, Hash: not HashPolicy.Source };
+        bool isQuic = definition is { Protocol: Protocol.Udp, Port: Quic, Hash: not HashPolicy.Source, PerDatagram: false }
+            and { Scheduler: Scheduler.Maglev or Scheduler.RoundRobin, Persistence.TimeMs: 0 };
         if (isQuic)
             setup.Note(service.At, "UDP port 443: hash = \"source\" keeps each client with one server, so that QUIC can change its port");
         return definition with
@@ -65,12 +66,33 @@ internal static class ServiceConversion
             TargetPort = target ?? definition.Port,
             TargetPortSet = target is not null,
             Hash = isQuic ? HashPolicy.Source : definition.Hash,
+            Scheduler = isQuic ? Scheduler.Maglev : definition.Scheduler,
             Nodes = List(service, nodes),
             BackupNodes = [.. backups],
             BackupUse = backups.Length > 1 ? definition.BackupUse : BackupUse.All,
             IdleTimeoutMs = definition.Forwarding == ForwardingMode.L4 ? definition.IdleTimeoutMs : 0,
             SlowStartMs = SlowStartOf(service, setup),
             HealthCheck = CheckOf(service, target, setup) is { } check && check != ServiceCheck.Default ? check : null,
+        };
+    }
+
+    /// <summary>Leaves out what has no effect in the other balancer either, and what GaleLB cannot combine.</summary>
+    private static ServiceDefinition WithOneChoice(ImportedService service, ImportedSetup setup)
+    {
+        ServiceDefinition definition = service.Definition;
+        bool spreads = definition is { PerDatagram: true, Protocol: Protocol.Udp, Persistence.TimeMs: 0, Hash: HashPolicy.FiveTuple };
+        if (spreads && definition.Scheduler == Scheduler.LeastConnections)
+        {
+            setup.Note(service.At, "single datagrams have no connections to count, so the servers take turns");
+            definition = definition with { Scheduler = Scheduler.RoundRobin };
+        }
+
+        bool hasOneServer = service.Servers is [var only] && IPAddress.TryParse(only.Host, out _);
+        return definition with
+        {
+            PerDatagram = spreads,
+            Scheduler = hasOneServer && definition.Scheduler == Scheduler.RoundRobin ? Scheduler.Maglev : definition.Scheduler,
+            Persistence = definition.Scheduler == Scheduler.First ? Persistence.None : definition.Persistence,
         };
     }
 

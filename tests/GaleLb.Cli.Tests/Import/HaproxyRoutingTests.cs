@@ -109,12 +109,18 @@ public sealed class HaproxyRoutingTests
             Writes = ["idle_timeout = \"168h\""],
             Notes = ["3: timeout client long: this time was not understood"],
         },
-        new() { Section = ["balance", "mode", "use_backend"], Omits = ["scheduler"] },
+        new() { Section = ["balance", "mode", "use_backend"], Writes = ["scheduler = \"round_robin\""] },
         new() { Section = ["balance hash src"], Writes = ["hash = \"source\""] },
         new() { Section = ["balance hash dst"], Omits = ["hash"], Notes = ["3: balance hash"] },
         new() { Section = ["balance first"], ServerOptions = "maxconn 5", Notes = ["3: must be resolved: balance first"] },
-        new() { Section = ["stick match src table other"], Writes = ["hash = \"source\""], Notes = ["3: stick on src"] },
-        new() { Section = ["stick on req.ssl_sni"], Omits = ["hash", "scheduler"], Notes = ["3: stick: GaleLB has no such table"] },
+        new() { Section = ["stick match src table other"], Writes = ["persistence = \"7d\""], Notes = ["3: *at most 7 days"] },
+        new()
+        {
+            Section = ["stick-table type ipv6 size 1m expire 30m", "stick on src,ipmask(24,64)"],
+            Writes = ["persistence = \"30m\"", "persistence_prefix = 24", "persistence_prefix6 = 64"],
+        },
+        new() { Section = ["balance random"], Omits = ["scheduler"] },
+        new() { Section = ["stick on req.ssl_sni"], Omits = ["hash", "persistence"], Notes = ["3: stick: GaleLB has no such table"] },
         new()
         {
             Section = ["stick on int(1)"],
@@ -142,14 +148,14 @@ public sealed class HaproxyRoutingTests
         {
             Section = ["server c 10.0.0.3 on-marked-up shutdown-backup-sessions", "option allbackups"],
             ServerOptions = "backup",
-            Omits = ["scheduler"],
+            Writes = ["scheduler = \"round_robin\""],
             Notes = ["3: on-marked-up"],
         },
         new()
         {
             Section = ["server c 10.0.0.3 backup"],
             ServerOptions = "on-marked-up shutdown-backup-sessions",
-            Omits = ["scheduler"],
+            Writes = ["scheduler = \"round_robin\""],
             Notes = ["4: on-marked-up"],
         },
         new()

@@ -150,10 +150,9 @@ public sealed class HaproxyWordTests
         },
         new()
         {
-            Section = ["balance leastconn", "stick on src"],
-            Writes = ["hash = \"source\""],
-            Omits = ["scheduler"],
-            Notes = ["4: stick on src"],
+            Section = ["balance leastconn", "stick on src", "stick-table type ip size 1k expire 90000"],
+            Writes = ["scheduler = \"least_connections\"", "persistence = \"1m30s\""],
+            Omits = ["hash"],
         },
         new() { Section = ["balance first"], Writes = ["backup_nodes = [\"b\"]"] },
         new() { Section = ["balance rdp-cookie"], Notes = ["3: balance rdp-cookie"] },
@@ -191,7 +190,7 @@ public sealed class HaproxyWordTests
             Section = ["tcp-request connection reject if { src_conn_cur ge 10 }", "tcp-request connection track-sc1 src"],
             Writes = ["client_limits = { connections = 10 }"],
         },
-        new() { ServerOptions = "on-marked-up shutdown-backup-sessions", Omits = ["scheduler"] },
+        new() { ServerOptions = "on-marked-up shutdown-backup-sessions", Writes = ["scheduler = \"round_robin\""] },
         new() { Section = ["option tcpka", "no option tcpka", "option tcplog", "log global", "retries 2", "option forwardfor"] },
         new()
         {

@@ -168,8 +168,8 @@ public sealed class ImportCommandTests
         ImportedFiles files = await ImportedFiles.OfAsync(("haproxy.cfg", Haproxy));
 
         files.Options.Services.Select(ImportedFiles.Describe).Should().Equal(
-            "galera 192.0.2.10 Tcp/3306>3306 L4 LeastConnections FiveTuple", "https  Tcp/443>8443 L4 Maglev FiveTuple",
-            "https-2 2001:db8::10 Tcp/443>8443 L4 Maglev FiveTuple");
+            "galera 192.0.2.10 Tcp/3306>3306 L4 LeastConnections FiveTuple", "https  Tcp/443>8443 L4 RoundRobin FiveTuple",
+            "https-2 2001:db8::10 Tcp/443>8443 L4 RoundRobin FiveTuple");
         files.Options.Services.Select(service => service.ProxyProtocol).Should().Equal(false, true, true);
         files.Options.Services[0].BackupNodes.Should().Equal("db3");
         files.Options.Services.Select(service => service.SlowStartMs).Should().Equal(30_000, 0, 0);
@@ -217,9 +217,10 @@ public sealed class ImportCommandTests
         ImportedFiles files = await ImportedFiles.OfAsync(("rules", Ipvsadm));
 
         files.Options.Services.Select(ImportedFiles.Describe).Should().Equal(
-            "tcp-443 203.0.113.10 Tcp/443>8443 L4 Maglev Source", "udp-443 2001:db8::10 Udp/443>443 L3 Maglev Source");
+            "tcp-443 203.0.113.10 Tcp/443>8443 L4 RoundRobin FiveTuple", "udp-443 2001:db8::10 Udp/443>443 L3 Maglev Source");
         files.Options.Services[0].Nodes.ToString().Should().Be("10.0.0.1=1000,10.0.0.2=500");
-        files.ShouldHaveNotes("1: NAT: ", "1: persistence: *hash", "4: UDP port 443: ", "6: must be resolved: firewall mark 5");
+        files.Options.Services[0].Persistence.Should().Be(new Persistence(300_000));
+        files.ShouldHaveNotes("1: NAT: ", "4: UDP port 443: ", "6: must be resolved: firewall mark 5");
     }
 
     /// <summary>Many pairs have a page for errors on the balancers themselves.</summary>

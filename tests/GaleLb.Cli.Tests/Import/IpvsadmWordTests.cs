@@ -20,10 +20,12 @@ public sealed class IpvsadmWordTests
         new()
         {
             Lines = ["-A -t 203.0.113.1:80 -p -s rr -M 255.255.255.255", "-a -t 203.0.113.1:80 -r 10.0.0.2"],
-            Writes = ["hash = \"source\""],
-            Notes = ["3: persistence:"],
+            Writes = ["persistence = \"6m\""],
+            Omits = ["persistence_prefix"],
         },
-        new() { Lines = ["-A -t 203.0.113.1:80 -s rr -p 0", "-a -t 203.0.113.1:80 -r 10.0.0.2 -y 0"], Omits = ["hash"] },
+        new() { Lines = ["-A -t [fd::1]:80 -s rr -p 9 -M 24", "-a -t [fd::1]:80 -r [fd::2]"], Writes = ["persistence_prefix6 = 24"] },
+        new() { Lines = ["-A -u 203.0.113.1:514 -s rr -o", "-a -u 203.0.113.1:514 -r 10.0.0.2"], Writes = ["per_datagram = true"] },
+        new() { Lines = ["-A -t 203.0.113.1:80 -s rr -p 0", "-a -t 203.0.113.1:80 -r 10.0.0.2 -y 0"], Omits = ["persistence"] },
         new()
         {
             Lines = ["-A -t 203.0.113.1:80 -s rr", "-a -t 203.0.113.1:80 -r 10.0.0.2 -i --tun-type gre"],

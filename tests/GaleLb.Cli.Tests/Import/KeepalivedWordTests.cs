@@ -32,7 +32,9 @@ public sealed class KeepalivedWordTests
             Notes = ["1: NAT", "6: scheduler fo"],
         },
         new() { Service = ["lb_algo lblc"], Notes = ["4: must be resolved: scheduler lblc"] },
-        new() { Service = ["persistence_timeout 50"], Writes = ["hash = \"source\""], Notes = ["4: persistence: *not by a table"] },
+        new() { Service = ["persistence_timeout 50"], Writes = ["scheduler = \"round_robin\"", "persistence = \"50s\""] },
+        new() { Service = ["protocol UDP", "ops"], Writes = ["per_datagram = true"] },
+        new() { Service = ["ops"], Omits = ["per_datagram"] },
         new() { Service = ["inhibit_on_failure"], Writes = ["flow_grace = \"forever\""] },
         new()
         {
@@ -44,11 +46,11 @@ public sealed class KeepalivedWordTests
         new() { Service = ["lb_algo fo"], Writes = ["backup_nodes = [\"10.0.0.1\"]"] },
         new() { Service = ["lb_kind TUN type gue"], Writes = ["forwarding = \"l3\""], Notes = ["4: must be resolved: tunnel type gue"] },
         new() { Service = ["lb_kind MAGIC"], Omits = ["forwarding"], Notes = ["1: NAT", "4: must be resolved: lb_kind MAGIC"] },
-        new() { Service = ["persistence_timeout 0"], Omits = ["hash"] },
+        new() { Service = ["persistence_timeout 0"], Omits = ["persistence"] },
         new()
         {
             Service = ["persistence_timeout", "persistence_granularity 255.255.255.0"],
-            Notes = ["4: persistence:", "4: persistence for networks"],
+            Writes = ["persistence = \"6m\"", "persistence_prefix = 24"],
         },
         new()
         {

@@ -43,6 +43,7 @@ public sealed class NginxWordTests
             Server = "listen 1; frobnicate;",
             Notes = ["2: must be resolved: magic: *not know*line 3 (frobnicate)"],
         },
+        new() { Server = "listen 514 udp; proxy_requests 1;", Writes = ["scheduler = \"round_robin\"", "per_datagram = true"] },
         new() { Server = "listen 53 udp; proxy_responses 1;", Notes = ["3: proxy_responses: "] },
         new() { Server = "listen 1; allow 10.1.0.0/16; allow all; deny all;", Omits = ["allow ="] },
         new() { Server = "listen 1; allow all; deny 10.1.0.1;", Omits = ["allow ="] },
