@@ -339,6 +339,7 @@ public partial class PacketRig : IDisposable
             WriteUsed(memory.Bytes, all);
         foreach (string name in _maps.Keys.Except(
             ["rings", "traffic_pages", "block_pages", .. FlowTable.Maps, "flow_nodes", "datagram_nodes", "flow_locks", "traces",
+                "client_nodes",
                 "trace_scratch", .. GaleObject.OwnMaps]).Order(StringComparer.Ordinal))
         {
             BpfMap map = _maps[name];

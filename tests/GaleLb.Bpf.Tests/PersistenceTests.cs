@@ -1,0 +1,160 @@
+using System.Net;
+using GaleLb.Bpf.Tests.Support;
+using GaleLb.DataPlane;
+using GaleLb.DataPlane.Copies;
+using GaleLb.DataPlane.Layout;
+using GaleLb.State.Forwarding;
+using static GaleLb.Bpf.Tests.Support.PacketBuilder;
+
+namespace GaleLb.Bpf.Tests;
+
+/// <summary>The services take turns, so a client that is not remembered changes its node.</summary>
+public sealed class PersistenceTests(PacketRig rig) : IClassFixture<PacketRig>, IDisposable
+{
+    private const GaleServiceExtra Persistent = GaleServiceExtra.Turns | GaleServiceExtra.Persistence;
+
+    private readonly ChoiceRig _service = new(rig);
+    private readonly DirectCopier _copier =
+        new(name => rig.Map(name).MapMemory(), TimeSpan.FromHours(1), TimeSpan.FromHours(1), TimeProvider.System);
+
+    public static TheoryData<ForwardingMode> Modes => TurnTests.Modes;
+
+    public void Dispose() => _copier.Dispose();
+
+    [RootTheory]
+    [MemberData(nameof(Modes))]
+    public void Clients_WhileNodesComeAndGo_LeaveOnlyANodeThatHasLeft(ForwardingMode mode)
+    {
+        foreach (GaleServiceExtra extras in new[] { Persistent, GaleServiceExtra.Persistence })
+        {
+            _service.Begin(mode, extras);
+            _service.SetRing(0, 1);
+            int[] first = Connect(60);
+
+            _service.SetRing(2, 1, 1, 0);
+            Connect(60).Should().Equal(first);
+            _service.SetRing(2, 1);
+            int[] moved = Connect(60);
+            _service.SetRing(0, 1, 2);
+
+            moved.Zip(first).Should().OnlyContain(nodes => nodes.Second == 1 ? nodes.First == 1 : nodes.First != 0);
+            Connect(60).Should().Equal(moved).And.Contain(2);
+        }
+    }
+
+    [RootTheory]
+    [MemberData(nameof(Modes))]
+    public void Client_AfterItsLastConnectionHasClosed_StaysForTheTime(ForwardingMode mode)
+    {
+        _service.Begin(mode, Persistent);
+        IPEndPoint client = _service.From(0);
+        _service.Connect(client);
+        _service.Age(400);
+        _service.Send(client, Fin | Ack);
+
+        _service.Age(400);
+        Connect(1).Should().Equal(0);
+        _service.Age(ChoiceRig.Ticks);
+        Connect(1).Should().Equal(1);
+    }
+
+    [RootFact]
+    public void Sweep_IdleConnectionAndHandshake_KeepsOnlyTheClientOfTheConnection()
+    {
+        _service.Begin(ForwardingMode.L4, Persistent);
+        Connect(1);
+        _service.Send(_service.From(1), Syn).Should().Be(1);
+
+        _service.Age(400);
+        new PolicyRig(rig).Sweep();
+        _service.Age(400);
+
+        Connect(2).Should().Equal(0, 2);
+    }
+
+    [RootFact]
+    public void Syn_ThatItsNodeDoesNotAnswer_MovesTheClientAtTheSecondRepetition()
+    {
+        _service.Begin(ForwardingMode.L4, Persistent);
+        IPEndPoint client = _service.From(0);
+        _service.Send(client, Syn);
+
+        rig.Age(600);
+        _service.Send(client, Syn).Should().Be(0);
+        rig.Age(2400);
+        int next = _service.Send(client, Syn);
+
+        next.Should().BePositive();
+        Connect(1).Should().Equal(next);
+    }
+
+    [RootTheory]
+    [InlineData(true, 8, new[] { 0, 0, 1 })]
+    [InlineData(true, 32, new[] { 0, 0, 0 })]
+    [InlineData(false, 0, new[] { 0, 1, 2 })]
+    [InlineData(false, 64, new[] { 0, 0, 0 })]
+    [InlineData(false, 80, new[] { 0, 0, 0 })]
+    public void Clients_OfOneNetwork_ShareAnEntryThatUserSpaceFinds(bool ipv4, int hostBits, int[] nodes)
+    {
+        _service.Begin(ForwardingMode.L4, Persistent, hostBits);
+        IPEndPoint[] clients = [_service.From(1, ipv4), _service.From(255, ipv4), _service.From(256, ipv4)];
+
+        clients.Select(client => _service.Send(client)).Should().Equal(nodes);
+
+        _copier.Use(hasDirectFlows: false, hasPersistence: true);
+        clients.Select(c => _copier.FindClient(HashOf(c.Address, 128 - hostBits))!.Node.Value % World.FirstSix).Should().Equal(nodes);
+        _copier.FindClient(1).Should().BeNull();
+    }
+
+    [RootTheory]
+    [MemberData(nameof(Modes))]
+    public void Flood_OfOneBucket_DisplacesNoConfirmedClient(ForwardingMode mode)
+    {
+        _service.Begin(mode, Persistent);
+        IEnumerable<IPAddress> all =
+            Enumerable.Range(0, 1 << 24).Select(n => new IPAddress([100, (byte)(n >> 16), (byte)(n >> 8), (byte)n]));
+        IPAddress[] rivals = [.. all.Where(address => HashOf(address) % ClientTable.Sets == 0).Take(20)];
+        int[] nodes = Connect(rivals[..7], 1001);
+
+        Array.ForEach(rivals[9..], forged => _service.Send(new(forged, 1002), Syn));
+        nodes = [.. nodes, .. Connect(rivals[7..8], 1003)];
+        int[] withoutRoom = Connect(rivals[8..], 1004);
+
+        Connect(rivals[8..].Reverse(), 1005).Reverse().Should().Equal(withoutRoom, "they go by their hash");
+        _service.SetRing(2, 2, 0, 1);
+        Connect(rivals[..8], 1006).Should().Equal(nodes);
+    }
+
+    [RootFact]
+    public void Copies_OfChangesAndPasses_KeepTheClientsAtAnotherReplica()
+    {
+        _service.Begin(ForwardingMode.L4, Persistent);
+        _copier.Use(hasDirectFlows: false, hasPersistence: true);
+        _service.SetRing(2);
+        Connect(3);
+        _service.Send(_service.From(3), Syn);
+        List<DirectFlow> changes = [], pass = [];
+        _copier.Expire();
+        _copier.ReadChanged(changes);
+        _copier.ReadChanged(changes);
+        _service.Age(200);
+        _copier.ReadSets(0, DirectFlow.Sets, withCopies: false, pass);
+        (changes.Count, pass.Count).Should().Be((3, 4), "a SYN is no change");
+
+        _service.Begin(ForwardingMode.L4, Persistent);
+        Connect(1);
+        _service.Send(_service.From(1), Syn);
+        Insert(pass);
+        Connect(4).Should().Equal([0, 2, 2, 2], "a pass replaces no later client that is confirmed");
+        Insert(changes);
+        Connect(1).Should().Equal(2);
+
+        void Insert(List<DirectFlow> flows) => _copier.Insert(DirectFlowCodec.Decode(DirectFlowCodec.Encode([.. flows], _copier.Now), 9));
+    }
+
+    private static ulong HashOf(IPAddress client, int bits = 128) => FlowHash.OfClient(client, bits, firstId: 1, World.Seed);
+
+    private int[] Connect(int clients) => [.. Enumerable.Range(0, clients).Select(n => _service.Connect(_service.From(n)))];
+
+    private int[] Connect(IEnumerable<IPAddress> clients, int port) => [.. clients.Select(client => _service.Connect(new(client, port)))];
+}
