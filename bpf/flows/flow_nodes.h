@@ -325,6 +325,17 @@ __attribute__((noinline)) __u32 known_find(__u64 hash)
 	return room;
 }
 
+/*
+ * Any new flow can take the word of a handshake or of a half-closed connection, since the hash usually finds their node again. With turns
+ * alone it does not, so these have a spare word in client_nodes, where the oldest gives way.
+ */
+enum { SPARE_TICKS = 120 };
+
+static __always_inline int has_spare_words(const struct flow_opening *opening)
+{
+	return (opening->service.extras & EXTRAS_CHOOSING) == GALE_EXTRA_TURNS && opening->packet.key.protocol == IPPROTO_TCP;
+}
+
 /* What the packet in opening is for its flow. */
 enum direct_step { DIRECT_OTHER = 0, DIRECT_OPENS = 1, DIRECT_REPEATS = 2, DIRECT_CONTINUES = 3 };
 
@@ -361,9 +372,13 @@ __attribute__((noinline)) int direct_choose(__u64 hash, int current)
 	if (!opening)
 		return current;
 	opening->direct_step = direct_step(&opening->packet, hash, known);
-	if (opening->direct_step == DIRECT_REPEATS)
-		return known & KNOWN_NODE;
 	chosen = client_recall(opening);
+	if (chosen < 0 && opening->direct_step == DIRECT_REPEATS)
+		return known & KNOWN_NODE;
+	if (chosen < 0 && opening->direct_step == DIRECT_OTHER && has_spare_words(opening)) {
+		chosen = client_node(hash);
+		return known_mark(chosen) ? chosen : current;
+	}
 	if (chosen >= 0 || opening->direct_step != DIRECT_OPENS)
 		return chosen >= 0 ? chosen : current;
 	if (opening->service.extras & GALE_EXTRA_TURNS && known >= ROOM_LOOSE)
@@ -371,16 +386,20 @@ __attribute__((noinline)) int direct_choose(__u64 hash, int current)
 	return client_claim(opening, chosen >= 0 ? chosen : current);
 }
 
-/* Notes the node of the packet in opening for persistence, and returns it. */
-__attribute__((noinline)) int direct_note(int node_index)
+/* Notes the node of the packet in opening in client_nodes, and returns it. */
+__attribute__((noinline)) int direct_note(__u64 hash, int node_index)
 {
 	struct flow_opening *opening = flow_opening();
 
-	if (!opening || node_index < 0 || !(opening->service.extras & GALE_EXTRA_PERSISTENCE))
+	if (!opening || node_index < 0 || opening->direct_step == DIRECT_OTHER)
+		return node_index;
+	if (has_spare_words(opening) && (known_find(hash) & KNOWN_STATE) != KNOWN_SETTLED)
+		client_store(hash, node_index, CLIENT_ANY, SPARE_TICKS);
+	if (!(opening->service.extras & GALE_EXTRA_PERSISTENCE))
 		return node_index;
 	if (opening->direct_step == DIRECT_CONTINUES)
 		client_confirm(&opening->packet.key, &opening->service, node_index);
-	else if (opening->direct_step != DIRECT_OTHER)
+	else
 		client_follow(opening, node_index);
 	return node_index;
 }
@@ -428,7 +447,7 @@ static __always_inline int flow_node(struct public_md *ctx, struct packet *packe
 		return flow_node_changing(own, current);
 	if (service->extras & GALE_EXTRA_PER_DATAGRAM)
 		return turn_choose(datagram_hash(packet));
-	return direct_note(flow_node_changing(own, direct_choose(own, current)));
+	return direct_note(own, flow_node_changing(own, direct_choose(own, current)));
 }
 
 #endif

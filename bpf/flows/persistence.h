@@ -104,7 +104,7 @@ static __always_inline int client_way(__u64 hash, __u32 now)
 	return best < CLIENT_TICK_MASK * FLOW_NODE_WAYS ? (int)(best % FLOW_NODE_WAYS) : -1;
 }
 
-/* Returns the node of a client, CLIENT_UNKNOWN or CLIENT_NO_ROOM. */
+/* Returns the node of a client together with its CLIENT_CONFIRMED, or CLIENT_UNKNOWN or CLIENT_NO_ROOM. */
 __attribute__((noinline)) int client_find(__u64 hash)
 {
 	__u32 now = clock_ms() >> 10;
@@ -115,7 +115,15 @@ __attribute__((noinline)) int client_find(__u64 hash)
 	if (way < 0 || !place)
 		return CLIENT_NO_ROOM;
 	word = *place;
-	return client_is(word, hash, now) ? (int)(word & CLIENT_NODE) : CLIENT_UNKNOWN;
+	return client_is(word, hash, now) ? (int)(word & (CLIENT_NODE | CLIENT_CONFIRMED)) : CLIENT_UNKNOWN;
+}
+
+/* The same without that flag. */
+static __always_inline int client_node(__u64 hash)
+{
+	int found = client_find(hash);
+
+	return found < 0 ? found : found & CLIENT_NODE;
 }
 
 /* Replaces a word, unless it has changed. Returns whether it has done so. */
@@ -200,8 +208,10 @@ static __always_inline int client_recall(struct flow_opening *opening)
 	found = client_find(hash);
 	if (found == CLIENT_NO_ROOM)
 		return turn_choose(hash | 1);
-	opening->is_kept = found >= 0 && node_suits(found);
-	return opening->is_kept ? found : -1;
+	if (found < 0 || !node_suits(found & CLIENT_NODE))
+		return -1;
+	opening->is_kept = found & CLIENT_CONFIRMED || opening->packet.key.protocol == IPPROTO_UDP;
+	return found & CLIENT_NODE;
 }
 
 /* Gives the client in opening the scheduler's node. Returns that of another processor, which has just done the same, or else this one. */
@@ -213,12 +223,12 @@ static __always_inline int client_claim(struct flow_opening *opening, int node_i
 	if (!(opening->service.extras & GALE_EXTRA_PERSISTENCE) || node_index < 0)
 		return node_index;
 	hash = client_hash(&opening->packet.key, &opening->service);
-	found = client_find(hash);
+	found = client_node(hash);
 	if (found >= 0 && node_suits(found))
 		return found;
 	found = client_store(hash, node_index, found, opening->service.persistence);
 	if (found < 0)
-		found = client_find(hash);
+		found = client_node(hash);
 	return found >= 0 && node_suits(found) ? found : node_index;
 }
 

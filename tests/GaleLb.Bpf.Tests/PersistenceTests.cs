@@ -73,6 +73,34 @@ public sealed class PersistenceTests(PacketRig rig) : IClassFixture<PacketRig>, 
     }
 
     [RootFact]
+    public void Syn_FromThePortOfAnOldHandshake_DoesNotTakeTheClientBack()
+    {
+        _service.Begin(ForwardingMode.L2, Persistent);
+        IPEndPoint old = _service.From(0);
+        _service.Send(old, Syn).Should().Be(0);
+        _service.SetRing(2);
+        Connect(1);
+        _service.SetRing(0, 1, 2);
+
+        _service.Connect(old).Should().Be(2);
+    }
+
+    [RootFact]
+    public void Clients_OfAFullNode_WaitOnlyIfTheyHaveUsedIt()
+    {
+        _service.Begin(ForwardingMode.L4, Persistent, flags: GaleConfigFlag.Limits);
+        rig.Map("node_limits").Update(0u, default(GaleNodeLimit));
+        _service.SetRing(0);
+        Connect(1);
+        _service.Send(_service.From(1), Syn);
+        _service.SetRing(0, 1);
+
+        rig.Map("node_limits").Update(0u, new GaleNodeLimit { Limit = 1, Connections = 1UL << 32 });
+
+        (_service.Send(_service.From(0), Syn), _service.Send(_service.From(1), Syn)).Should().Be((-1, 1));
+    }
+
+    [RootFact]
     public void Syn_ThatItsNodeDoesNotAnswer_MovesTheClientAtTheSecondRepetition()
     {
         _service.Begin(ForwardingMode.L4, Persistent);
@@ -101,7 +129,7 @@ public sealed class PersistenceTests(PacketRig rig) : IClassFixture<PacketRig>, 
 
         clients.Select(client => _service.Send(client)).Should().Equal(nodes);
 
-        _copier.Use(hasDirectFlows: false, hasPersistence: true);
+        _copier.Use(hasDirectFlows: false, hasClientWords: true);
         clients.Select(c => _copier.FindClient(HashOf(c.Address, 128 - hostBits))!.Node.Value % World.FirstSix).Should().Equal(nodes);
         _copier.FindClient(1).Should().BeNull();
     }
@@ -129,7 +157,7 @@ public sealed class PersistenceTests(PacketRig rig) : IClassFixture<PacketRig>, 
     public void Copies_OfChangesAndPasses_KeepTheClientsAtAnotherReplica()
     {
         _service.Begin(ForwardingMode.L4, Persistent);
-        _copier.Use(hasDirectFlows: false, hasPersistence: true);
+        _copier.Use(hasDirectFlows: false, hasClientWords: true);
         _service.SetRing(2);
         Connect(3);
         _service.Send(_service.From(3), Syn);

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;
 using static GaleLb.Bpf.Tests.Support.PacketBuilder;
 
@@ -47,6 +48,23 @@ public sealed class TurnTests(PacketRig rig) : IClassFixture<PacketRig>
         Enumerable.Range(0, 300).Select(_ => _service.Send(sender)).Should().Equal(Enumerable.Range(0, 300).Select(n => n % 3));
         _service.SetRing(0, 2);
         Enumerable.Range(0, 4).Select(_ => _service.Send(sender)).Should().Equal(0, 2, 0, 2);
+    }
+
+    [RootFact]
+    public void HandshakesAndHalfClosedConnections_WhoseWordsOthersHaveTaken_KeepTheirNode()
+    {
+        _service.Begin(ForwardingMode.L2, GaleServiceExtra.Turns);
+        IPEndPoint[] pool = [.. Enumerable.Range(0, 12).Select(n => _service.From(n))];
+
+        foreach (byte flags in new byte[] { Syn, Fin | Ack })
+        {
+            _service.Age(200);
+            int[] nodes = Array.ConvertAll(pool, client => _service.Send(client, flags));
+            using (BpfMappedArray words = rig.Map("flow_nodes").MapMemory())
+                words.Bytes.Clear();
+
+            pool.Select(client => _service.Send(client, Ack)).Should().Equal(nodes);
+        }
     }
 
     [RootTheory]

@@ -87,6 +87,12 @@ internal static class ServiceConversion
             definition = definition with { Scheduler = Scheduler.RoundRobin };
         }
 
+        if (SharesClients(service, setup))
+        {
+            setup.Note(service.At, "each service remembers clients by itself, so a hash gives a client the same first server at all ports");
+            definition = definition with { Scheduler = Scheduler.Maglev, Hash = HashPolicy.Source };
+        }
+
         bool hasOneServer = service.Servers is [var only] && IPAddress.TryParse(only.Host, out _);
         return definition with
         {
@@ -94,6 +100,17 @@ internal static class ServiceConversion
             Scheduler = hasOneServer && definition.Scheduler == Scheduler.RoundRobin ? Scheduler.Maglev : definition.Scheduler,
             Persistence = definition.Scheduler == Scheduler.First ? Persistence.None : definition.Persistence,
         };
+    }
+
+    /// <summary>A table of HAProxy can serve several ports. IPVS has one for each service.</summary>
+    private static bool SharesClients(ImportedService service, ImportedSetup setup)
+    {
+        HashSet<string> hosts = [.. service.Servers.Select(server => server.Host)];
+        return Sticks(service) && setup.Services.Any(
+            one => Sticks(one) && one.Definition.Port != service.Definition.Port && hosts.SetEquals(one.Servers.Select(s => s.Host)));
+
+        static bool Sticks(ImportedService one) =>
+            one is { Listening: not IpVersions.None, Definition: { Persistence.TimeMs: > 0, Scheduler: not Scheduler.First } };
     }
 
     private static void NoteServers(ImportedService service, ImportedSetup setup)

@@ -32,7 +32,7 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
     private long _tcpAged = time.GetTimestamp(), _udpAged = time.GetTimestamp();
     private DirectMaps? _maps;
 
-    /// <summary>Null until a service has persistence, or another replica sends a client.</summary>
+    /// <summary>Null until a service uses it, or another replica sends a client.</summary>
     private ClientTable? _clients;
     private int _nextMark;
     private bool _disposed;
@@ -56,15 +56,15 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
     }
 
     /// <summary>Sets <see cref="IsInUse"/>. Called by one thread at a time, before the kernel gets the services.</summary>
-    public void Use(bool hasDirectFlows, bool hasPersistence = false)
+    public void Use(bool hasDirectFlows, bool hasClientWords = false)
     {
-        if (hasPersistence)
+        if (hasClientWords)
         {
             lock (_gate)
                 OpenClients();
         }
 
-        bool isInUse = hasDirectFlows || hasPersistence;
+        bool isInUse = hasDirectFlows || hasClientWords;
         if (isInUse == IsInUse)
             return;
         lock (_gate)

@@ -43,9 +43,9 @@ public sealed partial class KernelDataPlane
             : null;
     }
 
-    private void UseDirectCopier(bool hasDirectFlows, bool hasPersistence)
+    private void UseDirectCopier(bool hasDirectFlows, bool hasPersistence, bool hasDirectTurns = false)
     {
-        _directCopier.Use(hasDirectFlows, hasPersistence);
+        _directCopier.Use(hasDirectFlows, hasClientWords: hasPersistence || hasDirectTurns);
         _programs.Maps.SetFlag(GaleConfigFlag.Persistence, hasPersistence);
     }
 

@@ -62,10 +62,15 @@ public sealed partial class KernelDataPlane
             int limits = WriteLimits(next);
             int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
             UpdateReplicas(next);
-            UseDirectCopier(next.Services.Any(s => s.Forwarding != ForwardingMode.L4), next.Services.Any(s => s.Persistence is not null));
+            UseDirectCopier(
+                next.Services.Any(row => row.Forwarding != ForwardingMode.L4), next.Services.Any(row => row.Persistence is not null),
+                hasDirectTurns: next.Services.Any(row => row.RoundRobin && IsDirect(row)));
             bound = bound with { MovingSources = _options.CopyFlows ? _options.SourceAddresses : [] };
             _records.Follow(next, bound);
+            ImmutableArray<ServiceId> gathered = _options.SourceNat ? [] : FindNoLongerSpread(plan);
             Execute(plan, next);
+            if (!gathered.IsEmpty)
+                _ender.End(FlowFilter.Everything with { Services = gathered });
             if (_mayHaveUnserved)
                 _ender.Follow(next, bound);
             _mayHaveUnserved = false;
@@ -80,6 +85,15 @@ public sealed partial class KernelDataPlane
             throw new DataPlaneException($"table {next.Index.Value} could not be applied: {e.Message}", e);
         }
     }
+
+    /// <summary>Without source NAT, the flows of per_datagram would keep the sender's port at every node from its one new flow.</summary>
+    private ImmutableArray<ServiceId> FindNoLongerSpread(ImmutableArray<MapOperation> plan) =>
+    [
+        .. from step in plan.OfType<Planning.WriteService>()
+           let former = _image.Services.GetValueOrDefault(step.Key)
+           where (former.Extras & ~step.Value.Extras).HasFlag(GaleServiceExtra.PerDatagram)
+           select new ServiceId(former.ServiceId),
+    ];
 
     /// <summary>
     /// Without limits and policies, packets count no connections. With a new one, the sweeper finds those that are open.

@@ -119,6 +119,12 @@ public sealed class HaproxyRoutingTests
             Section = ["stick-table type ipv6 size 1m expire 30m", "stick on src,ipmask(24,64)"],
             Writes = ["persistence = \"30m\"", "persistence_prefix = 24", "persistence_prefix6 = 64"],
         },
+        new()
+        {
+            Section = ["bind :443", "stick-table type ip size 1m expire 1m", "stick on src"],
+            Writes = ["persistence = \"1m\"", "hash = \"source\""],
+            Notes = ["2: each service remembers"],
+        },
         new() { Section = ["balance random"], Omits = ["scheduler"] },
         new() { Section = ["stick on req.ssl_sni"], Omits = ["hash", "persistence"], Notes = ["3: stick: GaleLB has no such table"] },
         new()
