@@ -100,9 +100,11 @@ int gale_tc_private(struct __sk_buff *skb)
 
 	trace_private_begin(skb);
 	verdict = private_packet(skb);
+	/* TC_ACT_OK would hide the packet from the next programs, such as gale_tc_held or those of a network plugin. */
+	if (verdict == TC_ACT_OK)
+		verdict = TC_ACT_UNSPEC;
 	trace_private_end(skb, verdict);
-	/* On a shared machine, gale_tc_held is the next filter. */
-	return verdict == TC_ACT_OK && machine_is_shared() ? TC_ACT_UNSPEC : verdict;
+	return verdict;
 }
 
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

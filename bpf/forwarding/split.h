@@ -177,12 +177,11 @@ static __always_inline int skb_needs_split(const struct __sk_buff *skb, const st
 	return mtu && packet->ip_length > mtu;
 }
 
-/* Returns the verdict. Each fragment is counted when it arrives. */
+/* Returns the verdict. Each fragment is counted when it arrives. TCX would ignore TC_ACT_STOLEN, and pass on the original. */
 static __always_inline int split_datagram(struct __sk_buff *skb, const struct packet *packet)
 {
-	if (!skb_split(skb))
-		return TC_ACT_STOLEN;
-	count_reason(GALE_DROP_TOO_BIG, packet->ip_length);
+	if (skb_split(skb))
+		count_reason(GALE_DROP_TOO_BIG, packet->ip_length);
 	return TC_ACT_SHOT;
 }
 

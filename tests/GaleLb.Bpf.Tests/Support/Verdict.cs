@@ -22,7 +22,7 @@ public static class Verdict
         (true, 2) => Pass,
         (true, 3) => "tx",
         (true, 4) => Redirect,
-        (false, 0) => "ok",
+        (false, uint.MaxValue) => "ok",
         (false, 2) => "shot",
         (false, 7) => Redirect,
         _ => $"unknown ({value})",
