@@ -25,6 +25,9 @@ public enum WarningKind
 
     /// <inheritdoc cref="DataPlaneStatus.Obstacle"/>
     Obstacle,
+
+    /// <summary>Another program in TC sees packets first.</summary>
+    ProgramAhead,
 }
 
 /// <summary>A sentence for operators.</summary>

@@ -32,8 +32,9 @@ public sealed class Decapsulator : IDisposable
     private readonly BpfMap _addresses;
     private readonly BpfMap _outcomes;
     private readonly BpfProgram _program;
-    private readonly IDisposable _hook;
     private readonly Dictionary<GaleAddress, GaleNodeRole> _held = [];
+    private readonly HashSet<uint> _overtaken = [];
+    private IDisposable _hook;
 
     private Decapsulator(BpfMap addresses, BpfMap outcomes, BpfProgram program, IDisposable hook, XdpMode mode)
     {
@@ -131,7 +132,7 @@ public sealed class Decapsulator : IDisposable
             BpfMap roles = Undone(loading.OpenMap(GaleNodeObject.Addresses));
             BpfMap counters = Undone(loading.OpenMap(GaleNodeObject.Outcomes));
             XdpHook? xdp = isInTc ? null : XdpHook.Attach(unwrap, device, pin: null, mode, warnings, rollback);
-            IDisposable attached = xdp is null ? BpfLink.AttachTc(unwrap, device.Ifindex) : xdp;
+            IDisposable attached = xdp is null ? Tcx.Attach(new TcHook(device.Ifindex, TcAttachPoint.Ingress), unwrap) : xdp;
             rollback.Keep();
             return new Decapsulator(roles, counters, unwrap, attached, xdp?.Mode ?? XdpMode.Tc);
         }
@@ -167,6 +168,21 @@ public sealed class Decapsulator : IDisposable
             _addresses.Delete(address);
             _held.Remove(address);
         }
+    }
+
+    /// <summary>Overtakes each program that has taken the first place in TC, but only once. Names those that stay ahead.</summary>
+    public string[] KeepFirst()
+    {
+        if (_hook is not BpfLink link)
+            return [];
+        TcHook hook = new(link.ReadInfo().Ifindex, TcAttachPoint.Ingress);
+        uint[] ahead = [.. Tcx.Query(hook).TakeWhile(id => id != _program.Info.Id)];
+        if (_overtaken.IsSupersetOf(ahead))
+            return [.. ahead.Select(BpfProgram.Describe)];
+        _hook = Tcx.Move(hook, link, _program);
+        link.Dispose();
+        _overtaken.UnionWith(ahead);
+        return [];
     }
 
     /// <summary>Packet counts by result, since the program was attached.</summary>

@@ -43,10 +43,11 @@ internal sealed class Attachments(
         foreach (Link link in choice.Mode == XdpMode.Tc || choice.NeedsTcBehind ? links : [privateLink])
             PrepareForTc(link, network, warnings);
         Link device = network.DeviceOf(privateLink);
-        foreach (Link link in choice is { Mode: XdpMode.Tc, IsAutomatic: true } ? publicLinks : [])
-            XdpHook.RefuseForeign(link, [.. pins.FindXdpPublicLinks(), pins.XdpPrivateLink]);
         // Attach this before XDP is replaced in another mode: it forwards packets in the meantime.
         TcFilter inTc = TcFilter.Attach(programs.TcBehind ?? programs.Public, publicLinks, network, pins, pins.TcPublicProgram, rollback);
+        // After the filter, which recognizes another replica.
+        foreach (Link link in choice is { Mode: XdpMode.Tc, IsAutomatic: true } ? publicLinks : [])
+            XdpHook.RefuseForeign(link, [.. pins.FindXdpPublicLinks(), pins.XdpPrivateLink]);
         if (choice.Mode == XdpMode.Tc)
         {
             // A former program in XDP sees packets first. It would open connections in a table that the program for responses does not use.
@@ -123,6 +124,9 @@ internal sealed class Attachments(
                 yield return (link.Name, hook.Restore);
         }
     }
+
+    /// <inheritdoc cref="TcFilter.Placements"/>
+    public TcPlacement[] Placements(Rollback opened) => [.. privateFilter.Placements(opened), .. publicFilter.Placements(opened)];
 
     /// <summary>Replaces the attached programs: either all or, if one of them fails, none.</summary>
     public void Exchange(DecidingPrograms programs, DecidingPrograms former)

@@ -14,14 +14,14 @@ internal static class ClsactQdisc
     private const string MarkPrefix = "made-clsact-";
 
     /// <summary>Adds the qdisc if there is none.</summary>
-    public static void Make(PinDirectory pins, Link device, Rollback rollback)
+    public static void Make(PinDirectory pins, Link device, Rollback? rollback = null)
     {
         TcHook hook = new(device.Ifindex, TcAttachPoint.Ingress);
         if (!hook.Create())
             return;
         string mark = MarkPrefix + device.Ifindex;
         pins.SetMark(mark);
-        rollback.OnFailure(() =>
+        rollback?.OnFailure(() =>
         {
             hook.DestroyQdisc();
             pins.ClearMark(mark);

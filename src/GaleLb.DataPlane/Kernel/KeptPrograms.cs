@@ -12,7 +12,7 @@ namespace GaleLb.DataPlane.Kernel;
 /// </summary>
 internal sealed class KeptPrograms(PinDirectory pins, Rollback rollback)
 {
-    private const string Prefix = "loaded-";
+    public const string Prefix = "loaded-";
 
     private readonly List<string> _used = [];
 
@@ -45,7 +45,8 @@ internal sealed class KeptPrograms(PinDirectory pins, Rollback rollback)
     /// <summary>Removes the pins of all other programs.</summary>
     public void RemoveOthers()
     {
-        foreach (string path in Directory.GetFiles(pins.Root, Prefix + "*").Except(_used))
+        string[] links = Directory.GetFiles(pins.Root, TcSlot.LinkPrefix + "*");
+        foreach (string path in Directory.GetFiles(pins.Root, Prefix + "*").Except([.. _used, .. links]))
             PinDirectory.Remove(path);
     }
 

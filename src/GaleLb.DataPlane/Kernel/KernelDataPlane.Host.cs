@@ -1,4 +1,5 @@
 using GaleLb.DataPlane.Addresses;
+using GaleLb.DataPlane.Native;
 
 namespace GaleLb.DataPlane.Kernel;
 
@@ -8,6 +9,8 @@ public sealed partial class KernelDataPlane
     /// <summary>How long the status shows that programs were removed.</summary>
     private static readonly TimeSpan RemovalShown = TimeSpan.FromMinutes(10);
 
+    private readonly ProgramOrder _order = new();
+    private readonly List<DataPlaneWarning> _orderWarnings = [];
     private ArpSettings[]? _arpSettings;
     private (string Interfaces, int Count, TimeSpan At)? _removal;
     private volatile DataPlaneWarning[] _hostWarnings = [];
@@ -37,6 +40,27 @@ public sealed partial class KernelDataPlane
         }
 
         _moving?.ReadRoutes();
+    }
+
+    private TcPlacement[] Placements(Rollback opened) =>
+        [.. _attachments.Placements(opened), .. _machineFilters.Placements(_shouldShare, _shouldFence)];
+
+    private void ArrangePrograms()
+    {
+        _orderWarnings.Clear();
+        using Rollback opened = new();
+        TcPlacement[] placements = [];
+        Try("the order of the packet programs is unknown", () => placements = Placements(opened));
+        foreach (IGrouping<TcHook, TcPlacement> hook in placements.GroupBy(one => one.Slot.Hook))
+        {
+            string place = $"at the {(hook.Key.Point == TcAttachPoint.Ingress ? "ingress" : "egress")} of {hook.First().Device.Name}";
+            Try($"gale-lb may not run first {place}", () => _orderWarnings.AddRange(
+                from name in _order.Arrange(hook.Key, hook, _machineRequests)
+                select new DataPlaneWarning(WarningKind.ProgramAhead, $"the TC program {name} runs ahead of gale-lb {place}")));
+        }
+
+        void Try(string consequence, Action step) =>
+            _orderWarnings.AddRange(DataPlaneWarning.Each(WarningKind.Failure, Attempt(consequence, step)));
     }
 
     /// <summary>Returns a warning if another program has removed some, or has taken their place.</summary>

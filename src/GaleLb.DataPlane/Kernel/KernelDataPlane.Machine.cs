@@ -48,6 +48,7 @@ public sealed partial class KernelDataPlane
             if (_stopping)
                 return "gale-lb stops";
             AttachFence();
+            ArrangePrograms();
             return _unfenced;
         }
     }
@@ -73,10 +74,12 @@ public sealed partial class KernelDataPlane
         _isShared = _shouldShare && unshared is null;
         if (_shouldFence || _moving is { HasFloating: true })
             AttachFence();
+        string? unbalanced = Attempt("clients on this machine are not balanced", () => _machineFilters.AttachLoopback(_machineRequests));
+        ArrangePrograms();
         string?[] warnings =
         [
             unshared,
-            Attempt("clients on this machine are not balanced", () => _machineFilters.AttachLoopback(_machineRequests)),
+            unbalanced,
             Attempt("the change of shared_machines is incomplete", ApplySharing),
             Attempt("nodes on this machine cannot answer", RouteFixedSources),
         ];

@@ -37,7 +37,7 @@ public sealed partial class KernelDataPlane
                     _table?.Index,
                     _table?.Digest,
                     [],
-                    [.. _startWarnings, .. _hostWarnings, .. Each(WarningKind.ServiceLeftOut, _unserved), .. failures])
+                    [.. _startWarnings, .. _hostWarnings, .. _orderWarnings, .. Each(WarningKind.ServiceLeftOut, _unserved), .. failures])
                 {
                     Obstacle = obstacle,
                     IsMachineShared = _isShared,

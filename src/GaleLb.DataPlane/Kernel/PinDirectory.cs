@@ -26,6 +26,9 @@ internal sealed class PinDirectory(string path)
 
     public string Root { get; } = path;
 
+    /// <summary>Keeps the status from missing a program while it moves to another TCX link.</summary>
+    public Lock LinkChanges { get; } = new();
+
     /// <summary>With several public interfaces, "_" and the index of each follow.</summary>
     public string XdpPublicLink => Path("xdp_public");
 

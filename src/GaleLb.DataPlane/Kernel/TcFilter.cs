@@ -1,20 +1,21 @@
 using System.Collections.Immutable;
+using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 
 namespace GaleLb.DataPlane.Kernel;
 
 /// <summary>
-/// A program at the ingress of the interfaces of one side: on each a filter of clsact with a fixed handle and priority, which is replaced
-/// atomically. The program is pinned, so that the next process recognizes its own filters.
+/// A program at the ingress of the interfaces of one side: on each a <see cref="TcSlot"/> with a fixed handle and priority, which is
+/// replaced atomically. The program is pinned, so that the next process recognizes its own filters.
 /// </summary>
 internal sealed class TcFilter(PinDirectory pins, string pin)
 {
     private const uint Handle = 1;
 
     /// <summary>If one interface serves both sides, this filter sees clients' packets first, like XDP.</summary>
-    private const uint PublicPriority = 0x6c61;
-    private const uint PrivatePriority = 0x6c62;
+    public const uint PublicPriority = 0x6c61;
+    public const uint PrivatePriority = 0x6c62;
 
     private readonly Lock _exchange = new();
     private ImmutableArray<Link> _elsewhere = [];
@@ -44,10 +45,7 @@ internal sealed class TcFilter(PinDirectory pins, string pin)
         if (former is not null)
             rollback.DisposeAfter(former);
         foreach (Link device in devices)
-        {
-            if (filter.Query(device) is { } present && present != former?.Info.Id)
-                throw filter.Foreign(device, present);
-        }
+            filter.RefuseForeign(device, former?.Info.Id);
 
         // The other interfaces get the program too, so that the pin identifies their filters until these are removed.
         filter.AttachPinned(program, former, [.. devices, .. filter._elsewhere], rollback);
@@ -66,7 +64,7 @@ internal sealed class TcFilter(PinDirectory pins, string pin)
         }
 
         if (ids.Count > 0)
-            left.Devices = [.. network.Links.Where(link => ids.Contains(left.Query(link)))];
+            left.Devices = [.. network.Links.Where(link => left.Slot(link).QueryLink() is not null || ids.Contains(left.Query(link)))];
         return left;
     }
 
@@ -82,16 +80,14 @@ internal sealed class TcFilter(PinDirectory pins, string pin)
     {
         lock (_exchange)
         {
-            uint? present = Query(device);
-            if (present == _programId)
+            if (Query(device) == _programId)
                 return false;
-            if (present is not null)
-                throw Foreign(device, present.Value);
+            RefuseForeign(device, _programId);
             // First, because it fails if another process has removed the pins (--detach).
             using BpfProgram program = BpfProgram.OpenPinned(pin);
             using Rollback rollback = new();
             ClsactQdisc.Make(pins, device, rollback);
-            Hook(device).Attach(program, Handle, Priority);
+            Slot(device).Attach(program);
             rollback.Keep();
             return true;
         }
@@ -112,19 +108,33 @@ internal sealed class TcFilter(PinDirectory pins, string pin)
     public void DetachElsewhere()
     {
         foreach (Link device in _elsewhere)
-            Hook(device).Detach(Handle, Priority);
+            Detach(device);
     }
 
     public void Detach()
     {
         foreach (Link device in Devices)
-            Hook(device).Detach(Handle, Priority);
+            Detach(device);
         PinDirectory.Remove(pin);
     }
 
-    private static TcHook Hook(Link device) => new(device.Ifindex, TcAttachPoint.Ingress);
+    /// <param name="opened">Disposes of the program.</param>
+    public IEnumerable<TcPlacement> Placements(Rollback opened)
+    {
+        BpfProgram program = BpfProgram.OpenPinned(pin);
+        opened.DisposeAfter(program);
+        return Devices.Select(device => new TcPlacement(device, Slot(device), program));
+    }
 
-    private uint? Query(Link device) => Hook(device).Query(Handle, Priority);
+    private TcSlot Slot(Link device) => new(pins, new TcHook(device.Ifindex, TcAttachPoint.Ingress), Handle, Priority);
+
+    private uint? Query(Link device) => Slot(device).Query();
+
+    private void Detach(Link device)
+    {
+        Slot(device).Detach();
+        MachineFilters.ReleaseClaim(Slot(device));
+    }
 
     /// <summary>Completes a replacement during which the earlier process crashed.</summary>
     private void Settle()
@@ -132,18 +142,33 @@ internal sealed class TcFilter(PinDirectory pins, string pin)
         if (!PinDirectory.Has(Fresh))
             return;
         using BpfProgram program = BpfProgram.OpenPinned(Fresh);
-        if (Devices.All(device => Query(device) != program.Info.Id))
+        if (Devices.All(device => Query(device) != program.Info.Id && Slot(device).QueryFilter() != program.Info.Id))
             return;
         foreach (Link device in Devices)
-            Hook(device).Attach(program, Handle, Priority);
+            Slot(device).Attach(program);
         File.Move(Fresh, pin, overwrite: true);
     }
 
-    private DataPlaneException Foreign(Link device, uint present) => new(
-        $"interface {device.Name} already has a TC filter of handle {Handle} and priority {Priority} that does not belong to GaleLB "
-        + $"(program id {present}); "
-        + $"see `tc filter show dev {device.Name} ingress`, or remove it with `tc filter del dev {device.Name} ingress pref {Priority}`; "
-        + OrphanedPrograms.Remedy);
+    private void RefuseForeign(Link device, uint? ownId)
+    {
+        TcSlot slot = Slot(device);
+        uint? present = slot.QueryFilter();
+        bool isClaimed = MachineFilters.IsClaimedByAnother(slot);
+        if (!isClaimed && (present is null || present == ownId))
+            return;
+        using NetlinkSocket netlink = NetlinkSocket.Open();
+        if (isClaimed || BpfFilter.Read(slot.Hook, netlink).Exists(filter => filter.Priority == Priority && filter.IsOfGaleLb))
+        {
+            throw new DataPlaneException(
+                $"interface {device.Name} has the programs of another gale-lb: another replica runs on this machine, or has left them; "
+                + $"beside such replicas, the Helm chart runs only gale-kube with `replicas.external: true`; {OrphanedPrograms.Remedy}");
+        }
+
+        throw new DataPlaneException(
+            $"interface {device.Name} already has a TC filter of handle {Handle} and priority {Priority} that does not belong to GaleLB "
+            + $"(program id {present}); see `tc filter show dev {device.Name} ingress`, or remove it with "
+            + $"`tc filter del dev {device.Name} ingress pref {Priority}`");
+    }
 
     private void AttachPinned(BpfProgram program, BpfProgram? former, ImmutableArray<Link> devices, Rollback rollback)
     {
@@ -152,10 +177,10 @@ internal sealed class TcFilter(PinDirectory pins, string pin)
         rollback.OnFailure(() => PinDirectory.Remove(Fresh));
         foreach (Link device in devices)
         {
-            TcHook hook = Hook(device);
+            TcSlot slot = Slot(device);
             bool isNew = Query(device) is null;
-            hook.Attach(program, Handle, Priority);
-            rollback.OnFailure(isNew ? () => hook.Detach(Handle, Priority) : () => hook.Attach(former!, Handle, Priority));
+            slot.Attach(program);
+            rollback.OnFailure(isNew ? () => Detach(device) : () => slot.Attach(former!));
         }
 
         File.Move(Fresh, pin, overwrite: true);

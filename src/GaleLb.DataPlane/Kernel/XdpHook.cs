@@ -117,7 +117,7 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
         BpfLink left = BpfLink.OpenPinned(pin);
         BpfLinkInfo info = left.ReadInfo();
         XdpMode mode = info.Ifindex == 0 ? XdpMode.Off : ModeOf(info.Ifindex, info.ProgramId);
-        TakeOff(left, pin, info.Ifindex, mode, mode == XdpMode.Off ? null : TryOpenProgram(info.ProgramId), rollback);
+        TakeOff(left, pin, info.Ifindex, mode, mode == XdpMode.Off ? null : BpfProgram.TryOpenById(info.ProgramId), rollback);
     }
 
     public void Detach() => TakeOff(_link, pin);
@@ -161,7 +161,8 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
         BpfLink taken = BpfLink.OpenPinned(pin);
         BpfLinkInfo info = taken.ReadInfo();
         XdpMode mode = info.Ifindex == device.Ifindex ? ModeOf(device.Ifindex, info.ProgramId) : XdpMode.Off;
-        BpfProgram? former = mode == XdpMode.Off ? null : TryOpenProgram(info.ProgramId);
+        // Without the former program, a failed start leaves the new one attached, which reads the same maps.
+        BpfProgram? former = mode == XdpMode.Off ? null : BpfProgram.TryOpenById(info.ProgramId);
         if (wanted != mode)
         {
             // The interface is gone or no longer configured, or the mode has changed. Detach first, because the kernel allows only one mode
@@ -180,20 +181,6 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
         return new XdpHook(taken, pin, device, program);
     }
 
-    private static BpfProgram? TryOpenProgram(uint id)
-    {
-        try
-        {
-            return BpfProgram.OpenById(id);
-        }
-        catch (BpfException e) when (e.Errno is Errno.EPERM or Errno.ENOENT)
-        {
-            // Only CAP_SYS_ADMIN may open programs by id. Without it, a failed start leaves the new program attached, which reads the same
-            // maps.
-            return null;
-        }
-    }
-
     /// <exception cref="DataPlaneException">The interface has an XDP program that does not belong to GaleLB.</exception>
     /// <param name="ownPins">The paths at which an earlier process may have pinned one of our links.</param>
     public static void RefuseForeign(Link device, params string[] ownPins)
@@ -202,7 +189,7 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
         if (!present.Any || ownPins.Any(pin => IsOn(pin, device)))
             return;
         uint id = Math.Max(Math.Max(present.NativeProgramId, present.GenericProgramId), present.HardwareProgramId);
-        using BpfProgram? foreign = TryOpenProgram(id);
+        using BpfProgram? foreign = BpfProgram.TryOpenById(id);
         throw new DataPlaneException(
             $"interface {device.Name} already has an XDP program that does not belong to GaleLB: id {id}, name "
             + $"{foreign?.Info.Name ?? "unknown"}; "

@@ -21,6 +21,9 @@ internal sealed class MachineFilters(
     /// <summary>Ahead of them.</summary>
     private const uint FencePriority = 0x6c60;
 
+    /// <summary>Handles from this one on belong to claims.</summary>
+    private const uint ClaimHandles = 0x7fff0000;
+
     private readonly record struct Filter(TcHook Hook, uint Handle, bool IsFence)
     {
         public uint Priority => (IsFence, Hook.Point) switch
@@ -31,6 +34,10 @@ internal sealed class MachineFilters(
         };
 
         public string Mark => $"{MarkPrefix}{Hook.Ifindex}-{(int)Hook.Point}-{Handle}{(IsFence ? "-1" : "")}";
+
+        public TcSlot Slot(PinDirectory pins) => new(pins, Hook, Handle, Priority);
+
+        public static Filter OfClaim(TcSlot slot) => new(slot.Hook, ClaimHandles + slot.Priority, IsFence: false);
 
         public static Filter OfMark(string mark)
         {
@@ -53,6 +60,23 @@ internal sealed class MachineFilters(
     /// <summary>Removes all filters that the marks name.</summary>
     public static void DetachAll(PinDirectory pins) => Detach(pins, pins.Marks(MarkPrefix).Select(Filter.OfMark));
 
+    /// <summary>Attaches an idle filter, which shows other replicas that a slot is in use although its program is at TCX.</summary>
+    public static void Claim(Link device, TcSlot slot)
+    {
+        Filter claim = Filter.OfClaim(slot);
+        if (claim.Slot(slot.Pins).QueryFilter() is not null)
+            return;
+        using BpfProgram idle = BpfProgram.LoadConstant("gale_tc_claim", drops: false);
+        ClsactQdisc.Make(slot.Pins, device);
+        slot.Pins.SetMark(claim.Mark);
+        claim.Slot(slot.Pins).Attach(idle);
+    }
+
+    public static void ReleaseClaim(TcSlot slot) => Detach(slot.Pins, slot.Pins.Marks(Filter.OfClaim(slot).Mark).Select(Filter.OfMark));
+
+    public static bool IsClaimedByAnother(TcSlot slot) =>
+        !slot.Pins.HasMark(Filter.OfClaim(slot).Mark) && Filter.OfClaim(slot).Slot(slot.Pins).QueryFilter() is not null;
+
     /// <inheritdoc cref="Attach"/>
     public void AttachLoopback(NetlinkSocket netlink) => Attach([OfLoopback], netlink);
 
@@ -62,17 +86,24 @@ internal sealed class MachineFilters(
     /// <inheritdoc cref="Attach"/>
     public void AttachFence(NetlinkSocket netlink) => Attach(OfFence, netlink);
 
+    public IEnumerable<TcPlacement> Placements(bool isShared, bool hasFence)
+    {
+        Placement[] wanted = [OfLoopback, .. isShared ? OfSharedMachine : [], .. hasFence ? OfFence : []];
+        return wanted.Select(one => new TcPlacement(one.Device, one.Filter.Slot(pins), one.Program));
+    }
+
     public void DetachUnused(bool isShared, bool hasFence)
     {
-        Placement[] used = [OfLoopback, .. isShared ? OfSharedMachine : [], .. hasFence ? OfFence : []];
-        Detach(pins, pins.Marks(MarkPrefix).Select(Filter.OfMark).Except(used.Select(placement => placement.Filter)));
+        TcSlot[] used = [.. Placements(isShared, hasFence).Select(placement => placement.Slot)];
+        Detach(pins, pins.Marks(MarkPrefix).Select(Filter.OfMark)
+            .Where(one => one.Handle < ClaimHandles && !used.Contains(one.Slot(pins))));
     }
 
     private static void Detach(PinDirectory pins, IEnumerable<Filter> filters)
     {
         foreach (Filter filter in filters)
         {
-            filter.Hook.Detach(filter.Handle, filter.Priority);
+            filter.Slot(pins).Detach();
             pins.ClearMark(filter.Mark);
         }
     }
@@ -84,7 +115,7 @@ internal sealed class MachineFilters(
     {
         foreach ((Link device, Filter filter, BpfProgram program) in placements)
         {
-            if (filter.Hook.Query(filter.Handle, filter.Priority) == program.Info.Id)
+            if (filter.Slot(pins).Query() == program.Info.Id)
                 continue;
             using Rollback rollback = new();
             ClsactQdisc.Make(pins, device, rollback);
@@ -96,7 +127,7 @@ internal sealed class MachineFilters(
             }
 
             pins.SetMark(filter.Mark);
-            filter.Hook.Attach(program, filter.Handle, filter.Priority);
+            filter.Slot(pins).Attach(program);
             rollback.Keep();
         }
     }

@@ -9,9 +9,8 @@ namespace GaleLb.DataPlane.Native;
 public sealed class BpfLink : IDisposable
 {
     private const int BpfXdp = 37;
-    private const int BpfTcxIngress = 46;
 
-    private BpfLink(BpfFd fd) => Fd = fd;
+    internal BpfLink(BpfFd fd) => Fd = fd;
 
     public BpfFd Fd { get; }
 
@@ -21,14 +20,6 @@ public sealed class BpfLink : IDisposable
         LinkCreateOpts opts = new() { Size = (nuint)sizeof(LinkCreateOpts), Flags = (uint)flags };
         int fd = LibBpf.bpf_link_create(program.Fd, ifindex, BpfXdp, &opts);
         return new BpfLink(BpfFd.Own(fd, $"attach {program.Info.Name} to interface {ifindex}"));
-    }
-
-    /// <summary>Attaches a program to TC ingress, after the existing ones.</summary>
-    /// <exception cref="BpfException">EINVAL: the kernel is older than 6.6 and does not support such links.</exception>
-    public static unsafe BpfLink AttachTc(BpfProgram program, int ifindex)
-    {
-        int fd = LibBpf.bpf_link_create(program.Fd, ifindex, BpfTcxIngress, null);
-        return new BpfLink(BpfFd.Own(fd, $"attach {program.Info.Name} to interface {ifindex} in TC"));
     }
 
     /// <summary>Attaches a program to the tracepoint given by its section.</summary>

@@ -16,7 +16,26 @@ public sealed class BpfProgram : IDisposable
 
     public static BpfProgram OpenPinned(string path) => new(BpfFd.Own(LibBpf.bpf_obj_get(path), $"open pinned program {path}"));
 
-    public static BpfProgram OpenById(uint id) => new(BpfFd.Own(LibBpf.bpf_prog_get_fd_by_id(id), $"open program id {id}"));
+    /// <summary>Returns null if the program is gone, or if this process lacks CAP_SYS_ADMIN.</summary>
+    internal static BpfProgram? TryOpenById(uint id)
+    {
+        int fd = LibBpf.bpf_prog_get_fd_by_id(id);
+        return fd is -Errno.EPERM or -Errno.EACCES or -Errno.ENOENT ? null : new(BpfFd.Own(fd, $"open program id {id}"));
+    }
+
+    internal static string Describe(uint id)
+    {
+        using BpfProgram? program = TryOpenById(id);
+        return program is null ? $"{id} (see `bpftool prog show id {id}`)" : $"{program.Info.Name} (id {id})";
+    }
+
+    /// <summary>Loads a program for TC that drops all packets, or passes them all to the next program.</summary>
+    internal static BpfProgram LoadConstant(string name, bool drops)
+    {
+        const int SchedCls = 3, SetResult = 0xb7, Exit = 0x95, Shot = 2, Next = -1;
+        int fd = LibBpf.bpf_prog_load(SchedCls, name, "Dual BSD/GPL", [SetResult, drops ? Shot : Next, Exit, 0], count: 2, opts: 0);
+        return new BpfProgram(BpfFd.Own(fd, $"load {name}"));
+    }
 
     public void Pin(string path) => BpfException.ThrowIfNegative(LibBpf.bpf_obj_pin(Fd, path), $"pin program {Info.Name} at {path}");
 

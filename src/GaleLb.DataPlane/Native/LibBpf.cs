@@ -128,6 +128,9 @@ internal static unsafe partial class LibBpf
     public static partial int bpf_prog_get_fd_by_id(uint id);
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int bpf_prog_load(int type, string name, string license, ReadOnlySpan<int> code, nuint count, nint opts);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int bpf_obj_pin(BpfFd fd, string path);
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]

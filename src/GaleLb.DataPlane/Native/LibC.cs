@@ -21,6 +21,9 @@ internal static unsafe partial class LibC
     public static partial int dup(int fd);
 
     [LibraryImport(Library, SetLastError = true)]
+    public static partial nint syscall(nint number, nint command, Span<uint> fields, nint size);
+
+    [LibraryImport(Library, SetLastError = true)]
     public static partial int unshare(int flags);
 
     [LibraryImport(Library, SetLastError = true)]

@@ -125,6 +125,9 @@ internal static class FindingCode
         "interface_fault", Risk, Replica, "an interface is down, or has a harmful setting");
     public static readonly string InterfaceUnfit = Define(
         "interface_unfit", Risk, Replica, "an interface had a harmful offload or driver at the start", "Then restart gale-lb");
+    public static readonly string ProgramAhead = Define(
+        "program_ahead", Note, Replica, "[another TC program](../operations/network-interfaces.md#other-tc-programs) sees packets first",
+        "If clients get no answer, let that program run last");
     public static readonly string DataPlaneFault = Define(
         "data_plane_fault", Risk, Replica, "the kernel refuses a step of the data plane",
         "If this lasts, remove the cause or restart gale-lb");

@@ -22,6 +22,7 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
         WarningKind.ServiceLeftOut => new(FindingCode.ServiceLeftOut, warning.Text),
         WarningKind.SomeBeyondL2 => new(FindingCode.L2Unreached, warning.Text) { Service = warning.Service },
         WarningKind.AllBeyondL2 => new(FindingCode.L2Unreached, warning.Text) { Service = warning.Service, Severity = Severity.Outage },
+        WarningKind.ProgramAhead => new(FindingCode.ProgramAhead, warning.Text),
         WarningKind.Obstacle => new(FindingCode.NotForwarding, warning.Text),
         _ => new(FindingCode.DataPlaneFault, warning.Text),
     });

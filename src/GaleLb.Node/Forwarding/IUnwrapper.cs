@@ -15,6 +15,9 @@ internal interface IUnwrapper : IDisposable
     /// <summary>Decapsulates packets to <paramref name="own"/> if the inner packet is for one of the services.</summary>
     void Hold(IPAddress own, ImmutableArray<IPAddress> services);
 
+    /// <summary>Moves ahead of other programs in TC. Returns the names of those that stay ahead.</summary>
+    string[] KeepFirst();
+
     /// <summary>Returns packet counts by result, as text for the log.</summary>
     string Count();
 }

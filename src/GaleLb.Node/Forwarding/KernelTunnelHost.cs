@@ -79,6 +79,8 @@ internal sealed class KernelTunnelHost : ITunnelHost
             return 0;
         });
 
+        public string[] KeepFirst() => Try(program.KeepFirst);
+
         public string Count() => Try(() => string.Join(", ", program.ReadPackets()
             .Where(count => count.Key == GaleNodeOutcome.Unwrapped || count.Value > 0)
             .Select(count => $"{count.Value} packets {Words(count.Key)}")));

@@ -20,6 +20,7 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
     private ImmutableArray<TunnelInterface> _interfaces = [];
     private IPAddress _own = IPAddress.None;
     private ImmutableArray<IPAddress> _unwrapped = [];
+    private string[] _ahead = [];
     private string? _lastLogged;
     private bool _isAbandoned;
 
@@ -54,7 +55,7 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
             throw new HostNetworkException(_failures.Values.FirstOrDefault() ?? "no interface of this host leads to a replica");
     }
 
-    /// <summary>Follows changes of interfaces and routes since the last <see cref="Hold"/>.</summary>
+    /// <summary>Follows changes of interfaces, routes and other TC programs since the last <see cref="Hold"/>.</summary>
     public void Follow()
     {
         if (_isAbandoned || _unwrapped.IsEmpty)
@@ -64,6 +65,10 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
             ImmutableArray<TunnelInterface> interfaces = host.InterfacesFor(_own, _replicas);
             if (!interfaces.SequenceEqual(_interfaces))
                 Use(interfaces);
+            string[] ahead = [.. _attached.SelectMany(one => one.Value.Program.KeepFirst().Select(name => $"{name} on {one.Key.Name}"))];
+            foreach (string program in ahead.Except(_ahead))
+                log.Warn($"the TC program {program} runs ahead of gale-node, and can keep packets from being decapsulated");
+            _ahead = ahead;
         }
         catch (HostNetworkException e)
         {

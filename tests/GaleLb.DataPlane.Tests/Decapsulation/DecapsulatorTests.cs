@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using GaleLb.DataPlane.Decapsulation;
 using GaleLb.DataPlane.Kernel;
@@ -52,6 +53,24 @@ public sealed class DecapsulatorTests
         XdpAttachment.Query(link.Ifindex).Any.Should().BeTrue();
     });
 
+    [TcLinkFact]
+    public void KeepFirst_AnotherProgramTakesTheFirstPlace_OvertakesItOnceAndThenNamesIt()
+    {
+        using Lab lab = new();
+        NetworkNamespace node = lab.Nodes[0];
+        using Decapsulator program = node.Do(() => Decapsulator.Attach(FindDevice(), DecapsulationHook.Tc, []));
+        Process plugin = TcxPlugin.Start(node, TcxPlugin.Accept, Device);
+
+        TcxPlugin.MoveFirst(plugin);
+        node.Do(program.KeepFirst).Should().BeEmpty();
+        BpfProgram.Describe(node.Do(() => Tcx.Query(new TcHook(FindDevice().Ifindex, TcAttachPoint.Ingress)))[0])
+            .Should().StartWith("galenode_tc");
+        TcxPlugin.MoveFirst(plugin);
+
+        node.Do(program.KeepFirst).Should().ContainSingle().Which.Should().StartWith("network_plugin");
+        program.IsAttached.Should().BeTrue();
+    }
+
     /// <summary>
     /// Sends traffic through an IPv4 node with inner packets of either family. In TC, packets arrive as local senders create them: with
     /// partial checksums and merged segments. Both programs must preserve this.
@@ -64,7 +83,11 @@ public sealed class DecapsulatorTests
         const int Bytes = 2_000_000;
         using Lab lab = new();
         if (isInTc)
+        {
             lab.LeaveChecksumsToTheCard();
+            TcxPlugin.Start(lab.Nodes[0], TcxPlugin.Accept, Device);
+        }
+
         lab.StartServers(Lab.ServicePort);
         lab.Client.Ip($"route add {vip} via {(isSix ? Lab.VipSix : Lab.VipOne)}");
         lab.Balancer.Run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1");

@@ -112,7 +112,7 @@ public sealed class StartTests
         DataPlaneOptions next = lab.Options(XdpMode.Native) with { PinDirectory = $"{pins}/00000000c0ffee02" };
         lab.StartDataPlane(lab.Options(XdpMode.Native) with { PinDirectory = $"{pins}/00000000c0ffee01" }).Dispose();
         Action start = () => lab.StartDataPlane(next).Dispose();
-        start.Should().Throw<DataPlaneException>().WithMessage("*that does not belong to GaleLB*`gale-lb --config FILE --detach`");
+        start.Should().Throw<DataPlaneException>().WithMessage("*another gale-lb*`gale-lb --config FILE --detach`");
 
         lab.Balancer.Do(() => OrphanedPrograms.Detach(pins, "pub0", "priv0")).Should().ContainSingle();
 
@@ -169,15 +169,38 @@ public sealed class StartTests
     }
 
     [RootFact]
-    public void Start_WhereAnotherTcFilterHasOurPlace_NamesItAndChangesNothing()
+    public void Start_WhereAnotherReplicaRuns_SaysSoAndChangesNothing()
     {
         using Lab lab = new() { SharesPrograms = false };
         using KernelDataPlane plane = lab.StartAndApply(lab.Options());
         string before = Footprint.Of(lab);
         Action start = () => lab.StartDataPlane(lab.Options() with { PinDirectory = lab.PinDirectory + "x", PublicInterface = "priv0" });
-        start.Should().Throw<DataPlaneException>().WithMessage("interface priv0 already has a TC filter * that does not belong to GaleLB*");
+        start.Should().Throw<DataPlaneException>().WithMessage("interface priv0 *another replica runs on this machine*only gale-kube*")
+            .Which.Message.Should().NotContain("filter del");
         Footprint.Of(lab).Should().Be(before);
         Directory.Exists(lab.PinDirectory + "x").Should().BeFalse();
+    }
+
+    [RootFact]
+    public void Start_WhereAnotherTcFilterHasOurPlace_NamesItAndChangesNothing()
+    {
+        using Lab lab = new() { SharesPrograms = false };
+        using BpfObject other = BpfObject.Open(Clang.Compile(Path.Combine(AppContext.BaseDirectory, "Native/binding.bpf.c")), "other");
+        other.Load();
+        using BpfProgram program = other.OpenProgram("tc_accept");
+        lab.Balancer.Do(() =>
+        {
+            using NetlinkSocket netlink = NetlinkSocket.Open();
+            TcHook hook = new(NetworkSnapshot.Read(netlink).Find("priv0")!.Ifindex, TcAttachPoint.Ingress);
+            hook.Create();
+            hook.Attach(program, handle: 1, priority: 27746);
+        });
+        string before = Footprint.Of(lab);
+
+        Action start = () => lab.StartDataPlane();
+
+        start.Should().Throw<DataPlaneException>().WithMessage("interface priv0 already has a TC filter * that does not belong to GaleLB*");
+        Footprint.Of(lab).Should().Be(before);
     }
 
     [RootFact]

@@ -249,6 +249,19 @@ public sealed class TunnelDecapsulationTests
     }
 
     [Fact]
+    public void Follow_AnotherProgramStaysAhead_NamesItOnce()
+    {
+        using TunnelDecapsulation end = Create();
+        end.Hold(Own, Vips);
+        _host.Ahead = ["plugin (id 7)"];
+
+        end.Follow();
+        end.Follow();
+
+        _output.ToString().Should().Contain("plugin (id 7) on eth0 runs ahead", Exactly.Once());
+    }
+
+    [Fact]
     public void Hold_InterfaceRefusesTheProgram_FailsUnlessAnotherLeadsToTheReplicas()
     {
         using TunnelDecapsulation end = Create();

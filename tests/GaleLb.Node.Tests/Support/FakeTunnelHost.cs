@@ -57,6 +57,8 @@ internal sealed class FakeTunnelHost : ITunnelHost
     /// <summary>Another program has detached the program.</summary>
     public bool IsDetached { get; set; }
 
+    public string[] Ahead { get; set; } = [];
+
     private sealed class Unwrapper(string device, FakeTunnelHost host) : IUnwrapper
     {
         public bool IsAttached => !host.IsDetached;
@@ -65,6 +67,8 @@ internal sealed class FakeTunnelHost : ITunnelHost
 
         public void Hold(IPAddress own, ImmutableArray<IPAddress> services) =>
             host.Steps.Add($"hold {string.Join(" ", services)} by {own}");
+
+        public string[] KeepFirst() => host.Ahead;
 
         public string Count() => "3 packets unwrapped";
 
