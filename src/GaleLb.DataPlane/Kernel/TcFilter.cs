@@ -161,7 +161,7 @@ internal sealed class TcFilter(PinDirectory pins, string pin)
         {
             throw new DataPlaneException(
                 $"interface {device.Name} has the programs of another gale-lb: another replica runs on this machine, or has left them; "
-                + $"beside such replicas, the Helm chart runs only gale-kube with `replicas.external: true`; {OrphanedPrograms.Remedy}");
+                + $"beside such replicas, the Helm chart runs only gale-kube with `controllerOnly: true`; {OrphanedPrograms.Remedy}");
         }
 
         throw new DataPlaneException(
