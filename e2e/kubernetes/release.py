@@ -89,7 +89,7 @@ class Release(Replicas):
 
     def members(self) -> dict[str, str]:
         """Returns the ids of the voters by their IP addresses."""
-        return {m["address"].partition(":")[0]: m["id"] for m in self.get("cluster")["members"] if m["role"] == "voter"}
+        return {m["address"].partition(":")[0]: m["id"] for m in self.get("cluster")["members"] if m["role"] in ("leader", "voter")}
 
     def galectl(self, *arguments: str) -> str:
         """Does what "kubectl exec" does, which needs the server of a kubelet."""

@@ -15,9 +15,11 @@
   {{- $_ = set $data "installation" (randAlphaNum 12 | lower) -}}
   {{- range $key, $text := $data }}{{ $_ := set $data $key (b64enc $text) }}{{ end -}}
 {{- end -}}
-{{- $replicas := join "," .Values.replicas | b64enc -}}
+{{- /* The certificate keeps former addresses, because a pod is a member at its old one until the rollout reaches it. */ -}}
+{{- $addresses := concat (get $data "replicas" | b64dec | splitList "," | compact) .Values.replicas | uniq -}}
+{{- $replicas := join "," $addresses | b64enc -}}
 {{- if ne $replicas (get $data "replicas") -}}
-  {{- $issued := genSignedCert "GaleLB replicas" .Values.replicas nil 36500 (buildCustomCert (get $data "ca.crt") (get $data "ca.key")) -}}
+  {{- $issued := genSignedCert "GaleLB replicas" $addresses nil 36500 (buildCustomCert (get $data "ca.crt") (get $data "ca.key")) -}}
   {{- $data = mergeOverwrite $data (dict "replicas" $replicas "tls.crt" (b64enc $issued.Cert) "tls.key" (b64enc $issued.Key)) -}}
 {{- end -}}
 apiVersion: v1
