@@ -130,8 +130,8 @@ def no_pods(run: Run) -> None:
         service.wait_until_served()
         for address in addresses:
             # kube-proxy changes its rules once a second at most, so it may still have the first pods.
-            becomes("the pods by TCP and UDP", lambda: {ask(address).pod for ask in [clients.get, clients.get_by_udp] * 20},
-                    {run.pod(3).name})
+            for ask in (functools.partial(clients.get, address), functools.partial(clients.get_by_udp, address)):
+                becomes("the pods that answer", lambda: {ask().pod for _ in range(20)}, {run.pod(3).name})
 
 
 @case(16)

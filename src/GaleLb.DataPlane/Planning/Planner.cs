@@ -241,8 +241,10 @@ public static class Planner
             Forwarding = row.Forwarding,
             Hash = row.Hash,
             Flags = FlagsOf(row),
-            Extras = (row.LogConnections ? GaleServiceExtra.Logs : 0) | (row.RoundRobin ? GaleServiceExtra.Turns : 0)
-                | (row.Persistence is null ? 0 : GaleServiceExtra.Persistence) | (row.PerDatagram ? GaleServiceExtra.PerDatagram : 0),
+            Extras = (row.LogConnections ? GaleServiceExtra.Logs : GaleServiceExtra.None)
+                | (row.RoundRobin ? GaleServiceExtra.Turns : GaleServiceExtra.None)
+                | (row.Persistence is null ? GaleServiceExtra.None : GaleServiceExtra.Persistence)
+                | (row.PerDatagram ? GaleServiceExtra.PerDatagram : GaleServiceExtra.None),
             FirstId = ids[row.Name].FirstOrDefault(),
             Persistence = Copies.ClientTable.TicksOf(row.Persistence),
             ClientBits = row.Persistence?.BitsOf(family) ?? 0,

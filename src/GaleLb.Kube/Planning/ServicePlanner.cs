@@ -129,7 +129,7 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         return FindDistant(desired, Array.FindAll(usable, worker => used.Contains(worker.Name)));
     }
 
-    /// <summary>A change to L4 ends all connections. A node with the excluding label is a reason for that only if no node is near.</summary>
+    /// <summary>A change to L4 ends all connections. A node with the excluding label causes that only if no node is near.</summary>
     private Worker? FindDistant(DesiredService desired, Worker[] nodes) => nodes.All(IsDistant)
         ? nodes.FirstOrDefault()
         : nodes.FirstOrDefault(worker => IsDistant(worker) && !worker.For(desired).HasFlag(Standing.Labelled));

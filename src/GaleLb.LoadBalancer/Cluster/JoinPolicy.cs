@@ -8,7 +8,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// <param name="Replaced">The member that leaves first; null if the cluster grows.</param>
 internal sealed record Join(string Address, MemberId Newcomer, Member? Replaced);
 
-/// <summary>Decides who joins with auto_join. It keeps no state, so the next leader completes a replacement (docs/decisions/0004).</summary>
+/// <summary>Decides who joins with auto_join. It has no state, so the next leader completes a replacement (docs/decisions/0004).</summary>
 internal static class JoinPolicy
 {
     /// <summary>Returns the next change of a leader; null if there is none.</summary>
