@@ -50,6 +50,28 @@ public static class OrphanedPrograms
         }
     }
 
+    /// <summary>Returns commands that delete all filters of GaleLB from the interfaces, also those whose pins are lost.</summary>
+    /// <exception cref="DataPlaneException">The filters cannot be read.</exception>
+    public static ImmutableArray<string> ListDeletions(params string[] interfaces)
+    {
+        try
+        {
+            using NetlinkSocket netlink = NetlinkSocket.Open();
+            return
+            [
+                .. from device in interfaces.Distinct().Select(NetworkSnapshot.Read(netlink).Find).OfType<Link>()
+                   from point in new[] { TcAttachPoint.Ingress, TcAttachPoint.Egress }
+                   from filter in BpfFilter.Read(new TcHook(device.Ifindex, point), netlink).Where(one => one.IsOfGaleLb)
+                   let direction = point == TcAttachPoint.Ingress ? "ingress" : "egress"
+                   select $"tc filter del dev {device.Name} {direction} pref {filter.Priority}",
+            ];
+        }
+        catch (BpfException e)
+        {
+            throw new DataPlaneException(e.Message, e);
+        }
+    }
+
     /// <summary>
     /// Removes the programs of a stopped gale-lb with another member id from these interfaces. That is usually this replica before its
     /// data_directory was emptied. Programs of a crashed member stay, since it may restart.
