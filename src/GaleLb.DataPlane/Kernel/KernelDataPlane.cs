@@ -380,7 +380,7 @@ public sealed partial class KernelDataPlane : IDataPlane
                 _moving?.ReleaseAll(Array.Exists(Arp, settings => settings.AnswersForLoopback));
                 using Rollback opened = new();
                 if (PinDirectory.Has(_pins.TcPrivateProgram))
-                    ProgramOrder.LeaveFilters(Placements(opened));
+                    ProgramOrder.LeaveFilters(Placements(opened), _machineRequests);
             }
         }
 

@@ -16,12 +16,13 @@ internal sealed class ProgramOrder
     private readonly HashSet<(TcHook Hook, uint Id)> _overtaken = [];
 
     /// <summary>Adds filters behind the links. They forward while an earlier release starts, which first removes the links.</summary>
-    public static void LeaveFilters(IEnumerable<TcPlacement> placements)
+    public static void LeaveFilters(IEnumerable<TcPlacement> placements, NetlinkSocket netlink)
     {
         foreach ((Link device, TcSlot slot, BpfProgram program) in placements.Where(one => one.Slot.QueryLink() is not null))
         {
             ClsactQdisc.Make(slot.Pins, device);
-            slot.Hook.Attach(program, slot.Handle, slot.Priority);
+            if (slot.Hook.Point == TcAttachPoint.Ingress || ClsactQdisc.HasEgress(device, netlink))
+                slot.Hook.Attach(program, slot.Handle, slot.Priority);
         }
     }
 
@@ -39,13 +40,14 @@ internal sealed class ProgramOrder
         own = [.. own.Where(one => one.Slot.Query() == one.Program.Info.Id)];
         uint[] ids = [.. own.Select(one => one.Program.Info.Id)];
         uint[] ahead = [.. chain.Reverse().SkipWhile(id => !ids.Contains(id)).Except(ids)];
+        ahead = [.. ahead.Where(id => !MachineFilters.HasLink(own[0].Slot.Pins, id))];
         bool overtakes = ahead.Any(id => !_overtaken.Contains((hook, id)));
         uint previous = 0;
         foreach ((_, TcSlot slot, BpfProgram program) in own)
         {
             if (overtakes || !chain.Contains(program.Info.Id))
                 slot.MoveToTcx(program, previous);
-            if (slot.QueryFilter() == program.Info.Id)
+            if (slot.QueryFilter() == program.Info.Id && slot.QueryLink() is not null)
                 hook.Detach(slot.Handle, slot.Priority);
             previous = program.Info.Id;
         }

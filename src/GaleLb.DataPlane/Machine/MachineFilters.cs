@@ -60,6 +60,10 @@ internal sealed class MachineFilters(
     /// <summary>Removes all filters that the marks name.</summary>
     public static void DetachAll(PinDirectory pins) => Detach(pins, pins.Marks(MarkPrefix).Select(Filter.OfMark));
 
+    /// <summary>Also finds the links of an earlier process, such as a fence that is not needed yet.</summary>
+    public static bool HasLink(PinDirectory pins, uint programId) =>
+        pins.Marks(MarkPrefix).Any(mark => Filter.OfMark(mark).Slot(pins).QueryLink() == programId);
+
     /// <summary>Attaches an idle filter, which shows other replicas that a slot is in use although its program is at TCX.</summary>
     public static void Claim(Link device, TcSlot slot)
     {

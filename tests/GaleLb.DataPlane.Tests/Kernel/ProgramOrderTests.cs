@@ -178,6 +178,23 @@ public sealed class ProgramOrderTests
             space.Do(() => new UdpClient(new IPEndPoint(own, port)) { Client = { ReceiveTimeout = 60_000 } });
     }
 
+    /// <summary>Overtaking drops packets.</summary>
+    [TcLinkFact]
+    public void Restart_BehindItsOwnFence_KeepsItsLink()
+    {
+        using Lab lab = new();
+        TcxPlugin.Start(lab.Balancer, TcxPlugin.Accept, "pub0");
+        var options = lab.Options() with { MovesAddresses = true, ForwardAfterStop = Timeout.InfiniteTimeSpan };
+        using KernelDataPlane stopping = lab.StartAndApply(options);
+        using BpfLink link = BpfLink.OpenPinned(Links(lab).Single());
+        lab.Balancer.Do(stopping.FenceFloating).Should().BeNull();
+        lab.Balancer.Do(stopping.Stop);
+
+        using KernelDataPlane plane = lab.StartAndApply(options);
+
+        link.ReadInfo().Ifindex.Should().NotBe(0);
+    }
+
     [TcLinkTheory]
     [InlineData(true)]
     [InlineData(false)]
@@ -196,6 +213,20 @@ public sealed class ProgramOrderTests
         links.Select(link => link.ReadInfo().Ifindex).Should().Equal(0, 0, 0);
         Array.ForEach(links, link => link.Dispose());
         Footprint.Of(lab).Should().Be(before);
+    }
+
+    [RootFact]
+    public void Filters_WhosePinsAreLost_CanBeDeletedAsListed()
+    {
+        using Lab lab = new() { SharesPrograms = false };
+        lab.StartDataPlane().Dispose();
+        Directory.Delete(lab.PinDirectory, recursive: true);
+
+        string[] commands = [.. lab.Balancer.Do(() => OrphanedPrograms.ListDeletions("pub0", "priv0", "lo", "gone0"))];
+        lab.Balancer.Run("sh", "-ec", string.Join("; ", commands));
+
+        commands.Should().HaveCount(3);
+        lab.Balancer.Do(() => OrphanedPrograms.ListDeletions("pub0", "priv0", "lo")).Should().BeEmpty();
     }
 
     [TcLinkFact]
