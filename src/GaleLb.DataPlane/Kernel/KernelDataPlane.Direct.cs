@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
@@ -39,7 +40,8 @@ public sealed partial class KernelDataPlane
     {
         ForwardingTable? table = Volatile.Read(ref _table);
         return table?.Services.FirstOrDefault(row => row.Name == service) is { Persistence: { } persistence } first
-            ? _directCopier.FindClient(FlowHash.OfClient(client, persistence.BitsOf(client.AddressFamily), first.Id.Value, table.HashSeed))
+            ? _directCopier.FindClient(FlowHash.OfClient(
+                client, persistence.BitsOf(isIPv4: client.AddressFamily == AddressFamily.InterNetwork), first.Id.Value, table.HashSeed))
             : null;
     }
 

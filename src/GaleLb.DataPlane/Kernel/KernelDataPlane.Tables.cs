@@ -15,6 +15,7 @@ public sealed partial class KernelDataPlane
 
     private const GaleConfigFlag Counting = GaleConfigFlag.Limits | GaleConfigFlag.PoliciesOnly;
 
+    private readonly HashSet<ServiceId> _noLongerSpread = [];
     private GaleConfigFlag _counting;
     private (ImmutableArray<ServiceRow> Rows, LocalBinding Binding, ImmutableArray<string> Warnings)? _overlaps;
     private bool _looksForRemoved;
@@ -67,10 +68,11 @@ public sealed partial class KernelDataPlane
                 hasDirectTurns: next.Services.Any(row => row.RoundRobin && IsDirect(row)));
             bound = bound with { MovingSources = _options.CopyFlows ? _options.SourceAddresses : [] };
             _records.Follow(next, bound);
-            ImmutableArray<ServiceId> gathered = _options.SourceNat ? [] : FindNoLongerSpread(plan);
+            _noLongerSpread.UnionWith(_options.SourceNat ? [] : FindNoLongerSpread(plan));
             Execute(plan, next);
-            if (!gathered.IsEmpty)
-                _ender.End(FlowFilter.Everything with { Services = gathered });
+            if (_noLongerSpread.Count > 0)
+                _ender.End(FlowFilter.Everything with { Services = [.. _noLongerSpread] });
+            _noLongerSpread.Clear();
             if (_mayHaveUnserved)
                 _ender.Follow(next, bound);
             _mayHaveUnserved = false;

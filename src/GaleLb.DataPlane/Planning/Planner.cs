@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Net.Sockets;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
 
@@ -247,7 +248,7 @@ public static class Planner
                 | (row.PerDatagram ? GaleServiceExtra.PerDatagram : GaleServiceExtra.None),
             FirstId = ids[row.Name].FirstOrDefault(),
             Persistence = Copies.ClientTable.TicksOf(row.Persistence),
-            ClientBits = row.Persistence?.BitsOf(family) ?? 0,
+            ClientBits = row.Persistence?.BitsOf(isIPv4: family == AddressFamily.InterNetwork) ?? 0,
         });
     }
 

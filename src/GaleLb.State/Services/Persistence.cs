@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-
 namespace GaleLb.State.Services;
 
 /// <summary>How clients stay with their node.</summary>
@@ -12,5 +10,5 @@ public sealed record Persistence(long TimeMs = 0, byte Prefix = 32, byte Prefix6
     public static Persistence None { get; } = new();
 
     /// <summary>The length of the prefix in an IPv6 address, to which those of IPv4 are mapped.</summary>
-    public ushort BitsOf(AddressFamily family) => (ushort)(family == AddressFamily.InterNetwork ? 96 + Prefix : Prefix6);
+    public ushort BitsOf(bool isIPv4) => (ushort)(isIPv4 ? 96 + Prefix : Prefix6);
 }

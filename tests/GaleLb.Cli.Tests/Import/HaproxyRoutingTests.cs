@@ -113,7 +113,7 @@ public sealed class HaproxyRoutingTests
         new() { Section = ["balance hash src"], Writes = ["hash = \"source\""] },
         new() { Section = ["balance hash dst"], Omits = ["hash"], Notes = ["3: balance hash"] },
         new() { Section = ["balance first"], ServerOptions = "maxconn 5", Notes = ["3: must be resolved: balance first"] },
-        new() { Section = ["stick match src table other"], Writes = ["persistence = \"7d\""], Notes = ["3: *at most 7 days"] },
+        new() { Section = ["stick match src table other"], Writes = ["persistence = \"168h\""], Notes = ["3: *at most 7 days"] },
         new()
         {
             Section = ["stick-table type ipv6 size 1m expire 30m", "stick on src,ipmask(24,64)"],

@@ -282,6 +282,28 @@ public sealed class ForwardingTests
     }
 
     [RootFact]
+    public void Sender_WithoutSourceNatAfterPerDatagramHasEnded_IsStillAnswered()
+    {
+        using Lab lab = new();
+        lab.StartDatagramServers();
+        lab.Nodes[0].Ip($"route replace {Lab.ClientOne} via {Lab.PrivateOne}");
+        ServiceRow service = Tables.Service(0, null, Lab.ServicePort, 0) with { Protocol = Protocol.Udp };
+        using KernelDataPlane plane = Start(lab, lab.Options() with { SourceNat = false }, Table(perDatagram: true));
+        using var client = lab.Client.Do(() => new System.Net.Sockets.UdpClient { Client = { ReceiveTimeout = 30_000 } });
+        IPEndPoint? peer = new(Lab.VipOne, Lab.ServicePort);
+        client.Send([1], peer);
+        client.Receive(ref peer).Should().Equal(1);
+
+        lab.Balancer.Do(() => plane.Apply(Table(perDatagram: false)));
+
+        client.Send([2], peer);
+        client.Receive(ref peer).Should().Equal(2);
+
+        ForwardingTable Table(bool perDatagram) =>
+            Tables.Of(1, [service with { PerDatagram = perDatagram }], [Tables.Ring(0, 0)], [Tables.Node(0, Lab.NodeOne)]);
+    }
+
+    [RootFact]
     public void Connection_WhileTheKernelForgetsItsNeighbours_GoesOn()
     {
         using Lab lab = new();
