@@ -17,7 +17,7 @@ sourceAddresses: []
 # With true, the pods run only gale-kube, beside replicas from packages on the nodes in replicas. Pools then belong in their lb.toml.
 controllerOnly: false
 
-# A whole name, as a string, works too.
+# A whole name, as a string, works too. The chart reads no global values, such as global.imageRegistry.
 image:
   repository: localhost/gale-lb
   # When left out: the chart's version. For localhost/gale-lb it is latest, as in the archive of "./build.sh package --image".
@@ -25,6 +25,7 @@ image:
   digest: ""
   # When left out: Never for an image of localhost/, otherwise IfNotPresent.
   pullPolicy: ""
+# For example: [{name: registry}]
 imagePullSecrets: []
 
 # Keys of gale-kube's file, such as without_class: true.

@@ -212,6 +212,8 @@ def chart_mistakes(run: Run) -> None:
             "sourceAddresses: has 2 addresses": {"sourceAddresses": SOURCES[:2]},
             "from the Service chart-mistakes/web-local;": {"pool": f"10.98.2.90-{addresses['web-local']}", "replicas": gale.addresses([1])},
             "colour": {"colour": "red"},
+            "digest": {"image": {"digest": "abc"}},
+            "imagePullSecrets": {"imagePullSecrets": ["registry"]},
             "pool: 10.98.2.110 overlaps": {"pools": [{"name": "more", "addresses": ["10.98.2.110"]}]},
             "kube.pools: there is no pool more": {"kube": {"pools": ["more"]}},
             'pool: "fd00::zz" is no IP address': {"pool": [POOL, "fd00::zz/120"]},
@@ -228,6 +230,7 @@ def chart_mistakes(run: Run) -> None:
         require("an upgrade keeps a majority", "at most one address" in refusal({"replicas": gale.addresses([1, 4, 5])}, "galelb"))
         require("an upgrade keeps the replicas", "controllerOnly: " in refusal({"controllerOnly": True, "pool": ""}, "galelb"))
         require("an upgrade keeps the Secret", "existingSecret: " in refusal({"existingSecret": "galelb"}, "galelb"))
+        require("an upgrade keeps the name", "is called galelb" in refusal({"nameOverride": "other"}, "galelb"))
         require("an upgrade keeps the group", "kube.group: " in refusal({"kube": {"group": "other"}}, "galelb"))
         mistakes = {
             "is in use by another process": {"lb": {"private_interface": {"node_port": 10256}}},

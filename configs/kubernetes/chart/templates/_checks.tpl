@@ -5,6 +5,10 @@
   {{- range (lookup "apps/v1" "DaemonSet" "" "").items -}}
     {{- $name := printf "%s/%s" .metadata.namespace .metadata.name -}}
     {{- $isOther := ne $name (printf "%s/%s" $.Release.Namespace (include "galelb.name" $)) -}}
+    {{- $isOwn := deepEqual (dig "selector" "matchLabels" dict .spec) (include "galelb.selector" $ | fromYaml) -}}
+    {{- if and $isOther $isOwn (eq .metadata.namespace $.Release.Namespace) (dig "status" "numberReady" 0 .) -}}
+      {{- fail (printf "nameOverride, fullnameOverride: the installation is called %s; expected the same name" .metadata.name) -}}
+    {{- end -}}
     {{- range dig "annotations" "galelb.io/replicas" "" .metadata | splitList "," -}}
       {{- if and $isOther (has . $.Values.replicas) -}}
         {{- fail (printf "replicas: %s runs the installation %s already; expected other nodes, or an upgrade of that one" . $name) -}}
@@ -14,6 +18,12 @@
 {{- end -}}
 
 {{- define "galelb.checkUpgrade" -}}
+  {{- /* Helm replaces an image that was a string when only image.tag is set. */ -}}
+  {{- if and .ready (kindIs "map" .values.image) (not (hasPrefix "localhost/" .installedImage)) -}}
+    {{- if eq (toString .values.image.repository) "localhost/gale-lb" -}}
+      {{- fail (printf "image.repository: the installation runs %s; expected its repository, or a whole name in image" .installedImage) -}}
+    {{- end -}}
+  {{- end -}}
   {{- $group := get .installed "galelb.io/group" | default .values.kube.group -}}
   {{- if ne $group .values.kube.group -}}
     {{- fail (printf "kube.group: the Services have their addresses in the group %s; expected this name" $group) -}}

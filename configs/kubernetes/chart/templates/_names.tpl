@@ -43,6 +43,7 @@ metadata:
       {{- fail (printf "image.repository: %s has a tag or a digest; expected them in image.tag and image.digest" $image.repository) -}}
     {{- end -}}
     {{- $tag := $image.tag | default (eq $image.repository "localhost/gale-lb" | ternary "latest" .Chart.AppVersion) -}}
+    {{- if and $image.digest (contains "@" (toString $tag)) }}{{ fail "image.tag: has a digest; expected no image.digest" }}{{ end -}}
     {{- $name = list (printf "%s:%s" $image.repository (toJson $tag | trimAll `"`)) $image.digest | compact | join "@" -}}
     {{- $policy = $image.pullPolicy | default $policy -}}
   {{- end -}}

@@ -3,6 +3,7 @@
   {{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace (include "galelb.name" .) -}}
   {{- $plan := dict "values" .Values "pools" list "sources" list "installed" (dig "metadata" "annotations" dict $installed) -}}
   {{- $_ := set $plan "ready" (dig "status" "numberReady" 0 $installed) -}}
+  {{- range dig "spec" "template" "spec" "containers" list $installed }}{{ $_ := set $plan "installedImage" .image }}{{ end -}}
   {{- $steps := list "checkUpgrade" "checkCommon" "checkReplicas" "listPools" "checkFiles" "findNodes" "chooseSources" "reducePools" -}}
   {{- if .Values.controllerOnly }}{{ $steps = list "checkUpgrade" "checkCommon" "checkController" "findNodes" }}{{ end -}}
   {{- /* "helm lint" has no values, and goes on after a failure. */ -}}
