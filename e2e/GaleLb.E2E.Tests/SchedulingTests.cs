@@ -26,6 +26,7 @@ public sealed class SchedulingTests(DirectFailoverFixture fixture) : ClusterTest
 
         // Without the entry, another replica would begin with the first node.
         await SetAsync("--persistence 10m");
+        (await RunAsync("galectl", "services", "-o", "wide")).Should().Contain("persistence=10m");
         await ChangeFirstNodesAsync("drain");
         var nodes = await NodesAsync();
         nodes.Should().HaveCount(Services.Count);

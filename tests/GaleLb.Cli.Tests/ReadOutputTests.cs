@@ -81,6 +81,14 @@ public sealed class ReadOutputTests
         (await LinesAsync($"{command} -o wide", path, answer)).Should().Contain(line);
 
     [Theory]
+    [InlineData("\"per_datagram\":true", "per_datagram")]
+    [InlineData("\"persistence\":\"10m\"", "five_tuple,persistence=10m")]
+    [InlineData("\"persistence\":\"0s\"", "five_tuple")]
+    public async Task Services_Wide_ShowWhatStaysWithANode(string field, string cell) =>
+        (await LinesAsync("services -o wide", "services", Recorded.Services.Replace("\"nodes\"", $"{field},\"nodes\"")))
+            .Should().ContainMatch($"* maglev {cell} off *");
+
+    [Theory]
     [InlineData("addresses", "addresses", "no service has an address of its own")]
     [InlineData("blacklist", "blacklist", "no node is blacklisted")]
     [InlineData("conntrack --top", "connections/top", "no connections")]

@@ -67,6 +67,12 @@ internal static class ServicesCommand
             [var network] => network,
             _ => $"{s.Allow.Count} networks",
         };
-        return [$"{s.TargetPort}", s.Scheduler, s.Hash, s.ProxyProtocol ? "on" : "off", allowed, $"{s.Index}"];
+        string hash = s switch
+        {
+            { PerDatagram: true } => "per_datagram",
+            { Persistence: not (null or "0s") } => $"{s.Hash},persistence={s.Persistence}",
+            _ => s.Hash,
+        };
+        return [$"{s.TargetPort}", s.Scheduler, hash, s.ProxyProtocol ? "on" : "off", allowed, $"{s.Index}"];
     }
 }

@@ -94,15 +94,15 @@ public sealed partial record ServiceDefinition
     {
         { Scheduler: Scheduler.RoundRobin, Hash: HashPolicy.Source } =>
             ("hash", "\"round_robin\" uses no hash; expected persistence to keep clients with their node, or another scheduler"),
-        { Persistence: { TimeMs: 0, Prefix: not 32 } } => ("persistence_prefix", "there is no persistence; expected that too, or nothing"),
+        { Persistence: { TimeMs: 0, Prefix: not 32 } } => ("persistence_prefix", "there is no persistence; expected a time in that key"),
         { Persistence: { TimeMs: 0, Prefix6: not 128 } } =>
-            ("persistence_prefix6", "there is no persistence; expected that too, or nothing"),
+            ("persistence_prefix6", "there is no persistence; expected a time in that key"),
         { Persistence.TimeMs: not 0, Scheduler: Scheduler.First } =>
             ("persistence", "the scheduler \"first\" gives all clients to one node; expected another scheduler, or nothing"),
         { PerDatagram: false } => null,
         { Protocol: not Protocol.Udp } => ("per_datagram", "TCP has no datagrams; expected the protocol \"udp\", or nothing"),
         { Persistence.TimeMs: not 0 } or { Hash: HashPolicy.Source } =>
-            ("per_datagram", "it keeps no client with one node; expected neither persistence nor the hash \"source\""),
+            ("per_datagram", "persistence and the hash \"source\" keep a client with one node; expected either these or per_datagram"),
         { Scheduler: Scheduler.First or Scheduler.LeastConnections } =>
             ("per_datagram", "datagrams follow the weights; expected the scheduler \"round_robin\", \"maglev\" or \"least_load\""),
         { LogConnections: true, Forwarding: not ForwardingMode.L4 } =>
