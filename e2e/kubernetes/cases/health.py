@@ -95,7 +95,8 @@ def closed_health_port(run: Run) -> None:
             run.service("new").wait_until_served()
             stays("the numbers of nodes behind firewalls", lambda: count_nodes(tcp, udp), [4, 4], seconds=8)
         run.count_failures("meanwhile", stream)
-        with network.unplugged(run.prod.worker(4).machine):
+        # Worker 4 has failed in earlier cases, and its fifth failure would blacklist it.
+        with network.unplugged(run.prod.worker(3).machine):
             becomes("the numbers of nodes without a worker", lambda: count_nodes(tcp, udp), [3, 3])
         becomes("the numbers of nodes", lambda: count_nodes(tcp, udp), [4, 4], seconds=60)
 

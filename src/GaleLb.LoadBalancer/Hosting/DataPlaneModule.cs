@@ -99,6 +99,13 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         DataPlane.Stop();
     }
 
+    /// <summary>Removes what a disposed data plane has left in the kernel, whatever on_exit says.</summary>
+    public void RemovePrograms()
+    {
+        if (Options.Forwards)
+            OrphanedPrograms.Detach(Options.PinPath, [.. Options.PublicInterfaces, Options.PrivateInterface]);
+    }
+
     public async ValueTask DisposeAsync()
     {
         await Traffic.DisposeAsync();
