@@ -40,8 +40,9 @@ public sealed class IpvsadmWordTests
         new() { Lines = ["-a -t 198.51.100.1:1 -r 10.0.0.2 -g stray"], Notes = ["3: must be resolved: stray: galectl does not know"] },
         new()
         {
-            Lines = ["-A -u 203.0.113.1:443 -s rr", "-a -u 203.0.113.1:443 -r 10.0.0.2 -m"],
+            Lines = ["-A -u 203.0.113.1:443 -s rr", "-a -u 203.0.113.1:443 -r 10.0.0.2 -m", "-a -u 203.0.113.1:443 -r 10.0.0.3 -m"],
             Writes = ["hash = \"source\"", "idle_timeout = \"5m\""],
+            Omits = ["scheduler"],
             Notes = ["3: NAT", "3: UDP port 443"],
         },
     ];

@@ -100,6 +100,17 @@ public sealed class NodeListTests
     }
 
     [Fact]
+    public void Table_WithOnlyClientLimits_HasADigestOfItsOwn()
+    {
+        _cluster.Apply(new ReplaceService(Cluster.Web));
+        ForwardingTable before = _cluster.Table();
+
+        _cluster.Apply(new ReplaceService(Cluster.Web with { ClientLimits = new(10, 5) }));
+
+        _cluster.Table().Digest.Should().NotBe(before.Digest);
+    }
+
+    [Fact]
     public void Table_LeastConnections_HasTheWeightsOfTheService()
     {
         _cluster.Apply(new ReplaceService(Cluster.Web with { Nodes = List("node-2=5", "node-1"), Scheduler = Scheduler.LeastConnections }));
