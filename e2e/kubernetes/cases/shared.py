@@ -116,6 +116,8 @@ def shared_workers(run: Run) -> None:
 @case(28, SHARED)
 def shared_api(run: Run) -> None:
     """The machine with the address of the API servers and the leader of etcd is lost."""
+    # The unplugged replica says so if the case takes more than ten seconds.
+    run.expected_findings.add("public_side_silent")
     wait_for_api_servers(run)
     lost = etcd_leader(run)
     run.gale.move(API_SERVICE_ADDRESS, lost)
