@@ -61,6 +61,13 @@ manual() { # TARGET : from standard input, dated
 	sed "s/^\.Dd .*/.Dd $day/" | gzip -9n >"$tree/usr/share/man/$1.gz"
 }
 
+pages() { # NAME : the pages for users, which messages, help texts and configuration files name
+	local page
+	for page in "$root"/{README.md,docs/{*.md,guides/*.md,operations/*.md,reference/*.md}}; do
+		put 644 "$page" "usr/share/doc/$1/${page#"$root"/}"
+	done
+}
+
 gale_lb() {
 	put 755 "$bin/gale-lb" usr/bin/gale-lb
 	put 644 "$root/configs/lb.toml" etc/gale-lb/lb.toml
@@ -163,6 +170,7 @@ package() { # NAME
 	tree=$work/$name
 	mkdir -p "$tree"
 	"${name//-/_}"
+	pages "$name"
 	cp -a "$tree/." "$work/all/"
 	put 644 "$here/copyright" "usr/share/doc/$name/copyright"
 	mkdir -p "$tree/DEBIAN"

@@ -70,6 +70,7 @@ for deb in "$directory"/*.deb; do
 		echo
 		echo "%files"
 		(cd "$tree" && find . \( -type f -o -type l \) -printf '/%P\n' | sort | sed 's,^/etc/,%config(noreplace) /etc/,')
+		(cd "$tree" && find "usr/share/doc/$name" -type d -printf '%%dir /%p\n' | sort)
 	} >"$work/$name.spec"
 	# The executables have their managed code at their end: nothing may strip them.
 	SOURCE_DATE_EPOCH=$(stat -c %Y "$tree/usr/bin/$name") rpmbuild -bb --quiet --target "$target" \

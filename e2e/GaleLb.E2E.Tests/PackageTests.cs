@@ -86,7 +86,7 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
 
         listed.Should().OnlyContain(line => line.Contains(" root/root ", StringComparison.Ordinal));
         listed.Where(line => line[0] == '-').Select(line => line[line.IndexOf("./", StringComparison.Ordinal)..][1..])
-            .Should().BeEquivalentTo(Contents[name]);
+            .Where(path => !path.EndsWith(".md", StringComparison.Ordinal)).Should().BeEquivalentTo(Contents[name]);
         listed.Where(line => line.Contains("/usr/bin/gale", StringComparison.Ordinal))
             .Should().OnlyContain(line => line.StartsWith("-rwxr-xr-x"));
     }
@@ -159,13 +159,27 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
             .Should().Equal($"-/bin/mkdir -p -m 0700 {pinPath}", $"-/bin/chown -R gale-lb:gale-lb {pinPath}");
     }
 
+    [Theory]
+    [MemberData(nameof(Packages))]
+    public async Task Package_OfEachName_HasThePagesThatMessagesAndFilesName(string name)
+    {
+        var lines = await Command.SucceedAsync(
+            "bash", "-ec",
+            """cd "$0"; grep -rhI docs/ src configs --exclude=*.md --exclude-dir={bin,obj} | grep -v '^ *//' | grep -oE "$1" """,
+            Repository.Root, @"docs/[a-z/-]+\.md");
+        var named = lines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Distinct().ToList();
+
+        named.Should().Contain("docs/operations/checks.md");
+        named.Should().OnlyContain(page => File.Exists(Path.Combine(packages.Tree, "usr/share/doc", name, page)));
+    }
+
     [Fact]
     public async Task Manual_OfGalectl_NamesEveryCommand()
     {
         var page = await Command.SucceedAsync("zcat", Path.Combine(packages.Tree, "usr/share/man/man1/galectl.1.gz"));
         var help = await Command.SucceedAsync(Repository.Binary("galectl"), "--help");
-        var commands = help[help.IndexOf("Commands:", StringComparison.Ordinal)..].Split('\n').Skip(1)
-            .Select(line => line.Trim().Split(' ')[0]).Where(word => word.Length > 0 && word != "completion").ToList();
+        var commands = help.Split('\n').Where(line => line is [' ', ' ', >= 'a', ..])
+            .Select(line => line.Trim().Split(' ')[0]).Where(word => word != "completion").ToList();
 
         var described = page.Split('\n').Where(line => line.StartsWith(".It Cm ", StringComparison.Ordinal))
             .SelectMany(line => line.Split(' ')).ToHashSet();

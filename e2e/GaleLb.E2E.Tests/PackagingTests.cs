@@ -22,7 +22,7 @@ public sealed class PackagingTests : IAsyncLifetime
             "sh", "-c", """
             set -e
             cd "$0"
-            cp -r --parents .gitignore Directory.Build.props LICENSE configs docs/man docs/configuration.md "$1"
+            cp -r --parents .gitignore Directory.Build.props LICENSE configs README.md docs "$1"
             cd "$1"
             mkdir bin
             for name in gale-lb gale-node gale-kube galectl; do echo '#!/bin/sh' >bin/$name; done
