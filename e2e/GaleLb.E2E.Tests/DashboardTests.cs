@@ -24,7 +24,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
     {
         await page.SeesAsync("10.98.2.3:9090", "table");
         await page.SeesAsync("node-1 33", ".shares");
-        await page.SeesAsync("3 of 3 active", ".states .good");
+        await page.SeesAsync("3 of 3 routable", ".states .good");
         await page.SeesAsync("through all 3 replicas", "h2");
 
         await page.GoAsync("Nodes");
@@ -94,7 +94,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await page.ClickAsync("Close", "dialog button");
         await page.SeesAsync("draining", "[role=row]");
         await page.GoAsync("Overview");
-        await page.SeesAsync("2 of 3 active, 1 draining", ".states .warn");
+        await page.SeesAsync("2 of 3 routable, 1 draining", ".states .warn");
         (await Cluster.Api(1).RingAsync(Cluster.Service)).Should().NotContainKey("node-1");
         await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/nodes/node-1/undrain");
     });
@@ -106,7 +106,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await held.OpenAsync(6, Cluster.AllReplicas);
         await page.ClickAsync(Cluster.Service, ".service a");
         await page.SeesAsync("open connections: 6", "h2");
-        await page.SeesAsync("active 3", ".filters a");
+        await page.SeesAsync("routable 3", ".filters a");
         await page.TypeAsync("search", "NODE-2");
         await page.SeesAsync("node-2", "tbody tr:only-child");
 

@@ -51,10 +51,13 @@ public sealed record ServiceNodeDocument
     /// <summary>
     /// The state in this service. active and starting nodes get new connections. standby: it could, but others have precedence. failing:
     /// it fails the check of this service and passes that of another. checking: its first results are awaited. absent: the service lists a
-    /// node that does not exist.
+    /// node that does not exist. Everywhere else, active is called routable, and checking is called probing.
     /// </summary>
     [OneOf("active", "starting", "standby", "checking", "draining", "failing", "down", "blacklisted", "absent")]
     public string State { get; set; } = "";
+
+    /// <summary>Returns the word that text for people has for a state. Two states have other names in this document.</summary>
+    public static string WordFor(string state) => state switch { "active" => "routable", "checking" => "probing", _ => state };
 
     /// <summary>Why the node has this state; null if there is nothing to add.</summary>
     public string? Reason { get; set; }

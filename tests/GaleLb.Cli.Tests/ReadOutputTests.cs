@@ -141,7 +141,7 @@ public sealed class ReadOutputTests
 
         (await LinesAsync("services show web", "services/web/nodes", answer)).Skip(2).Should().Equal(
             "a - green(starting) 0 0.00 % - by gale-node", "b - standby, backup 0 0.00 % - -", "c - red(absent) 0 0.00 % - -",
-            "d - green(active) 0 0.00 % - 1 of 1 pass", "e - yellow(checking) 0 0.00 % - yellow(0 of 1 pass)",
+            "d - green(routable) 0 0.00 % - 1 of 1 pass", "e - yellow(probing) 0 0.00 % - yellow(0 of 1 pass)",
             "yellow(e, checked by A: refused)");
     }
 

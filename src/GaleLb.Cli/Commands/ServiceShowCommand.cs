@@ -23,7 +23,8 @@ internal static class ServiceShowCommand
 
     private static void Write(ServiceNodesDocument service, TextOutput output)
     {
-        string nodes = service.States.Count == 0 ? "no nodes" : string.Join(", ", service.States.Select(s => $"{s.Nodes} {s.State}"));
+        IEnumerable<string> counts = service.States.Select(s => $"{s.Nodes} {ServiceNodeDocument.WordFor(s.State)}");
+        string nodes = service.States.Count == 0 ? "no nodes" : string.Join(", ", counts);
         string? open = Open(service.OpenConnections, service.DirectConnections);
         output.WriteLine($"{service.Service}: {nodes}{(open is null ? "" : $"; open connections: {open}")}");
         if (service.Nodes.Count > 0)
@@ -67,7 +68,7 @@ internal static class ServiceShowCommand
         n.DownForMs is { } ms ? $"{n.Reason} (for {Quantity.Milliseconds(ms)})".TrimStart() : n.Reason ?? "";
 
     private static Cell State(ServiceNodeDocument n) => new(
-        n.Backup ? $"{n.State}, backup" : n.State,
+        ServiceNodeDocument.WordFor(n.State) + (n.Backup ? ", backup" : ""),
         n.State switch
         {
             "active" or "starting" => Tone.Good,

@@ -28,9 +28,11 @@ internal sealed class ServiceNodeApi(
         ClusterState state = states.State;
         if (state.FindService(name) is not { } service)
             return Problem.NotFound("service", name, state.Services.Keys);
-        Func<string, bool> hasState = ListFilter.OfWords(request, "state", ServiceNode.States);
+        Func<string, bool> hasWord =
+            ListFilter.OfWords(request, "state", [.. ServiceNode.States.Select(ServiceNodeDocument.WordFor).Union(ServiceNode.States)]);
+        bool HasState(string word) => hasWord(word) || hasWord(ServiceNodeDocument.WordFor(word));
         Func<ServiceNode, bool> isFound = ListFilter.Search<ServiceNode>(request, one => [one.Name, one.Node?.Place?.Address.ToString()]);
-        ServiceNode[] all = [.. ServiceNode.Of(service, state)], found = [.. all.Where(one => hasState(one.State) && isFound(one))];
+        ServiceNode[] all = [.. ServiceNode.Of(service, state)], found = [.. all.Where(one => HasState(one.State) && isFound(one))];
         ServiceNode[] page = [.. ListPage.Read(request).Of(found)];
 
         CancellationToken aborted = request.HttpContext.RequestAborted;

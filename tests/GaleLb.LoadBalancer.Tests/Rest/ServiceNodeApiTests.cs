@@ -62,7 +62,9 @@ public sealed class ServiceNodeApiTests : IAsyncLifetime
         page["total"].Should().Be("4");
         page.Json.GetProperty("states").EnumerateArray().Select(count => $"{count.GetProperty("nodes")} {count.GetProperty("state")}")
             .Should().Equal("2 active", "2 draining", "1 down", "1 blacklisted");
-        (await _api.GetAsync("services/default/nodes?state=routable")).Being(422);
+        Column(await _api.GetAsync("services/default/nodes?state=routable"), "state").Should().Equal("active", "active");
+        Column(await _api.GetAsync("services/default/nodes?state=active"), "state").Should().Equal("active", "active");
+        (await _api.GetAsync("services/default/nodes?state=healthy")).Being(422);
         (await _api.GetAsync("services/DB/nodes")).Being(404)["detail"].Should().Contain("\"db\" exists");
     }
 

@@ -27,6 +27,9 @@ const tones = {
 /** @type {Record<Schemas["LastCheck"]["outcome"], string>} */
 const checkTones = { passed: "good", failed: "bad", unreached: "bad", draining: "warn" };
 
+/** Two states have other names in the answer than on all pages. @param {string} state */
+const wordFor = (state) => ({ active: "routable", checking: "probing" })[state] ?? state;
+
 const pages = new Pages(100);
 
 /** @type {{ service: Schemas["Service"], list: Schemas["ServiceNodes"] } | null} */
@@ -76,9 +79,9 @@ export function serviceView(name, state) {
         pages.searchField("Search the nodes of the service", "Name or address"),
         stateLinks(
           `#services/${name}`,
-          state,
+          wordFor(state),
           total,
-          list.states.map((one) => [one.state, one.nodes]),
+          list.states.map((one) => [wordFor(one.state), one.nodes]),
         ),
         pages.buttons(),
       ),
@@ -125,7 +128,7 @@ function row(node) {
     h(
       "td.text",
       null,
-      badge(node.state, tones[node.state]),
+      badge(wordFor(node.state), tones[node.state]),
       node.backup && badge("backup", "lead"),
       typeof node.down_for_ms === "number" && ` for ${duration(node.down_for_ms)}`,
       node.reason && h("small.line", null, node.reason),

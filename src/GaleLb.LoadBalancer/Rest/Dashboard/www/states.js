@@ -69,6 +69,6 @@ const tile = (one) =>
 /** @param {Summary} summary */
 function nodesOf({ nodes, active, standby, failed, draining, findings }) {
   const others = Object.entries({ standby, failed, draining, [findings === 1 ? "finding" : "findings"]: findings });
-  const first = nodes === 0 ? "no nodes" : `${count(active)} of ${count(nodes)} active`;
+  const first = nodes === 0 ? "no nodes" : `${count(active)} of ${count(nodes)} routable`;
   return [first, ...others.filter(([, number]) => number > 0).map(([word, number]) => `${count(number)} ${word}`)].join(", ");
 }
