@@ -16,20 +16,31 @@ internal static class ConnectionLogCommand
         Option<string?> service = new("--service") { Description = "Only those of this service", HelpName = "NAME" };
         Option<string?> node = new("--node") { Description = "Only those to this node or host; it can end with *", HelpName = "NAME" };
         Option<int?> port = new("--source-port") { Description = "Only those that their node saw from this port", HelpName = "PORT" };
-        Option<int?> limit = new("--limit") { Description = "Number of recent records to show (default: 100)", HelpName = "N" };
+        Option<int?> limit = new("--limit") { Description = "Number to show (default: 100; with --open, 1000)", HelpName = "N" };
         Option<bool> follow = new("--follow", "-f") { Description = "Keep showing new records" };
+        Option<bool> open = new("--open") { Description = "Show the open connections of one replica instead; conntrack has more filters" };
         service.CompletionSources.Add(completions.ServiceNames);
         node.CompletionSources.Add(completions.NodeNames);
-        Command command = new("connections", "Show connections that have ended on any replica, for services with log_connections")
+        Command command = new("connections", "Show the ended connections of services with log_connections, or open ones with --open")
         {
-            client, service, node, port, limit, follow,
+            client, service, node, port, limit, follow, open,
         };
         return globals.Handle(command, async (call, parsed, cancellation) =>
         {
-            string PathOf(int? most, string? cursor) => "connections/log" + QueryText.Of(
+            string PathOf(int? most, string? cursor) => "connections/log" + QueryOf(most, ("after", cursor));
+            string QueryOf(int? most, (string, string?) further) => QueryText.Of(
                 ("client", parsed.GetValue(client)), ("service", parsed.GetValue(service)), ("node", parsed.GetValue(node)),
                 ("source_port", parsed.GetValue(port)?.ToString(CultureInfo.InvariantCulture)),
-                ("limit", most?.ToString(CultureInfo.InvariantCulture)), ("after", cursor));
+                ("limit", most?.ToString(CultureInfo.InvariantCulture)), further);
+
+            if (parsed.GetValue(open))
+            {
+                if (parsed.GetValue(follow))
+                    throw new UsageException("--follow shows connections as they end; use it without --open");
+                await call.ShowAsync("connections" + QueryOf(parsed.GetValue(limit), ("state", "open")), cancellation);
+                call.Error.WriteLine("only the answering replica was asked; galectl conntrack --top counts the connections of all");
+                return;
+            }
 
             ConnectionLogView view = new(call);
             byte[] first = await GetAsync(call.Api, PathOf(parsed.GetValue(limit), null), cancellation);

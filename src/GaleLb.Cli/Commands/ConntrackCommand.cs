@@ -37,7 +37,7 @@ internal static class ConntrackCommand
         };
         service.CompletionSources.Add(completions.ServiceNames);
         node.CompletionSources.Add(completions.NodeNames);
-        Command command = new("conntrack", "Show connections that a replica tracks")
+        Command command = new("conntrack", "Show the connections that a replica tracks, in any state; for ended ones, see connections")
         {
             client, service, node, protocol, state, port, limit, each, top,
         };

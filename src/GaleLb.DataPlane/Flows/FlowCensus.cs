@@ -46,8 +46,7 @@ public sealed record FlowCensus(
                     continue;
                 }
 
-                int open = filter.State is not null || flow.State is GaleFlowState.Established or GaleFlowState.Fin or GaleFlowState.Udp
-                    ? 1 : 0;
+                int open = filter.State is not null || flow.IsOpen ? 1 : 0;
                 bool isUnusedCopy = table.CopiedIn(set, slot) > 0 && !own.Contains(flow.Source);
                 if (isUnusedCopy || foreign.Contains(flow.Source))
                 {

@@ -13,6 +13,9 @@ namespace GaleLb.DataPlane.Flows;
 /// <param name="State">In snake case, as <c>established</c>; null for any.</param>
 public sealed record FlowFilter(IPNetwork? Client, ImmutableArray<ServiceId> Services, NodeIndex? Node, Protocol? Protocol, string? State)
 {
+    /// <summary>Stands for all states of open connections.</summary>
+    public const string Open = "open";
+
     public static FlowFilter Everything { get; } = new(Client: null, [], Node: null, Protocol: null, State: null);
 
     /// <summary>The states that flows can be filtered by.</summary>
@@ -35,7 +38,7 @@ public sealed record FlowFilter(IPNetwork? Client, ImmutableArray<ServiceId> Ser
             return false;
         if (!Services.IsEmpty && !Services.Contains(new ServiceId(flow.ServiceId)))
             return false;
-        if (State is not null && SnakeCase.Of(flow.ShownState) != State)
+        if (State == Open ? !flow.IsOpen : State is not null && SnakeCase.Of(flow.ShownState) != State)
             return false;
         return Client is not { } range || range.Contains(key.Source.ToIPAddress());
     }

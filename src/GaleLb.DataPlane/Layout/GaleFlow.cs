@@ -7,4 +7,7 @@ public partial record struct GaleFlow
     /// the next packet.
     /// </summary>
     public readonly GaleFlowState ShownState => State == GaleFlowState.UdpOneWay && FinNode != 0 ? GaleFlowState.Udp : State;
+
+    /// <summary>Whether the flow counts as an open connection.</summary>
+    public readonly bool IsOpen => State is GaleFlowState.Established or GaleFlowState.Fin or GaleFlowState.Udp;
 }

@@ -66,7 +66,7 @@ internal sealed class PacketApi(
         [.. TableQuery.Services(request, table).Select(s => s.Id)],
         TableQuery.Node(request, table)?.Index,
         TableQuery.Protocol(request),
-        TableQuery.Word(request, "state", FlowFilter.AllStates))
+        TableQuery.Word(request, "state", FlowFilter.AllStates.Add(FlowFilter.Open)))
     {
         SecondNode = TableQuery.SecondOfNode(request, table),
         SourcePort = (ushort)TableQuery.Number(request, "source_port", 0, ushort.MaxValue),

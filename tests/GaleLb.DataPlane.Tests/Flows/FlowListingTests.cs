@@ -13,6 +13,11 @@ public sealed class FlowListingTests
 {
     private const int Flows = 100_000;
 
+    [Fact]
+    public void Filter_ForOpenConnections_LeavesOutHandshakesAndEndedOnes() => Enum.GetValues<GaleFlowState>()
+        .Where(state => (FlowFilter.Everything with { State = "open" }).Matches(default, new GaleFlow { State = state }))
+        .Should().Equal(GaleFlowState.Established, GaleFlowState.Fin, GaleFlowState.Udp);
+
     [RootFact]
     public void Read_OfManyFlows_FindsThoseThatTheFilterNames()
     {

@@ -70,6 +70,14 @@ public sealed class PacketApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Connections_OpenOnes_AskForThese()
+    {
+        (await _api.GetAsync("connections?state=open")).Being(200);
+
+        _api.DataPlane.AskedFor!.State.Should().Be(FlowFilter.Open);
+    }
+
+    [Fact]
     public async Task Connections_WithFilters_AskForThese()
     {
         IPEndPoint client = IPEndPoint.Parse("198.51.100.7:40000"), service = IPEndPoint.Parse("203.0.113.10:8080");
@@ -116,7 +124,7 @@ public sealed class PacketApiTests : IAsyncLifetime
     [InlineData("connections?service=wep", 404, null)]
     [InlineData("connections?node=node-9", 404, null)]
     [InlineData("connections?protocol=sctp", 422, "protocol")]
-    [InlineData("connections?state=open", 422, "state")]
+    [InlineData("connections?state=opened", 422, "state")]
     [InlineData("connections?source_port=65536", 422, "source_port")]
     [InlineData("connections?limit=0", 422, "limit")]
     [InlineData("trace?reason=drop_everything", 422, "reason")]
