@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.CommandLine.Help;
+using GaleLb.Cli.Output;
 using GaleLb.Executable;
 
 namespace GaleLb.Cli.Commands;
@@ -19,23 +21,33 @@ internal static class CommandTree
         Command cluster = ClusterCommand.Create(globals), services = ServicesCommand.Create(globals);
         AddAll(cluster, [.. MemberCommands.Create(globals), .. StateVersionCommands.Create(globals), RecoverCommand.Create(globals)]);
         AddAll(services, [ServiceShowCommand.Create(globals, completions), .. ServiceWriteCommands.Create(globals, completions)]);
-        AddAll(
-            root,
-            [
-                HealthCommand.Create(globals),
-                StatusCommand.Create(globals), NodesCommand.Create(globals, completions), cluster, BlacklistCommand.Create(globals),
-                services, ApplyCommand.Create(globals), GroupsCommand.Create(globals), PoolsCommand.Create(globals, completions),
-                ConfigCommand.Create(globals), RingCommand.Create(globals, completions),
-                EventsCommand.Create(globals, completions), TopCommand.Create(globals), NodeCommand.Create(globals, completions),
-                .. BanCommands.Create(globals, completions), .. BlockCommands.Create(globals), AddressesCommand.Create(globals),
-                .. DocumentCommands.Create(globals), ConntrackCommand.Create(globals, completions),
-                ConnectionLogCommand.Create(globals, completions),
-                ConnectionCommands.Disconnect(globals, completions), Report.ReportCommand.Create(globals),
-                TraceCommand.Create(globals, completions), DiffCommand.Create(globals), ReplayCommand.Create(globals),
-                ExportCommand.Create(globals), Import.ImportCommand.Create(globals), CertsCommand.Create(environment),
-                KeyCommand.Create(environment), .. AccessCommands.Create(globals),
-                .. BackupCommands.Create(globals), CompletionCommand.Create(environment),
-            ]);
+        Command version = new("version", "Show the version of galectl; cluster shows those of the replicas");
+        version.SetAction(parsed => environment.Output.WriteLine(globals.DisplayOf(parsed).Format == OutputFormat.Json
+            ? $$"""{"version":"{{ProgramCommandLine.Version}}"}"""
+            : $"galectl {ProgramCommandLine.Version}"));
+        CommandGroup[] groups =
+        [
+            new("Watch the cluster", HealthCommand.Create(globals), StatusCommand.Create(globals), TopCommand.Create(globals),
+                EventsCommand.Create(globals, completions)),
+            new("Configure services", ApplyCommand.Create(globals), services, ConfigCommand.Create(globals), GroupsCommand.Create(globals),
+                PoolsCommand.Create(globals, completions), Import.ImportCommand.Create(globals)),
+            new("Manage nodes", [NodesCommand.Create(globals, completions), NodeCommand.Create(globals, completions),
+                BlacklistCommand.Create(globals), .. BanCommands.Create(globals, completions)]),
+            new("Manage clients", [ConnectionLogCommand.Create(globals, completions), ConntrackCommand.Create(globals, completions),
+                ConnectionCommands.Disconnect(globals, completions), .. BlockCommands.Create(globals)]),
+            new("Manage replicas", [cluster, AddressesCommand.Create(globals), .. BackupCommands.Create(globals)]),
+            new("Control access", [KeyCommand.Create(environment), .. AccessCommands.Create(globals), CertsCommand.Create(environment)]),
+            new("Find a fault", [TraceCommand.Create(globals, completions), .. DocumentCommands.Create(globals),
+                RingCommand.Create(globals, completions), DiffCommand.Create(globals), ReplayCommand.Create(globals),
+                Report.ReportCommand.Create(globals)]),
+            new("Set up galectl", CompletionCommand.Create(environment), version),
+        ];
+        // It serves only those who go back to a release with the former consensus engine.
+        Command export = ExportCommand.Create(globals);
+        export.Hidden = true;
+        AddAll(root, [.. groups.SelectMany(group => group.Commands), export]);
+        HelpOption help = root.Options.OfType<HelpOption>().Single();
+        help.Action = new CommandHelp((HelpAction)help.Action!, groups);
         ValueErrors.AddTo(root);
         return root;
     }

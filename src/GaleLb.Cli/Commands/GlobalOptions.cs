@@ -181,7 +181,7 @@ internal sealed class GlobalOptions
         return DurationArgument.Parse(given is null ? TimeoutVariable : "--timeout", timeout, TimeSpan.FromDays(1));
     }
 
-    private Display DisplayOf(ParseResult parsed) => new(
+    public Display DisplayOf(ParseResult parsed) => new(
         parsed.GetValue(_output) switch
         {
             "json" => OutputFormat.Json,

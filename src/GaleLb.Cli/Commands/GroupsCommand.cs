@@ -13,6 +13,11 @@ internal static class GroupsCommand
         Command command = globals.Show(
             "groups", "Show, bind or remove groups of services and nodes", CliJson.Default.GroupsDocument, Write);
         Argument<string> name = new("NAME") { Description = "The name of the group" };
+        Option<bool> local = LocalRead.Option();
+        command.Subcommands.Add(globals.Handle(
+            new Command("show", "Show the services and nodes of a group") { name, local },
+            (call, parsed, cancellation) =>
+                call.ShowAsync(PathOf(parsed.GetRequiredValue(name)) + LocalRead.Query(parsed.GetValue(local)), cancellation)));
         command.Subcommands.Add(globals.HandleWrite(
             new Command("remove", "Remove a group with its services and nodes, and release its addresses") { name },
             parsed => new ApiRequest(HttpMethod.Delete, PathOf(parsed.GetRequiredValue(name)))));
