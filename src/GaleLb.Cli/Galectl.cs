@@ -12,7 +12,7 @@ internal static class Galectl
 {
     public static async Task<int> RunAsync(string[] args, GalectlEnvironment environment, CancellationToken cancellation = default)
     {
-        ParseResult parsed = CommandTree.Create(environment).Parse(args);
+        ParseResult parsed = Spellings.Parse(CommandTree.Create(environment), args);
         InvocationConfiguration configuration = new()
         {
             Output = environment.Output,

@@ -26,15 +26,18 @@ internal static class NodesCommand
             string query = QueryText.Of(
                 ("consistency", parsed.GetValue(local) ? "local" : null), ("state", parsed.GetValue(state)),
                 ("service", parsed.GetValue(service)), ("open", "true"));
-            if (parsed.GetValue(id) is not null && (parsed.GetValue(state) ?? parsed.GetValue(service)) is not null)
+            bool isFiltered = (parsed.GetValue(state) ?? parsed.GetValue(service)) is not null;
+            if (isFiltered && parsed.GetValue(id) is { } name && !Spellings.IsReadVerb(name))
             {
                 throw new UsageException("--state and --service filter the list of all nodes; use either them or ID");
             }
 
-            return parsed.GetValue(id) is { } node
-                ? call.ShowAsync(
-                    $"nodes/{Uri.EscapeDataString(node)}{query}", CliJson.Default.NodeDocument, n => WriteOne(n, call.Output), cancellation)
-                : call.ShowAsync($"nodes{query}", CliJson.Default.NodesDocument, n => Write(n, call), cancellation);
+            return Spellings.ShowAsync(
+                isFiltered ? null : parsed.GetValue(id),
+                node => call.ShowAsync(
+                    $"nodes/{Uri.EscapeDataString(node)}{query}", CliJson.Default.NodeDocument, n => WriteOne(n, call.Output),
+                    cancellation),
+                () => call.ShowAsync($"nodes{query}", CliJson.Default.NodesDocument, n => Write(n, call), cancellation));
         });
         return command;
     }

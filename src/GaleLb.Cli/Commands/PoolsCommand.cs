@@ -23,13 +23,12 @@ internal static class PoolsCommand
             (call, parsed, cancellation) =>
             {
                 string query = LocalRead.Query(parsed.GetValue(local));
-                return parsed.GetValue(name) switch
-                {
-                    null => call.ShowAsync($"pools{query}", CliJson.Default.PoolsDocument, all => Write(all.Pools, call), cancellation),
-                    { } given when AddressPool.CheckName(given) is { } wrong => throw new UsageException(wrong),
-                    { } given =>
-                        call.ShowAsync($"pools/{given}{query}", CliJson.Default.PoolDocument, one => WriteOne(one, call), cancellation),
-                };
+                return Spellings.ShowAsync(
+                    parsed.GetValue(name),
+                    given => AddressPool.CheckName(given) is { } wrong
+                        ? throw new UsageException(wrong)
+                        : call.ShowAsync($"pools/{given}{query}", CliJson.Default.PoolDocument, one => WriteOne(one, call), cancellation),
+                    () => call.ShowAsync($"pools{query}", CliJson.Default.PoolsDocument, all => Write(all.Pools, call), cancellation));
             });
     }
 
