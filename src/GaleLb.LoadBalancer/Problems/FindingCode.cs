@@ -225,7 +225,8 @@ internal static class FindingCode
     public static readonly string LoginRefused = Beyond(
         "login_refused", Risk, "a database does not accept the check's user or password, or a file of the check is unusable");
     public static readonly string NodeUnprepared = Beyond(
-        "node_unprepared", Outage, "the node [lacks the service address or tunnel](direct-server-return.md#unprepared-nodes)");
+        "node_unprepared", Outage,
+        "the node [lacks the service address or tunnel](../operations/direct-server-return.md#2-prepare-each-node)");
     public static readonly string WrongAnswerAddress = Beyond(
         "wrong_answer_address", Outage,
         "a [UDP server](../operations/direct-server-return.md#udp-servers) answers from the node's own address");

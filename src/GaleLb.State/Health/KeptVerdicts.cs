@@ -7,7 +7,7 @@ namespace GaleLb.State.Health;
 
 /// <summary>
 /// Decides what counts for a database that is full or refuses the login of the check. It keeps the verdict that the cluster has, until
-/// another node is known to work better. docs/reference/checks.md has the rules.
+/// another node is known to work better. docs/operations/checks.md has the rules.
 /// </summary>
 /// <param name="passing">By service: the node whose check was last heard to pass. It spares a search through all nodes.</param>
 /// <param name="lastOf">Returns the last heartbeat of a node as it counts; null if the node is silent.</param>
