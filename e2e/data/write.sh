@@ -13,6 +13,7 @@
 # 1 s into the log.
 # IDS=1 removes a service before the snapshot, which version 9 stores as a released id.
 # FLOATING=1, with FAILOVER, adds floating addresses, also of version 9: one is held, and one has all keys.
+# TURNS=1 adds the other keys of version 9 to the snapshot, and a group that is applied with one override to the log.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -96,6 +97,10 @@ if [[ -n ${IDS:-} ]]; then
 	api services --json '{"name":"removed","port":8447}'
 	api services/removed -X DELETE
 fi
+if [[ -n ${TURNS:-} ]]; then
+	api services --json '{"name":"turns","port":8448,"scheduler":"round_robin","persistence":"5m","probes":false}'
+	api services --json '{"name":"syslog","port":514,"protocol":"udp","scheduler":"round_robin","per_datagram":true}'
+fi
 if [[ -n ${SOURCES:-} ]]; then
 	api services --json '{"name":"spare","port":8445}'
 	api services --json '{"name":"pg","port":8446,"log_connections":true,"nodes":["pg-*"],
@@ -157,6 +162,7 @@ if [[ -n ${SOURCES:-} ]]; then
 	api groups/found -X PUT -H 'Content-Type: application/toml' --data-binary "@$work/group.toml"
 	within 30 shows nodes 'any(.nodes[]; .id == "listed-10.98.2.77")'
 fi
+[[ -z ${TURNS:-} ]] || api 'groups/late?end_connections=true' -X PUT --json '{"services":[{"name":"late","port":8449}]}'
 # Another replica comes and goes.
 GALE_XDP_MODE=off topology -l 2 lb-config 2 "$work" | sed '/^clients_port/d' >"$work/lb-2.toml"
 in_ns lb-2 "$bin/gale-lb" --config "$work/lb-2.toml" >"$work/log-2" 2>&1 &

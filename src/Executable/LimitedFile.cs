@@ -10,6 +10,12 @@ internal static class LimitedFile
     public static byte[]? TryRead(string path, int bytesMax)
     {
         using FileStream file = File.OpenRead(path);
+        return TryRead(file, bytesMax);
+    }
+
+    /// <inheritdoc cref="TryRead(string, int)"/>
+    public static byte[]? TryRead(Stream file, int bytesMax)
+    {
         if (file.CanSeek && file.Length > bytesMax)
             return null;
 

@@ -100,7 +100,7 @@ public static class ApiEndpoints
         "/api/v1/services/{name}/nodes",
         "The nodes of a service: their state in it, their open connections, and what each replica's last check has found.",
         Consistency,
-        Patterns("state", "Only nodes in these states, such as active or failing."),
+        Patterns("state", "Only nodes in these states, such as routable or failing."),
         Search("name or address"),
         Offset,
         Limit);
@@ -148,7 +148,7 @@ public static class ApiEndpoints
         NameOf("service", "Name of a service."),
         NameOf("node", "Name of a node."),
         Value("protocol", "tcp or udp."),
-        Value("state", "State of the connection, such as established."),
+        Value("state", "State of the connection, such as established. open stands for all states of open ones."),
         Number("source_port", "The source port that the node sees.", least: 1, most: 65_535),
         Number("limit", "The largest number of results; default: 1000.", least: 1, most: 100_000));
 
@@ -282,8 +282,9 @@ public static class ApiEndpoints
         BodyMediaType = "application/toml",
         Parameters =
         [
-            IfMatch, IfNoneMatch, IdempotencyKey, .. WriteTerms, RequireChecks,
-            new("prune", "true: also remove the services and nodes that commands have added.", ParameterType.Flag) { Default = "false" },
+            IfMatch, IfNoneMatch, IdempotencyKey, .. WriteTerms, .. ApplyTerms,
+            Switch("unstage", "withdraw a staged file. force includes this."),
+            Switch("prune", "also remove the services and nodes that commands have added."),
         ],
     };
 
@@ -296,7 +297,7 @@ public static class ApiEndpoints
         "PUT", "/api/v1/groups/{name}", "Create a group or replace all its services and nodes, with one log entry.",
         typeof(GroupRequest)) with
     {
-        Parameters = [IfMatch, IfNoneMatch, IdempotencyKey, Controller, .. WriteTerms, RequireChecks],
+        Parameters = [IfMatch, IfNoneMatch, IdempotencyKey, Controller, .. WriteTerms, .. ApplyTerms],
     };
 
     private static ApiParameter Controller =>
@@ -307,11 +308,16 @@ public static class ApiEndpoints
 
     private static ApiParameter[] ControllerTerms => [IfMatch, IfNoneMatch, IdempotencyKey, Controller, .. WriteTerms];
 
-    private static ApiParameter RequireChecks =>
-        new("require_checks", "true: withdraw a changed check or port that no node passes, and answer 409.", ParameterType.Flag)
-        {
-            Default = "false",
-        };
+    private static ApiParameter[] ApplyTerms =>
+    [
+        Switch("require_checks", "withdraw a changed check or port that no node passes, and answer 409."),
+        Switch("ignore_guards", "allow fewer nodes than min_routable, and the loss of a service's last one. force includes this."),
+        Switch("skip_checks", "use a changed check or port even if no node passes it. force includes this."),
+        Switch("end_connections", "end the connections of removed and moved nodes at once. force includes this."),
+    ];
+
+    private static ApiParameter Switch(string name, string effect) =>
+        new(name, $"true: {effect}", ParameterType.Flag) { Default = "false" };
 
     public static ApiEndpoint RemoveGroup { get; } = Write(
         "DELETE", "/api/v1/groups/{name}", "Remove a group with its services and nodes, and release its addresses.") with

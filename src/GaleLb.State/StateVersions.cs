@@ -158,6 +158,9 @@ public static class StateVersions
     /// <summary>The scheduler round_robin, and the keys persistence and per_datagram.</summary>
     public const uint Turns = 9;
 
+    /// <summary>A file or group can be applied with single <see cref="Commands.Overrides"/>.</summary>
+    public const uint SingleOverrides = 9;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -186,6 +189,7 @@ public static class StateVersions
         (ConnectionLog, "log_connections of services"),
         (Turns, "the scheduler round_robin, persistence and per_datagram"),
         (ProbeSwitch, "probes = false"),
+        (SingleOverrides, "the options of galectl apply that are parts of --force"),
         (Tokens, "galectl tokens, and galectl security finish"),
         (FloatingAddresses, "floating addresses"),
         (SecondAddresses, "nodes with an address of each IP version"),

@@ -41,6 +41,45 @@ public sealed class ApplyCommandTests : IDisposable
         run.Error.Should().Contain("no node");
     }
 
+    [Theory]
+    [InlineData("--ignore-guards", "ignore_guards")]
+    [InlineData("--skip-checks", "skip_checks")]
+    [InlineData("--end-connections", "end_connections")]
+    [InlineData("--unstage", "unstage")]
+    [InlineData("--force", "force")]
+    public async Task Apply_Refused_NamesTheOptionThatHelps(string option, string parameter)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Refuse("PUT /api/v1/config", 409, "Refused", $"no; set {parameter} to do it anyway", "force")
+            .Answer($"PUT /api/v1/config?{parameter}=true", """{"index":43}""");
+
+        (await GalectlRun.OfAsync("--api", replica.Url, "apply", "-f", _file))
+            .Should().Be(new GalectlRun(1, "", $"galectl: Refused: no; use {option} to do it anyway\n"));
+        (await GalectlRun.OfAsync("--api", replica.Url, "apply", "-f", _file, option)).ExitCode.Should().Be(0);
+    }
+
+    [Theory]
+    [InlineData("-f -", Text, "")]
+    [InlineData("-f -", "\n", "*standard input: it is empty*")]
+    [InlineData("--prune", Text, "*expected one file*")]
+    [InlineData("other -f -", Text, "*expected one file*")]
+    [InlineData("-f - -f other", Text, "*expects a single argument*")]
+    [InlineData("-f - --group a --unstage", Text, "*not for --group*")]
+    public async Task Apply_TheStandardInput_IsSentUnlessSomethingIsWrong(string options, string input, string error)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("PUT /api/v1/config", """{"index":43}""");
+        using StringWriter output = new(), errors = new();
+        GalectlEnvironment environment = GalectlRun.EnvironmentOf(new Dictionary<string, string>(), false, output, errors) with
+        {
+            InputBytes = () => new MemoryStream(System.Text.Encoding.UTF8.GetBytes(input)),
+        };
+
+        GalectlRun run = await GalectlRun.OfAsync(environment, ["--api", replica.Url, "apply", .. options.Split(' ')]);
+
+        $"{run.ExitCode}{run.Error}".Should().Match(error.Length == 0 ? "0" : $"2{error}");
+        replica.Received.Select(request => request.Body).Should().Equal(error.Length == 0 ? [Text] : []);
+    }
+
     [Fact]
     public async Task Nodes_WeightOfACommand_IsShownBesideThatOfTheFile()
     {

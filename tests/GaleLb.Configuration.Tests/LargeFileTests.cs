@@ -158,7 +158,7 @@ public sealed class LargeFileTests
         Command[] commands =
         [
             new Bootstrap(new ClusterId(1), 1, new(new(), [])), new RaiseStateVersion(ClusterState.StateVersionMax),
-            new ApplySettings(settings, [], Prune: false, Force: true),
+            new ApplySettings(settings, [], Prune: false, Overrides.Force),
         ];
         foreach (Command command in commands)
         {

@@ -247,7 +247,7 @@ public sealed class SettingsWriterTests
             {
                 state = Apply(state, Any(random, state));
                 string text = SettingsWriter.Write(SettingsInEffect.Of(state), Sample);
-                ApplySettings apply = new(Read(text).ToClusterSettings(), [], Prune: random.Next(2) == 0, Force: false);
+                ApplySettings apply = new(Read(text).ToClusterSettings(), [], Prune: random.Next(2) == 0, Overrides.None);
                 (ClusterState after, CommandAnswer answer) = CommandRules.Apply(state, state.AppliedIndex.Next(), new(apply));
 
                 answer.IsOk.Should().BeTrue("seed {0}: {1}\n{2}", seed, answer.Message, text);
@@ -307,8 +307,8 @@ public sealed class SettingsWriterTests
         ClusterSettings owned = new(new NodeHealthSettings(), [service]) { Nodes = [new NodeDefinition($"g-{host}", address, 0, 100, [])] };
         return random.Next(11) switch
         {
-            10 => ChangeGroup.To(owned, new HashSet<string>(), state, "team", request: 0, force: true),
-            0 => new ApplySettings(Sample.ToClusterSettings(), [], Prune: false, Force: true),
+            10 => ChangeGroup.To(owned, new HashSet<string>(), state, "team", request: 0, Overrides.Force),
+            0 => new ApplySettings(Sample.ToClusterSettings(), [], Prune: false, Overrides.Force),
             1 or 2 => new AddService(service),
             3 => new ReplaceService(service),
             4 => new RemoveService(name),

@@ -67,6 +67,9 @@ internal sealed class WriteOptions
         }
     }
 
+    /// <summary>The help of --force, for commands in which it has another effect than usual.</summary>
+    public string? ForceHelp { get => _force.Description; init => _force.Description = value; }
+
     public bool IsForced(ParseResult parsed) => parsed.GetValue(_force);
 
     public bool IsDryRun(ParseResult parsed) => parsed.GetValue(_dryRun);

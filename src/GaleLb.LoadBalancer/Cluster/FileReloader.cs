@@ -232,8 +232,9 @@ internal sealed class FileReloader(
     private bool IsRemovedLeftover(string key) => IsSecurityFinished() && (key, _file.Options.Security)
         is ("security.accept_plain", { AcceptsPlain: false }) or ("security.former_cluster_key", { FormerClusterKeyFile: null });
 
-    private string Describe(CommandAnswer refusal) =>
-        refusal.Field == "force" ? $"{refusal.Message} (galectl apply --force {path})" : $"{refusal.Field}: {refusal.Message}";
+    private string Describe(CommandAnswer refusal) => OverrideNames.Find(refusal.Field) is not Overrides.None and var needed
+        ? $"{refusal.Message} (galectl apply {needed.Option()} {path})"
+        : $"{refusal.Field}: {refusal.Message}";
 
     private IEnumerable<string> Describe(LogIndex index) =>
         (machine.History.Find(index.Previous()), machine.History.Find(index)) is ({ } before, { } after)

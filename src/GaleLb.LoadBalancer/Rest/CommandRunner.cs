@@ -206,7 +206,7 @@ internal sealed class CommandRunner(
             return await RespondAsync(answer, "committed", options, aborted, changes);
 
         ChangedServices changed = pending.Of(envelope.Command, answer.Index);
-        LogIndex? forcedAt = options.Force ? await pending.ForceAsync(changed, options.Origin) : null;
+        LogIndex? forcedAt = options.Overrides.HasFlag(Overrides.SkipChecks) ? await pending.ForceAsync(changed, options.Origin) : null;
         if (options.RequiresChecks && await RequireChecksAsync(changed, answer.Index, options) is { } failure)
             return failure;
         if (options.Wait is null)

@@ -75,7 +75,6 @@ internal sealed class ConfigApi(
 
     private async Task<IResult> ApplyAsync(HttpRequest request)
     {
-        const string prune = "prune";
         (ConfigurationResult<LoadBalancerOptions> file, int bytes) = await runner.Bodies.ReadAsync(
             request, ConfigurationFile.AppliedBytesMax,
             body => (ConfigurationFile.ReadSettings(BodyName, body, parts.File.Started), body.Length));
@@ -84,12 +83,12 @@ internal sealed class ConfigApi(
             warnings.Add($"{BodyName}: {ExportWarnings.TooLargeForReplicas}");
         if (file.Options is { Programs.IsEmpty: false })
             warnings.Add($"{BodyName}: exec, on_hold and on_release are not applied; each replica takes them from its file at a reload");
-        RequestOptions options = RequestOptions.Read(request, prune, RequestOptions.RequireChecks);
+        RequestOptions options = RequestOptions.Read(request, ApiEndpoints.ApplyConfig);
         ClusterSettings settings = Require(file);
         await runner.RequireVersionAsync(StateVersions.AppliedFiles, request);
-        bool prunes = TableQuery.Flag(request, prune);
+        bool prunes = TableQuery.Flag(request, "prune");
         return obstacles.Find(settings) ?? obstacles.FindOnBalancers(settings, prunes) ?? await runner.CarryOutAsync(
-            request, options, _ => new ApplySettings(settings, members.List(), prunes, options.Force),
+            request, options, _ => new ApplySettings(settings, members.List(), prunes, options.Overrides),
             new ChangeReport(parts, SettingsInEffect.Of)
             {
                 Warnings = warnings,

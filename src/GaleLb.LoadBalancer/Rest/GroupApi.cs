@@ -55,7 +55,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
 
     private async Task<IResult> ReplaceAsync(HttpRequest request, string name)
     {
-        RequestOptions options = RequestOptions.Read(request, RequestOptions.RequireChecks);
+        RequestOptions options = RequestOptions.Read(request, ApiEndpoints.ReplaceGroup);
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
         await runner.RequireVersionAsync(StateVersions.Groups, request);
@@ -75,7 +75,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
             GroupContent content =
                 await guard.AdmitAsync(wanted, name, ApiAccess.GroupOf(request), state, request.HttpContext.RequestAborted);
             ChangeReport report = Report(name, content);
-            ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, hash, options.Force);
+            ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, hash, options.Overrides);
             bool isRepeated = options.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key);
             bool hasPendingChange = state.Services.Values.Any(s => s.Definition.Group == name && s.Pending?.Former is not null);
             bool mustRun = options.DryRun || isRepeated || hasPendingChange;

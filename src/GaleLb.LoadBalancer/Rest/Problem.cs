@@ -104,7 +104,9 @@ internal sealed class Problem(
             _ => (StatusCodes.Status422UnprocessableEntity, "Invalid value"),
         };
         string suggestion = answer.Outcome == CommandOutcome.NotFound ? Suggestion(name, known) : "";
-        return new Problem(status, title, answer.Message + suggestion, answer.Field.Length > 0 ? answer.Field : null);
+        // Clients recognize all refusals that they can override by this field.
+        string field = OverrideNames.Find(answer.Field) == Overrides.None ? answer.Field : "force";
+        return new Problem(status, title, answer.Message + suggestion, field.Length > 0 ? field : null);
     }
 
     public Task ExecuteAsync(HttpContext httpContext)

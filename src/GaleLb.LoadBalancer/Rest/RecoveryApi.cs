@@ -19,7 +19,7 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
 
     private async Task<IResult> RecoverAsync(HttpRequest request)
     {
-        RequestOptions options = RequestOptions.Read(request, IgnoreRunning);
+        RequestOptions options = RequestOptions.Read(request, ApiEndpoints.Recover);
         bool ignoresRunning = TableQuery.Flag(request, IgnoreRunning);
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;

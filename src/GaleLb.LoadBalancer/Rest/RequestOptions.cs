@@ -1,3 +1,4 @@
+using GaleLb.Api;
 using GaleLb.Configuration;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.State.Commands;
@@ -24,10 +25,13 @@ internal sealed record RequestOptions(
     /// <summary>Whether the request fails, and withdraws a changed check or port, if no node passes that.</summary>
     public bool RequiresChecks { get; init; }
 
-    /// <param name="further">Parameters of this request alone.</param>
-    public static RequestOptions Read(HttpRequest request, params string[] further)
+    /// <summary>All of them with <see cref="Force"/>. Only requests that apply a file or a group can have single ones.</summary>
+    public Overrides Overrides { get; init; }
+
+    /// <param name="endpoint">Needed if it has further parameters.</param>
+    public static RequestOptions Read(HttpRequest request, ApiEndpoint? endpoint = null)
     {
-        string[] known = [.. Known, .. further];
+        string[] known = endpoint is null ? Known : [.. endpoint.Parameters.Where(one => !one.IsHeader).Select(one => one.Name)];
         // A misspelled dry_run must not run the request for real.
         foreach (string name in request.Query.Keys)
         {
@@ -37,8 +41,15 @@ internal sealed record RequestOptions(
 
         bool force = TableQuery.Flag(request, "force"), dryRun = TableQuery.Flag(request, "dry_run");
         bool requiresChecks = TableQuery.Flag(request, RequireChecks);
-        if (force && requiresChecks)
-            throw Problem.Invalid(RequireChecks, "force lets a change take effect although no node passes; expected only one of the two");
+        Overrides overrides = force ? Overrides.Force : Overrides.None;
+        foreach (Overrides one in OverrideNames.Parts.Where(one => TableQuery.Flag(request, one.Parameter())))
+            overrides |= one;
+        if (overrides.HasFlag(Overrides.SkipChecks) && requiresChecks)
+        {
+            string name = (force ? Overrides.Force : Overrides.SkipChecks).Parameter();
+            throw Problem.Invalid(RequireChecks, $"{name} lets a change take effect although no node passes; expected only one of the two");
+        }
+
         TimeSpan? wait = ReadWait(request);
         (Preconditions? conditions, Problem? badTag) = Preconditions.Read(request);
         if (conditions is null)
@@ -47,7 +58,7 @@ internal sealed record RequestOptions(
         if (key is { Length: 0 or > CommandEnvelope.IdempotencyKeyMax })
             throw Problem.Invalid("Idempotency-Key", $"1 to {CommandEnvelope.IdempotencyKeyMax} characters expected");
         string origin = $"rest {CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress)}";
-        return new RequestOptions(conditions, key, force, dryRun, wait, origin) { RequiresChecks = requiresChecks };
+        return new RequestOptions(conditions, key, force, dryRun, wait, origin) { RequiresChecks = requiresChecks, Overrides = overrides };
     }
 
     private static TimeSpan? ReadWait(HttpRequest request)

@@ -6,7 +6,7 @@ using GaleLb.State.Settings;
 namespace GaleLb.State.Commands;
 
 /// <summary>A request about all services and nodes of a group. Requires state version <see cref="StateVersions.Groups"/>.</summary>
-public abstract record GroupCommand(CommandKind Kind, string Group, bool Force) : Command(Kind);
+public abstract record GroupCommand(CommandKind Kind, string Group) : Command(Kind);
 
 /// <summary>
 /// Creates or changes a group. A replica has compared the request with the group, and the command has only the difference. The items of
@@ -16,13 +16,13 @@ public abstract record GroupCommand(CommandKind Kind, string Group, bool Force) 
 /// <param name="Request">A hash of the whole request, by which a repeated one is recognized.</param>
 /// <param name="Changed">The new and changed services and nodes, and all sources.</param>
 public sealed record ChangeGroup(
-    string Group, bool Force, LogIndex Seen, ulong Request, ClusterSettings Changed, ImmutableArray<string> RemovedServices,
-    ImmutableArray<string> RemovedNodes) : GroupCommand(CommandKind.ChangeGroup, Group, Force)
+    string Group, Overrides Overrides, LogIndex Seen, ulong Request, ClusterSettings Changed, ImmutableArray<string> RemovedServices,
+    ImmutableArray<string> RemovedNodes) : GroupCommand(CommandKind.ChangeGroup, Group)
 {
     /// <summary>Returns the command that gives a group these definitions.</summary>
     /// <param name="kept">Names that are neither changed nor removed, as "services.web" or "nodes.web-1".</param>
     public static ChangeGroup To(
-        ClusterSettings wanted, IReadOnlySet<string> kept, ClusterState state, string group, ulong request, bool force)
+        ClusterSettings wanted, IReadOnlySet<string> kept, ClusterState state, string group, ulong request, Overrides overrides)
     {
         ClusterSettings present = SettingsInEffect.Of(state, group);
         ClusterSettings changed = new(new NodeHealthSettings(), [.. wanted.Services.Where(
@@ -32,7 +32,7 @@ public sealed record ChangeGroup(
             Sources = [.. wanted.Sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
         };
         return new ChangeGroup(
-            group, force, state.Groups.GetValueOrDefault(group)?.LastChange ?? LogIndex.Zero, request, changed,
+            group, overrides, state.Groups.GetValueOrDefault(group)?.LastChange ?? LogIndex.Zero, request, changed,
             Missing("services", present.Services.Select(s => s.Name), wanted.Services.Select(s => s.Name)),
             Missing("nodes", present.Nodes.Select(n => n.Name), wanted.Nodes.Select(n => n.Name)));
 
@@ -47,8 +47,8 @@ public sealed record ChangeGroup(
     public CommandAnswer? AnswerIfUnchanged(ClusterState state) => GroupRules.AnswerIfUnchanged(state, this);
 
     internal override Command WithoutCircumstances() =>
-        new ChangeGroup(Group, Force, LogIndex.Zero, Request, new(new NodeHealthSettings(), []), [], []);
+        new ChangeGroup(Group, Overrides, LogIndex.Zero, Request, new(new NodeHealthSettings(), []), [], []);
 }
 
 /// <summary>Removes a group with its services, nodes and sources.</summary>
-public sealed record RemoveGroup(string Group, bool Force) : GroupCommand(CommandKind.RemoveGroup, Group, Force);
+public sealed record RemoveGroup(string Group, bool Force) : GroupCommand(CommandKind.RemoveGroup, Group);

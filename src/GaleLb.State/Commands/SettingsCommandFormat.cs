@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.State.Formats;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Settings;
+using GaleLb.State.Texts;
 
 namespace GaleLb.State.Commands;
 
@@ -17,12 +18,28 @@ internal static class SettingsCommandFormat
     };
 
     private static ChangeGroup Fields(scoped ref FieldCodec codec, ChangeGroup? value) => new(
-        codec.Text(value?.Group), codec.Bool(value?.Force), codec.Index(value?.Seen), codec.U64(value?.Request),
+        codec.Text(value?.Group), Field(ref codec, value?.Overrides), codec.Index(value?.Seen), codec.U64(value?.Request),
         codec.Settings(value?.Changed), codec.Texts(value?.RemovedServices, ForwardingTable.ServicesMax),
         codec.Texts(value?.RemovedNodes, ForwardingTable.NodesMax));
 
-    private static ApplySettings Fields(scoped ref FieldCodec codec, ApplySettings? value) =>
-        new(codec.Settings(value?.Settings), Members(ref codec, value?.Members), codec.Bool(value?.Prune), codec.Bool(value?.Force));
+    private static ApplySettings Fields(scoped ref FieldCodec codec, ApplySettings? value) => new(
+        codec.Settings(value?.Settings), Members(ref codec, value?.Members), codec.Bool(value?.Prune), Field(ref codec, value?.Overrides));
+
+    /// <summary>Earlier versions have a boolean here. So 0 is none, 1 is all, and others are stored as their bits plus 1.</summary>
+    private static Overrides Field(scoped ref FieldCodec codec, Overrides? value)
+    {
+        int wanted = value switch { null or Overrides.None => 0, Overrides.Force => 1, _ => (int)value + 1 };
+        if (wanted > 1 && codec.KeyVersionMax < StateVersions.SingleOverrides)
+            codec.LaterKey ??= OverrideNames.Parts.First(one => value!.Value.HasFlag(one)).Parameter();
+        bool hasParts = codec.IsTagged && codec.StateVersion >= StateVersions.SingleOverrides;
+        return codec.U8((byte)wanted) switch
+        {
+            0 => Overrides.None,
+            1 => Overrides.Force,
+            <= (byte)Overrides.Force and var stored when hasParts => (Overrides)(stored - 1),
+            var other => throw codec.Bad(new(TextCode.BadBoolean, other)),
+        };
+    }
 
     private static ReloadSettings Fields(scoped ref FieldCodec codec, ReloadSettings? value) => new(
         codec.Settings(value?.Settings), Members(ref codec, value?.Members), codec.Member(value?.Member), codec.Settings(value?.File),

@@ -16,8 +16,7 @@ public abstract record BaselineChange(CommandKind Kind, ClusterSettings Settings
 
 /// <summary>Makes the services, nodes, sources and health settings those of a file, or changes nothing.</summary>
 /// <param name="Prune">Whether to remove what commands have added.</param>
-/// <param name="Force">Whether to ignore the guards for the last nodes, and to withdraw other staged settings.</param>
-public sealed record ApplySettings(ClusterSettings Settings, ImmutableArray<MemberDigest> Members, bool Prune, bool Force)
+public sealed record ApplySettings(ClusterSettings Settings, ImmutableArray<MemberDigest> Members, bool Prune, Overrides Overrides)
     : BaselineChange(CommandKind.ApplySettings, Settings, Members)
 {
     internal override Command WithoutCircumstances() => this with { Members = [] };

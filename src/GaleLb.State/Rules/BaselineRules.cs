@@ -65,15 +65,15 @@ internal static class BaselineRules
     /// <summary>Returns the refusal; null if there is none.</summary>
     private static CommandAnswer? Change(Transition t, BaselineChange command, DefinitionChange change, ImmutableArray<AddressPool> pools)
     {
-        bool force = command is ApplySettings { Force: true };
+        Overrides overrides = (command as ApplySettings)?.Overrides ?? Overrides.None;
         ClusterSettings old = t.State.Baseline, next = command.Settings;
         if (t.State.Staged is { } staged && !staged.Settings.IsSameAs(next))
         {
-            if (!force)
+            if (!overrides.HasFlag(Overrides.Unstage))
             {
-                return t.Conflict(
-                    $"other settings were staged at index {staged.Index}, and would replace these; withdraw them first "
-                    + "(galectl config unstage), or set force", "force");
+                return CommandGuard.Conflict(
+                    t, $"other settings were staged at index {staged.Index}, and would replace these; withdraw them first "
+                    + "(galectl config unstage), or", Overrides.Unstage);
             }
 
             t.Record(EventKind.SettingsChanged, "staged", TextCode.Withdrawn);
@@ -91,7 +91,7 @@ internal static class BaselineRules
             NodeHealth = next.NodeHealth,
             SettingsLastChange = t.Index,
         };
-        return change.CarryOut(t, force) ?? FloatingRules.Check(t, t.State);
+        return change.CarryOut(t, overrides) ?? FloatingRules.Check(t, t.State);
     }
 
     /// <summary>Records the files of all members. One without a record has had the baseline so far.</summary>

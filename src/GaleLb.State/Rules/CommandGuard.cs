@@ -16,16 +16,12 @@ internal static class CommandGuard
             return null;
         ClusterState state = t.State;
         if (state.Tally.InRing - 1 < state.NodeHealth.MinRoutable)
-        {
-            return t.Conflict(
-                $"min_routable is {state.NodeHealth.MinRoutable}, and {state.Tally.InRing - 1} nodes would remain; set force to do it "
-                + "anyway", "force");
-        }
+            return Conflict(t, $"min_routable is {state.NodeHealth.MinRoutable}, and {state.Tally.InRing - 1} nodes would remain;");
 
         foreach (ServiceRecord service in state.Services.Values)
         {
             if (service.HasAsLast(node))
-                return t.Conflict($"node '{node.Name}' is the last one of service '{service.Name}'; set force to do it anyway", "force");
+                return Conflict(t, $"node '{node.Name}' is the last one of service '{service.Name}';");
             if (!UsesSecond(service, node))
                 continue;
             IEnumerable<NodeRecord> others = state.Nodes.Values.Where(other => other.Name != node.Name);
@@ -41,11 +37,7 @@ internal static class CommandGuard
     {
         ClusterState state = t.State;
         if (state.Tally.InRing < before.Tally.InRing && state.Tally.InRing < state.NodeHealth.MinRoutable)
-        {
-            return t.Conflict(
-                $"min_routable is {state.NodeHealth.MinRoutable}, and {state.Tally.InRing} nodes would remain; set force to do it anyway",
-                "force");
-        }
+            return Conflict(t, $"min_routable is {state.NodeHealth.MinRoutable}, and {state.Tally.InRing} nodes would remain;");
 
         Renames renames = state.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, state) : Renames.None;
         // A definition may always take the second address of a gale-node.
@@ -61,11 +53,7 @@ internal static class CommandGuard
             bool losesAllNodes = former.HasUsableNodes && !service.HasUsableNodes;
             bool losesRegularNodes = former.Regular.Nodes > 0 && service.Regular.Nodes == 0;
             if (losesAllNodes || losesRegularNodes)
-            {
-                return t.Conflict(
-                    $"service '{service.Name}' would lose its last routable node; add new nodes first, or set force to do it anyway",
-                    "force");
-            }
+                return Conflict(t, $"service '{service.Name}' would lose its last routable node; add new nodes first, or");
 
             IEnumerable<IPAddress> used = withSecond.Where(node => UsesSecond(former, node)).Select(node => node.SecondPlace!.Address);
             foreach (IPAddress second in used.DistinctBy(address => address.AddressFamily == AddressFamily.InterNetwork))
@@ -78,13 +66,21 @@ internal static class CommandGuard
         return null;
     }
 
+    /// <summary>Returns a refusal whose field and last words name the narrowest override that the request can have.</summary>
+    public static CommandAnswer Conflict(Transition t, string firstWords, Overrides needed = Overrides.IgnoreGuards)
+    {
+        bool hasParts = t.Command is BaselineChange or ChangeGroup && t.State.StateVersion >= StateVersions.SingleOverrides;
+        string name = (hasParts ? needed : Overrides.Force).Parameter();
+        return t.Conflict($"{firstWords} set {name} to do it anyway", name);
+    }
+
     /// <summary>Returns the refusal if none of the nodes takes over the clients that a second address has served.</summary>
     private static CommandAnswer? RefuseLossOfVersion(Transition t, ServiceRecord service, IEnumerable<NodeRecord> nodes, IPAddress second)
     {
         if (!service.UsesSecond(second) || nodes.Any(Serves))
             return null;
         string version = second.AddressFamily == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
-        return t.Conflict($"service '{service.Name}' would lose its last node for {version} clients; set force to do it anyway", "force");
+        return Conflict(t, $"service '{service.Name}' would lose its last node for {version} clients;");
 
         bool Serves(NodeRecord node) => node.Place is { } first && first.Address.AddressFamily == second.AddressFamily
             ? Uses(service, node)

@@ -48,10 +48,10 @@ internal sealed record DefinitionChange(
 
     /// <summary>Carries out a change without misfits. After a refusal, the caller has to discard the state.</summary>
     /// <returns>The refusal; null if there is none.</returns>
-    public CommandAnswer? CarryOut(Transition t, bool force)
+    public CommandAnswer? CarryOut(Transition t, Overrides overrides)
     {
         ClusterState before = t.State;
-        GracefulChange? graceful = GracefulChange.Begin(t, this, endsConnections: force);
+        GracefulChange? graceful = GracefulChange.Begin(t, this, overrides.HasFlag(Overrides.EndConnections));
         // Removals come first: they free ids and indexes, and nobody waits for the checks of nodes that leave.
         foreach (string service in RemovedServices.Where(t.State.Services.ContainsKey))
             ServiceRules.Remove(t, t.State.Services[service]);
@@ -70,7 +70,7 @@ internal sealed record DefinitionChange(
             t.State.Services.Values.Select(s => s.Definition), t.State.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>());
         if (collision is not null)
             return t.Conflict(collision.Message, $"nodes.{collision.Node.Name}.port");
-        return force ? null : CommandGuard.RefuseLoss(t, before);
+        return overrides.HasFlag(Overrides.IgnoreGuards) ? null : CommandGuard.RefuseLoss(t, before);
     }
 
     private static CommandAnswer? Check(Transition t, ServiceDefinition service, List<ServiceDefinition> others)

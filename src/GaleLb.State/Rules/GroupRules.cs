@@ -74,7 +74,7 @@ internal static class GroupRules
         GroupRecord changed = new(name, sources, t.Index) { AddressesChange = group?.AddressesChange ?? LogIndex.Zero };
         t.State = t.State with { Groups = t.State.Groups.SetItem(name, changed) };
         t.Record(EventKind.SettingsChanged, $"group {name}", TextCode.Ordered);
-        return change.CarryOut(t, command.Force) ?? done;
+        return change.CarryOut(t, command.Overrides) ?? done;
     }
 
     /// <summary>A refused service keeps its former definition, which can be in the way of another one.</summary>
@@ -126,7 +126,7 @@ internal static class GroupRules
         t.State = t.State with { Groups = t.State.Groups.Remove(command.Group), Bindings = t.State.Bindings.Remove(command.Group) };
         t.Record(EventKind.SettingsChanged, $"group {command.Group}", TextCode.Withdrawn);
         PoolRules.Release(t, t.State.Pools.Of(command.Group));
-        CommandAnswer? refusal = change.CarryOut(t, command.Force);
+        CommandAnswer? refusal = change.CarryOut(t, command is RemoveGroup { Force: true } ? Overrides.Force : Overrides.None);
         LingeringRules.End(t, t.State.Lingering.Where(place => place.Group == command.Group));
         return refusal ?? t.Ok();
     }

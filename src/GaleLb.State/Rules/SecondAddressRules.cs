@@ -97,13 +97,13 @@ internal static class SecondAddressRules
             Set(t, holder, address: null);
     }
 
-    /// <summary>Returns the node with another second address. Connections to the former one last, unless the change is forced.</summary>
+    /// <summary>Returns the node with another second address. Connections to the former one last, unless the change ends them.</summary>
     public static NodeRecord Set(Transition t, NodeRecord node, IPAddress? address)
     {
         NodePlace? left = node.SecondPlace;
         if (Equals(left?.Address, address))
             return node;
-        if (left is not null && t.Command is not (ApplySettings { Force: true } or ChangeGroup { Force: true }))
+        if (left is not null && !t.Overrides.HasFlag(Overrides.EndConnections))
             LingeringRules.Keep(t, node, left, new FlowEndings(t.State));
         NodePlace? place = address is null ? null : RegistrationRules.GivePlace(t, address, node.Name, node.Group);
         NodeRecord after = t.PutNode(node, node with { SecondPlace = place, SecondNotServing = [] });

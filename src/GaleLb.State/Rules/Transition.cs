@@ -30,6 +30,9 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     /// <summary>Of the entry.</summary>
     public Command Command => envelope.Command;
 
+    /// <summary>The overrides of this entry, if it applies a file or a group.</summary>
+    public Overrides Overrides => (Command as ApplySettings)?.Overrides ?? (Command as ChangeGroup)?.Overrides ?? Overrides.None;
+
     public LogIndex Index { get; } = index;
 
     /// <summary>Of the entry.</summary>

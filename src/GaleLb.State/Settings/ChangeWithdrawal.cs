@@ -21,7 +21,7 @@ public sealed class ChangeWithdrawal(ClusterState state, string group, IReadOnly
             Sources = group.Length > 0 ? state.SourcesOf(group) : [],
         });
         if (group.Length > 0)
-            return new ChangeGroup(group, Force: false, state.LastChangeOfOwner(group), Request: 0, edited, [], []);
+            return new ChangeGroup(group, Overrides.None, state.LastChangeOfOwner(group), Request: 0, edited, [], []);
         ClusterSettings file = state.MemberFiles.GetValueOrDefault(member)?.Taken ?? new ClusterSettings(state.NodeHealth, []);
         return new ReloadSettings(Undo(state.Baseline), members, member, Undo(file), edited);
     }

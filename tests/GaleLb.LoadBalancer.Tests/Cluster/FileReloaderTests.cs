@@ -183,7 +183,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     {
         if (way == "join")
         {
-            _replica.Apply(new ApplySettings(Settings(Web + "hash = 'source'\n"), [new(Other, "")], Prune: false, Force: false));
+            _replica.Apply(new ApplySettings(Settings(Web + "hash = 'source'\n"), [new(Other, "")], Prune: false, Overrides.None));
             await StartAsync(Web + Db);
         }
         else
@@ -484,7 +484,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     private static ClusterSettings Settings(string services) => SampleOptions.Of(services: services).ToClusterSettings();
 
     private void Apply(string services) =>
-        _replica.Apply(new ApplySettings(Settings(services), _members.List(), Prune: false, Force: false)).IsOk.Should().BeTrue();
+        _replica.Apply(new ApplySettings(Settings(services), _members.List(), Prune: false, Overrides.None)).IsOk.Should().BeTrue();
 
     private Task<ReloadResult> ReloadAsync() => _reloader.ReloadAsync(CancellationToken.None);
 

@@ -171,7 +171,8 @@ public sealed class FloatingHolderTests : IAsyncDisposable
     }
 
     private void Define(FloatingDefinition floating) => _side.Replica
-        .Apply(new ApplySettings(_side.Machine.State.Baseline with { Floating = [floating] }, [], false, false)).IsOk.Should().BeTrue();
+        .Apply(new ApplySettings(_side.Machine.State.Baseline with { Floating = [floating] }, [], false, Overrides.None))
+            .IsOk.Should().BeTrue();
 
     /// <summary>Lets a second pass after a result.</summary>
     private async Task<bool> HoldsAfterAsync(CheckOutcome? result = null)

@@ -210,7 +210,7 @@ public sealed class HeldChangeTests : IAsyncLifetime
             Services = [Web with { Name = "www", Nodes = new NodeList([new("none-*")]) }],
         };
 
-        _group.Side.Replica.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _group.State, "prod", request: 0, force: false))
+        _group.Side.Replica.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _group.State, "prod", request: 0, Overrides.None))
             .Message.Should().StartWith("service 'www' would lose its last routable node");
     }
 
@@ -253,6 +253,7 @@ public sealed class HeldChangeTests : IAsyncLifetime
             Nodes = [.. (ports ?? [0, 0]).Select(
                 (port, n) => new NodeDefinition($"w{n + 1}", IPAddress.Parse($"10.99.0.{n + 1}"), port, 100, []))],
         };
-        _group.Side.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _group.State, "prod", request: 0, force));
+        _group.Side.Apply(
+            ChangeGroup.To(wanted, new HashSet<string>(), _group.State, "prod", request: 0, force ? Overrides.Force : Overrides.None));
     }
 }

@@ -22,9 +22,11 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
     [Theory]
-    [InlineData("config")]
-    [InlineData("groups/team")]
-    public async Task Put_HeldChange_IsNamedUntilItIsForced(string path)
+    [InlineData("config", "force")]
+    [InlineData("groups/team", "force")]
+    [InlineData("config", "skip_checks")]
+    [InlineData("groups/team", "skip_checks")]
+    public async Task Put_HeldChange_IsNamedUntilItIsForced(string path, string parameter)
     {
         await HoldAsync(path);
 
@@ -32,7 +34,8 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
         (await _api.GetAsync("status"))["warnings"].Should().Contain("takes effect when a node passes");
         (await _api.GetAsync("services/web")).Json.GetProperty("change_held").GetBoolean().Should().BeTrue();
 
-        (await PutAsync($"{path}?force=true", 81)).Should().StartWith("200").And.NotContain("pending");
+        (await PutAsync($"{path}?ignore_guards=true&end_connections=true", 81)).Should().Contain("pending");
+        (await PutAsync($"{path}?{parameter}=true", 81)).Should().StartWith("200").And.NotContain("pending");
         _api.Replica.Apply(new ServiceChecked("web", Web.CheckChange, []));
         (Web.Pending, _api.State.Nodes["w"].ForwardedPort).Should().Be((null, 81));
     }
@@ -52,9 +55,40 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
         (await PutAsync($"{path}?require_checks=true", 80)).Should().StartWith("200");
     }
 
+    [Theory]
+    [InlineData("force")]
+    [InlineData("skip_checks")]
+    public async Task Put_RequiringChecksWithForce_IsRefused(string parameter) =>
+        (await PutAsync($"config?require_checks=true&{parameter}=true", 80)).Should().Match($"4*{parameter} lets*only one of the two*");
+
     [Fact]
-    public async Task Put_RequiringChecksWithForce_IsRefused() =>
-        (await PutAsync("config?require_checks=true&force=true", 80)).Should().Match("4*only one of the two*");
+    public async Task Put_NewPortOfTheLastNode_NeedsOnlySkipChecks()
+    {
+        (await PutAsync("config", 80)).Should().StartWith("200");
+        _api.Replica.Apply(new NodeRoutable("w", _api.State.Nodes["w"].LastChange));
+
+        (await PutAsync("config?skip_checks=true", 81)).Should().StartWith("200").And.NotContain("pending");
+
+        _api.Replica.Apply(new ServiceChecked("web", Web.CheckChange, []));
+        (Web.Pending, _api.State.Nodes["w"].ForwardedPort).Should().Be((null, 81));
+    }
+
+    [Theory]
+    [InlineData(8, "force", 409)]
+    [InlineData(9, "ignore_guards", 200)]
+    public async Task Put_WithoutTheLastNode_NamesTheNarrowestParameterThatWorks(uint version, string parameter, int status)
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        api.Replica.Apply(new RaiseStateVersion(version));
+        (await api.SendAsync("PUT", "config", FileWith(80))).Being(200);
+        api.Replica.Apply(new NodeRoutable("w", api.State.Nodes["w"].LastChange));
+        string file = FileWith(80).Split("[[nodes]]")[0];
+
+        ApiAnswer refusal = (await api.SendAsync("PUT", "config", file)).Being(409);
+
+        $"{refusal["field"]}: {refusal["detail"]}".Should().Match($"force: * set {parameter} to do it anyway");
+        (await api.SendAsync("PUT", "config?ignore_guards=true", file, key: "once")).Being(status);
+    }
 
     [Fact]
     public async Task Put_RequiringChecksAgainWithTheSameKey_FailsAgain()

@@ -339,7 +339,7 @@ public sealed class PoolApiTests : IAsyncLifetime
         ApiHarness api = await ApiHarness.StartAsync(new WatchOptions(), tokens is null ? null : Load(tokens));
         api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         ClusterSettings file = SampleOptions.Of(services: Pools["services = []".Length..]).ToClusterSettings();
-        api.Replica.Apply(new ApplySettings(file with { Services = [] }, [], Prune: false, Force: false)).IsOk.Should().BeTrue();
+        api.Replica.Apply(new ApplySettings(file with { Services = [] }, [], Prune: false, Overrides.None)).IsOk.Should().BeTrue();
         return api;
     }
 }

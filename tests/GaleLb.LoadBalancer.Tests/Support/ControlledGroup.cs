@@ -61,7 +61,8 @@ internal sealed class ControlledGroup : IAsyncDisposable
     public void Put(params IEnumerable<ServiceDefinition> services)
     {
         ClusterSettings wanted = new(new NodeHealthSettings(), [.. services]) { Nodes = [.. _workers] };
-        CommandAnswer answer = Side.Replica.Apply(ChangeGroup.To(wanted, new HashSet<string>(), State, "prod", request: 0, force: true));
+        CommandAnswer answer =
+            Side.Replica.Apply(ChangeGroup.To(wanted, new HashSet<string>(), State, "prod", request: 0, Overrides.Force));
         answer.IsOk.Should().BeTrue(answer.Message);
         answer.Items.Should().BeEmpty();
     }

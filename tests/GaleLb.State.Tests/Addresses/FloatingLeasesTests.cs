@@ -168,7 +168,8 @@ public sealed class FloatingLeasesTests
     }
 
     private void Define(FloatingDefinition floating) =>
-        _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { Floating = [floating] }, [], false, false)).IsOk.Should().BeTrue();
+        _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { Floating = [floating] }, [], false, Overrides.None))
+            .IsOk.Should().BeTrue();
 
     /// <summary>Returns the replica that has all addresses afterwards, or 0. One without an offer is silent.</summary>
     private int Run(params Suitability?[] offers)

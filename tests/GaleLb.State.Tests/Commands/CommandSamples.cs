@@ -34,7 +34,7 @@ internal static class CommandSamples
                 "other", "/nodes", [], 81, 50, ["web"]) { MaxConnections = 9 }],
         }),
         new UnstageSettings(),
-        new ChangeGroup("prod", Force: true, Seen, 9, Settings, ["old"], ["old-1"]),
+        new ChangeGroup("prod", Overrides.Force, Seen, 9, Settings, ["old"], ["old-1"]),
         new AddToken(new("web", "node", "key", "digest")),
         new RevokeToken("web"),
         new SetSecuredBy("key"),
@@ -42,7 +42,8 @@ internal static class CommandSamples
         new RemoveGroup("prod", Force: false),
         new ChangeClaims("prod", Seen, 9, [IpKey.Of(IPAddress.Parse("192.0.2.1"))], [new("a/b", IpKey.Of(IPAddress.Parse("2001:db8::1")))]),
         new StageSettings(Settings with { Pools = [new("p", [AddressRange.Parse("192.0.2.0/24"), AddressRange.Parse("2001:db8::1")])] }),
-        new ApplySettings(Settings, [new MemberDigest(new MemberId(0x11), "ab"), new MemberDigest(new MemberId(0x12), "")], true, false),
+        new ApplySettings(
+            Settings, [new MemberDigest(new MemberId(0x11), "ab"), new MemberDigest(new MemberId(0x12), "")], true, Overrides.None),
         new ReloadSettings(Settings, [], new MemberId(0x11), Settings with { Services = [] }, Settings with { Services = [Cluster.Web] }),
         new SwitchSettings(Seen),
         new RecordMemberCommand("0000000000000011", "leadership to it"),
@@ -86,7 +87,7 @@ internal static class CommandSamples
             "shop", "db", new LogIndex(7), IsAtMember: true, new DefineNode(new("db-10.0.0.21", IPAddress.Parse("10.0.0.21"), 0, 50, []))),
         new ChangeSourceNode("", "db", new LogIndex(7), IsAtMember: false, new SetNodeWeight("db-10.0.0.21", null, Force: true)),
         new ChangeSourceNode("", "db", new LogIndex(7), IsAtMember: false, new RemoveNode("db-10.0.0.21", Force: true)),
-        new ChangeGroup("shop", Force: false, new LogIndex(7), 1, new(new NodeHealthSettings(), [])
+        new ChangeGroup("shop", Overrides.None, new LogIndex(7), 1, new(new NodeHealthSettings(), [])
         {
             Sources =
             [

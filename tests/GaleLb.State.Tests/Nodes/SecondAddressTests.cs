@@ -108,7 +108,9 @@ public sealed class SecondAddressTests
                 < 2 => new NodeRegister(name, _cluster.Seen(name), node.Describe(1), Serving: true),
                 < 5 => new NodeSecondAddress(name, _cluster.Seen(name), node.SecondAddress, force ? ["web"] : []),
                 5 => new DefineNode(node),
-                6 => new ApplySettings(_cluster.State.Baseline with { Nodes = [node, Define($"x{random.Next(2)}")] }, [], true, force),
+                6 => new ApplySettings(
+                    _cluster.State.Baseline with { Nodes = [node, Define($"x{random.Next(2)}")] }, [], true,
+                    force ? Overrides.Force : Overrides.None),
                 7 => new NodeDown(name, _cluster.Seen(name), force ? DownReason.AddressLost : DownReason.Leaving),
                 8 => new NodeRoutable(name, _cluster.Seen(name)),
                 9 when force => RestoreState.Of(saved, force: true),
@@ -144,10 +146,11 @@ public sealed class SecondAddressTests
         if (other is "failing" or "backup" or "second")
             Report("b", Reported, other == "failing" ? ["web"] : []);
         ServiceDefinition web = other == "backup" ? Cluster.Web with { BackupNodes = ["b"] } : Cluster.Web;
-        _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { Services = [web] }, [], Prune: false, Force: false));
-        ApplySettings omit = new(_cluster.State.Baseline with { Nodes = [Dual with { SecondAddress = null }] }, [], false, Force: false);
+        _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { Services = [web] }, [], Prune: false, Overrides.None));
+        ApplySettings omit = new(_cluster.State.Baseline with { Nodes = [Dual with { SecondAddress = null }] }, [], false, Overrides.None);
 
-        Command[] commands = [omit, new DrainNode("a", Force: false), omit with { Force = true }, new DrainNode("a", Force: true)];
+        Command[] commands =
+            [omit, new DrainNode("a", Force: false), omit with { Overrides = Overrides.Force }, new DrainNode("a", Force: true)];
 
         commands.Select(command => CommandPreview.Of(_cluster.State, new CommandEnvelope(command)).Answer.IsOk)
             .Should().Equal(isAllowed, isAllowed, true, true);
@@ -236,7 +239,7 @@ public sealed class SecondAddressTests
     {
         ClusterSettings file = _cluster.State.Baseline with { Services = [Cluster.Service("web", 8080, "192.0.2.50")] };
 
-        _cluster.Apply(new ApplySettings(file, [], Prune: false, Force: false)).IsOk.Should().BeTrue();
+        _cluster.Apply(new ApplySettings(file, [], Prune: false, Overrides.None)).IsOk.Should().BeTrue();
     }
 
     [Fact]
@@ -254,13 +257,14 @@ public sealed class SecondAddressTests
         _cluster.Node("early").SecondNotServing.Should().Equal("store");
 
         void Add(ServiceDefinition service) => _cluster.Apply(
-            new ApplySettings(file with { Services = [service, .. file.Services] }, [], Prune: false, Force: false)).IsOk.Should().BeTrue();
+            new ApplySettings(file with { Services = [service, .. file.Services] }, [], Prune: false, Overrides.None))
+                .IsOk.Should().BeTrue();
     }
 
     private CommandAnswer Report(string node, IPAddress? address, params string[] failing) =>
         _cluster.Apply(new NodeSecondAddress(node, _cluster.Seen(node), address, [.. failing]));
 
     private void ApplyFile(params NodeDefinition[] nodes) =>
-        _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { Nodes = [.. nodes] }, [], Prune: false, Force: false))
+        _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { Nodes = [.. nodes] }, [], Prune: false, Overrides.None))
             .Should().Match<CommandAnswer>(answer => answer.IsOk);
 }

@@ -34,7 +34,7 @@ internal sealed class PoolCluster
     };
 
     public CommandAnswer Define(params AddressPool[] pools) =>
-        Cluster.Apply(new ApplySettings(State.Baseline with { Pools = [.. pools] }, [], Prune: false, Force: false));
+        Cluster.Apply(new ApplySettings(State.Baseline with { Pools = [.. pools] }, [], Prune: false, Overrides.None));
 
     public (ChangeClaims Command, ImmutableArray<ClaimResult> Results) Plan(string group, params string[] claims) =>
         ClaimPlanner.Plan(State, new AddressUsers(State, Machines), group, From, [.. claims.Select(Read)]);
@@ -50,5 +50,6 @@ internal sealed class PoolCluster
     }
 
     public CommandAnswer Put(string group, params ServiceDefinition[] services) => Cluster.Apply(
-        ChangeGroup.To(new ClusterSettings(new NodeHealthSettings(), [.. services]), new HashSet<string>(), State, group, 0, force: true));
+        ChangeGroup.To(
+            new ClusterSettings(new NodeHealthSettings(), [.. services]), new HashSet<string>(), State, group, 0, Overrides.Force));
 }

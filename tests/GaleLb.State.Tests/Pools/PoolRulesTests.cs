@@ -72,7 +72,7 @@ public sealed class PoolRulesTests
         Command[] others =
         [
             new AddService(Cluster.Service("plain", 82, "192.0.2.1")), new ReplaceService(Cluster.Service("web", 82, "192.0.2.1")),
-            new ApplySettings(file, [], Prune: false, Force: true), new StageSettings(file),
+            new ApplySettings(file, [], Prune: false, Overrides.Force), new StageSettings(file),
         ];
         others.Select(command => _pools.Cluster.Apply(command).Message).Should().AllBe(refusal);
         _pools.Put("prod");
@@ -177,7 +177,7 @@ public sealed class PoolRulesTests
         next.Define(Pool("b", "192.0.2.1")).Message.Should().Contain("overlaps");
         next.Define(Pool("b", "198.51.100.1")).IsOk.Should().BeTrue();
         SettingsInEffect.Of(next.State).Pools.Select(pool => pool.Name).Should().Equal("a", "b");
-        next.Cluster.Apply(new ApplySettings(next.State.Baseline, [], Prune: true, Force: false));
+        next.Cluster.Apply(new ApplySettings(next.State.Baseline, [], Prune: true, Overrides.None));
         next.State.Pools.Defined.Select(pool => pool.Name).Should().Equal("b");
         next.Claim("prod", "web").Should().Equal("192.0.2.1");
     }

@@ -69,7 +69,8 @@ public sealed class CommandPreviewTests
     {
         Cluster cluster = Cluster.Bootstrapped();
         cluster.Register("probing", "10.0.0.1");
-        ApplySettings apply = new(cluster.State.Baseline with { Nodes = [new("new", IPAddress.Loopback, 0, 100, [])] }, [], false, false);
+        ApplySettings apply =
+            new(cluster.State.Baseline with { Nodes = [new("new", IPAddress.Loopback, 0, 100, [])] }, [], false, Overrides.None);
 
         CommandPreview.Of(cluster.State, new(apply)).Impacts.Single().Moves.Select(move => move.To).Should().Equal("new");
     }

@@ -16,7 +16,7 @@ public sealed class BindingRulesTests
     {
         Command claims = _pools.Plan("prod", "web").Command;
         Command change = ChangeGroup.To(
-            new(new NodeHealthSettings(), [Cluster.Service("shop", 99)]), new HashSet<string>(), _pools.State, "prod", 0, force: true);
+            new(new NodeHealthSettings(), [Cluster.Service("shop", 99)]), new HashSet<string>(), _pools.State, "prod", 0, Overrides.Force);
 
         Apply(new BindGroup("prod", "second", "first")).Should().Be(CommandOutcome.Ok);
 

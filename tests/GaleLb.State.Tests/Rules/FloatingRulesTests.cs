@@ -128,5 +128,6 @@ public sealed class FloatingRulesTests
             .Should().Equal("name", "addresses", "unit", "process", "interval");
     }
 
-    private CommandAnswer Apply(ClusterSettings file, bool prune = false) => _cluster.Apply(new ApplySettings(file, [], prune, true));
+    private CommandAnswer Apply(ClusterSettings file, bool prune = false) =>
+        _cluster.Apply(new ApplySettings(file, [], prune, Overrides.Force));
 }

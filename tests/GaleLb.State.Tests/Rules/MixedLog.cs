@@ -97,8 +97,8 @@ internal sealed class MixedLog(Cluster cluster)
         return Next(7) switch
         {
             < 2 => State.Staged is { } staged ? new SwitchSettings(staged.Index) : new StageSettings(file),
-            < 4 => new ApplySettings(file, [], Prune: Next(3) == 0, Force: Next(2) == 0),
-            4 => ChangeGroup.To(group, new HashSet<string>(), State, "shop", request: 0, force: Next(2) == 0),
+            < 4 => new ApplySettings(file, [], Prune: Next(3) == 0, Next(2) == 0 ? Overrides.Force : Overrides.None),
+            4 => ChangeGroup.To(group, new HashSet<string>(), State, "shop", request: 0, Next(2) == 0 ? Overrides.Force : Overrides.None),
             5 => new RemoveGroup("shop", Force: Next(2) == 0),
             _ => new UnstageSettings(),
         };

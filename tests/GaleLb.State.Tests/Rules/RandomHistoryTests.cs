@@ -75,7 +75,7 @@ public sealed class RandomHistoryTests
                 1 when before.Lingering.Min is { } left => new PlaceEmptied(left.Name, left.Place.Generation, left.Since),
                 2 => new StageSettings(Edited(random, before)),
                 < 9 when before.Staged is { } staged => new SwitchSettings(staged.Index),
-                < 9 => new ApplySettings(Edited(random, before), [], Prune: true, Force: random.Next(4) == 0),
+                < 9 => new ApplySettings(Edited(random, before), [], Prune: true, random.Next(4) == 0 ? Overrides.Force : Overrides.None),
                 _ => Anything(random, before),
             };
             CommandAnswer answer = cluster.Apply(command);

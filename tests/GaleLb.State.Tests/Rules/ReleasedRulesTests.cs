@@ -46,7 +46,7 @@ public sealed class ReleasedRulesTests
     public void Apply_IntervalBelowTheDefaultTimeout_IsRefusedBeforeVersion8(uint version, long interval, bool isOk)
     {
         ServiceDefinition db = Cluster.Service("db", 5432) with { HealthCheck = new() { IntervalMs = interval } };
-        Command[] commands = [new AddService(db), new ApplySettings(new(new(), [db]), [], Prune: false, Force: true)];
+        Command[] commands = [new AddService(db), new ApplySettings(new(new(), [db]), [], Prune: false, Overrides.Force)];
 
         foreach (Command command in commands)
             Cluster.BootstrappedAt(version).Apply(command).IsOk.Should().Be(isOk);

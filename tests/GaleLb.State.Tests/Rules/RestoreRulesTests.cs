@@ -183,7 +183,7 @@ public sealed class RestoreRulesTests
     {
         Cluster fresh = Fresh();
         fresh.Apply(new ApplySettings(
-            fresh.State.Baseline with { Nodes = [new("own", IPAddress.Loopback, 0, 100, [])] }, [], false, false));
+            fresh.State.Baseline with { Nodes = [new("own", IPAddress.Loopback, 0, 100, [])] }, [], false, Overrides.None));
 
         fresh.Apply(RestoreState.Of(Old().State, force: false)).Message.Should().EndWith("files: nodes.own");
     }

@@ -168,8 +168,8 @@ public sealed class SizeRulesTests
             Sources = source is null ? [] : [source],
         };
         return owner.Length == 0
-            ? new ApplySettings(settings, [], Prune: false, Force: true)
-            : ChangeGroup.To(settings, new HashSet<string>(StringComparer.Ordinal), _state, owner, request: 0, force: true);
+            ? new ApplySettings(settings, [], Prune: false, Overrides.Force)
+            : ChangeGroup.To(settings, new HashSet<string>(StringComparer.Ordinal), _state, owner, request: 0, Overrides.Force);
     }
 
     private CommandAnswer Apply(Command command, string? key = null)

@@ -305,11 +305,12 @@ public sealed class SourceOwnerTests
         new(group, Db.Name, _cluster.State.LastChangeOfOwner(group), IsAtMember: false, change);
 
     private ChangeGroup Change(string group, NodeSource[] sources, params NodeDefinition[] nodes) =>
-        ChangeGroup.To(Empty with { Sources = [.. sources], Nodes = [.. nodes] }, new HashSet<string>(), _cluster.State, group, 0, true);
+        ChangeGroup.To(
+            Empty with { Sources = [.. sources], Nodes = [.. nodes] }, new HashSet<string>(), _cluster.State, group, 0, Overrides.Force);
 
     /// <param name="group">Empty for the files.</param>
     private CommandAnswer Put(string group, NodeSource[] sources, params NodeDefinition[] nodes) => _cluster.Apply(
         group.Length > 0
             ? Change(group, sources, nodes)
-            : new ApplySettings(File with { Sources = [.. sources], Nodes = [.. nodes] }, [], Prune: false, Force: true));
+            : new ApplySettings(File with { Sources = [.. sources], Nodes = [.. nodes] }, [], Prune: false, Overrides.Force));
 }

@@ -103,7 +103,7 @@ public sealed class FirstChoiceTests
     {
         NodeSource source = NodeKeys.Source.Blank with { Name = "a", Location = "db1", IsHost = true };
         ClusterSettings file = new(new NodeHealthSettings(), [Db]) { Nodes = [Node("b", 2)], Sources = [source] };
-        _simulation.Apply(new ApplySettings(file, [], Prune: false, Force: true)).IsOk.Should().BeTrue();
+        _simulation.Apply(new ApplySettings(file, [], Prune: false, Overrides.Force)).IsOk.Should().BeTrue();
 
         Run(seconds);
 
@@ -116,7 +116,7 @@ public sealed class FirstChoiceTests
     private void Apply(ServiceDefinition db, params NodeDefinition[] nodes)
     {
         ClusterSettings file = new(new NodeHealthSettings(), [db, Cluster.Web]) { Nodes = [.. nodes] };
-        _simulation.Apply(new ApplySettings(file, [], Prune: false, Force: true)).Message.Should().BeEmpty();
+        _simulation.Apply(new ApplySettings(file, [], Prune: false, Overrides.Force)).Message.Should().BeEmpty();
     }
 
     private IEnumerable<string> Finish(bool passes)

@@ -55,9 +55,9 @@ public sealed class ServiceLimitTests
     public void Put_ServiceOfAGroupInAFullCluster_IsRefused(int services, int addresses, string message)
     {
         Cluster cluster = Cluster.Bootstrapped();
-        cluster.Apply(new ApplySettings(new(Health, Many(services, addresses)), [], Prune: false, Force: false)).IsOk.Should().BeTrue();
+        cluster.Apply(new ApplySettings(new(Health, Many(services, addresses)), [], Prune: false, Overrides.None)).IsOk.Should().BeTrue();
 
-        cluster.Apply(new ChangeGroup("shop", false, default, 0, new(Health, [Cluster.Web]), [], [])).Items.Single().Message
+        cluster.Apply(new ChangeGroup("shop", Overrides.None, default, 0, new(Health, [Cluster.Web]), [], [])).Items.Single().Message
             .Should().Be(message);
         cluster.Apply(new ReplaceService(Cluster.Service("s-0", 1))).IsOk.Should().BeTrue();
     }

@@ -80,8 +80,8 @@ public sealed class ApplyTests
     }
 
     [Theory]
-    [InlineData("last", "force", "service 'web' would lose its last routable node*")]
-    [InlineData("min", "force", "min_routable is 2, and 1 nodes would remain*")]
+    [InlineData("last", "ignore_guards", "service 'web' would lose its last routable node*")]
+    [InlineData("min", "ignore_guards", "min_routable is 2, and 1 nodes would remain*")]
     [InlineData("port", "services.mail.port", "service 'db' is already at self:5432/tcp")]
     [InlineData("agent", "nodes.n-7.address", "address 10.0.0.7 is held by node 'agent'")]
     [InlineData("twin", "nodes.n-9.port", "nodes 'a' and 'n-9' would both serve*")]
@@ -115,6 +115,37 @@ public sealed class ApplyTests
         _cluster.State.Nodes.Should().BeEmpty();
     }
 
+    public static TheoryData<Overrides> AllOverrides => [.. Enumerable.Range(0, 16).Select(bits => (Overrides)bits)];
+
+    [Theory]
+    [MemberData(nameof(AllOverrides))]
+    public void Apply_WithSomeOverrides_LeavesOutOnlyThosePrecautions(Overrides overrides)
+    {
+        CommandAnswer Put(ClusterSettings file) => _cluster.Apply(new ApplySettings(file, [], Prune: false, overrides));
+
+        Put(First with { Nodes = [Node(1)] }).IsOk.Should().BeTrue();
+        _cluster.State.Lingering.Should().HaveCount(overrides.HasFlag(Overrides.EndConnections) ? 0 : 1);
+
+        Put(First with { Nodes = [] }).Field.Should().Be(overrides.HasFlag(Overrides.IgnoreGuards) ? "" : "ignore_guards");
+
+        _cluster.Apply(new StageSettings(First with { Services = [Cluster.Web, Db] })).IsOk.Should().BeTrue();
+        Put(First).Field.Should().Be(overrides.HasFlag(Overrides.Unstage) ? "" : "unstage");
+    }
+
+    [Theory]
+    [MemberData(nameof(AllOverrides))]
+    public void Encode_SomeOverrides_NeedsStateVersion9(Overrides overrides)
+    {
+        ApplySettings command = new(First, [], Prune: false, overrides);
+        byte[] bytes = CommandCodec.Encode(new CommandEnvelope(command), 9);
+        bool isBoolean = overrides is Overrides.None or Overrides.Force;
+
+        ((ApplySettings)CommandCodec.Decode(bytes, 9).Command).Overrides.Should().Be(overrides);
+        (bytes[^1] <= 1, CommandCodec.FindLaterKey(command, 8) is null).Should().Be((isBoolean, isBoolean));
+        (Record.Exception(() => CommandCodec.Decode(bytes, 8)) is null).Should().Be(isBoolean);
+        Assert.Throws<InvalidDataException>(() => CommandCodec.Decode([.. bytes[..^1], 16], 9));
+    }
+
     [Fact]
     public void Apply_ASource_KeepsItsNodesUntilItIsRemoved()
     {
@@ -137,7 +168,7 @@ public sealed class ApplyTests
         LogIndex tag = _cluster.State.SettingsLastChange;
 
         new[] { Node(3), Node(4) }
-            .Select(node => new ApplySettings(First with { Nodes = [.. First.Nodes, node] }, [], Prune: false, Force: false))
+            .Select(node => new ApplySettings(First with { Nodes = [.. First.Nodes, node] }, [], Prune: false, Overrides.None))
             .Select(command => _cluster.Apply(new CommandEnvelope(command) { IfMatch = tag }).Outcome)
             .Should().Equal(CommandOutcome.Ok, CommandOutcome.PreconditionFailed);
     }
@@ -145,7 +176,7 @@ public sealed class ApplyTests
     [Fact]
     public void Apply_RepeatedThroughAReplicaThatKnowsOtherDigests_GetsTheFirstAnswer()
     {
-        ApplySettings command = new(First with { Services = [Cluster.Web, Db] }, [new(One, "a")], Prune: false, Force: false);
+        ApplySettings command = new(First with { Services = [Cluster.Web, Db] }, [new(One, "a")], Prune: false, Overrides.None);
         CommandAnswer first = _cluster.Apply(new CommandEnvelope(command) { IdempotencyKey = "k" });
 
         _cluster.Apply(new CommandEnvelope(command with { Members = [new(One, "")] }) { IdempotencyKey = "k" })
@@ -167,8 +198,9 @@ public sealed class ApplyTests
     [Fact]
     public void Apply_ManyTimes_KeepsTheFilesOfTheMembersAlsoInASnapshot()
     {
-        _cluster.Apply(new ApplySettings(First with { Services = [Cluster.Web, Db] }, [new(One, "a"), new(Two, "")], false, false));
-        _cluster.Apply(new ApplySettings(First with { Nodes = [Node(1)] }, [new(One, ""), new(Two, "")], false, false));
+        _cluster.Apply(
+            new ApplySettings(First with { Services = [Cluster.Web, Db] }, [new(One, "a"), new(Two, "")], false, Overrides.None));
+        _cluster.Apply(new ApplySettings(First with { Nodes = [Node(1)] }, [new(One, ""), new(Two, "")], false, Overrides.None));
         byte[] bytes = StateSnapshotCodec.Encode(_cluster.State);
 
         ClusterState read = StateSnapshotCodec.Decode(bytes);
@@ -181,7 +213,7 @@ public sealed class ApplyTests
     [Fact]
     public void Switch_ToStagedSettings_ForgetsTheFormerFiles()
     {
-        _cluster.Apply(new ApplySettings(First with { Services = [Cluster.Web, Db] }, [new(One, "a")], false, false));
+        _cluster.Apply(new ApplySettings(First with { Services = [Cluster.Web, Db] }, [new(One, "a")], false, Overrides.None));
 
         _cluster.Apply(new SwitchSettings(_cluster.Apply(new StageSettings(First)).Index)).IsOk.Should().BeTrue();
 
@@ -191,10 +223,10 @@ public sealed class ApplyTests
 
     [Fact]
     public void Apply_AtVersion6_IsUnreadableAsForThatRelease() =>
-        Cluster.BootstrappedAt(6).Apply(new ApplySettings(First, [], false, false)).Message.Should().Contain("70");
+        Cluster.BootstrappedAt(6).Apply(new ApplySettings(First, [], false, Overrides.None)).Message.Should().Contain("70");
 
     private static NodeDefinition Node(int number) => new($"n-{number}", IPAddress.Parse($"10.0.0.{number}"), 0, 100, []);
 
     private CommandAnswer Apply(ClusterSettings file, bool prune = false, bool force = false) =>
-        _cluster.Apply(new ApplySettings(file, [], prune, force));
+        _cluster.Apply(new ApplySettings(file, [], prune, force ? Overrides.Force : Overrides.None));
 }

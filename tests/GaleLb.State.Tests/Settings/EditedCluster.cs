@@ -55,8 +55,8 @@ internal sealed class EditedCluster
         Do(_way switch
         {
             "stage" => new SwitchSettings(Cluster.Apply(new StageSettings(file)).Index),
-            "group" => ChangeGroup.To(file, new HashSet<string>(), State, "shop", request: 0, force),
-            _ => new ApplySettings(file, [], Prune: false, force),
+            "group" => ChangeGroup.To(file, new HashSet<string>(), State, "shop", request: 0, force ? Overrides.Force : Overrides.None),
+            _ => new ApplySettings(file, [], Prune: false, force ? Overrides.Force : Overrides.None),
         });
     }
 

@@ -76,9 +76,9 @@ public sealed class GroupTests
     [Fact]
     public void Put_WithoutTheLastNodeOfAService_NeedsForce()
     {
-        Put("a", [Shop]).Field.Should().Be("force");
+        Put("a", [Shop]).Field.Should().Be("ignore_guards");
 
-        _cluster.Apply(Command("a", [Shop]) with { Force = true }).IsOk.Should().BeTrue();
+        _cluster.Apply(Command("a", [Shop]) with { Overrides = Overrides.Force }).IsOk.Should().BeTrue();
     }
 
     [Fact]
@@ -86,8 +86,9 @@ public sealed class GroupTests
     {
         ClusterSettings file = new(new NodeHealthSettings(), [Cluster.Web]);
 
-        _cluster.Apply(new ApplySettings(file, [], Prune: true, Force: true)).Message.Should().Be("nothing to change");
-        _cluster.Apply(new ApplySettings(file with { Services = [Shop] }, [], false, true)).Message.Should().Contain("group 'a'");
+        _cluster.Apply(new ApplySettings(file, [], Prune: true, Overrides.Force)).Message.Should().Be("nothing to change");
+        _cluster.Apply(new ApplySettings(file with { Services = [Shop] }, [], false, Overrides.Force))
+            .Message.Should().Contain("group 'a'");
         _cluster.Apply(new StageSettings(file with { Nodes = [Node("b-1")] })).Message.Should().Contain("group 'b'");
     }
 
@@ -109,7 +110,7 @@ public sealed class GroupTests
     {
         NodeSource source = new("pool", "/nodes", [], 0, 100, []);
         ClusterSettings wanted = new(new NodeHealthSettings(), [Shop]) { Nodes = [Node("a-1")], Sources = [source] };
-        _cluster.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _cluster.State, "a", 0, force: false)).IsOk.Should().BeTrue();
+        _cluster.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _cluster.State, "a", 0, Overrides.None)).IsOk.Should().BeTrue();
 
         DefineNode define = new(source.Define(IPAddress.Parse("10.0.5.9"), 0, 100));
         _cluster.Apply(new ChangeSourceNode("a", "pool", _cluster.State.LastChangeOfOwner("a"), IsAtMember: false, define))
@@ -158,7 +159,7 @@ public sealed class GroupTests
             {
                 Sources = [.. Enumerable.Range(0, count).Select(n => new NodeSource($"{group}{n}", "/nodes", [], 0, 100, []))],
             };
-            return _cluster.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _cluster.State, group, 0, force: false));
+            return _cluster.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _cluster.State, group, 0, Overrides.None));
         }
     }
 
@@ -185,7 +186,8 @@ public sealed class GroupTests
     {
         ChangeGroup same = Command("a", [Shop], Node("a-1"));
 
-        _cluster.Apply(same with { RemovedServices = ["blog", "web", "none"], RemovedNodes = ["b-1", "node-1"], Force = true })
+        _cluster.Apply(
+            same with { RemovedServices = ["blog", "web", "none"], RemovedNodes = ["b-1", "node-1"], Overrides = Overrides.Force })
             .Message.Should().Be("nothing to change");
     }
 
@@ -244,7 +246,8 @@ public sealed class GroupTests
     [Fact]
     public void Remove_BelowMinRoutable_NeedsForce()
     {
-        _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { NodeHealth = new() { MinRoutable = 4 } }, [], false, false))
+        _cluster.Apply(
+            new ApplySettings(_cluster.State.Baseline with { NodeHealth = new() { MinRoutable = 4 } }, [], false, Overrides.None))
             .IsOk.Should().BeTrue("no node leaves");
 
         _cluster.Apply(new RemoveGroup("a", Force: false)).Message.Should().StartWith("min_routable is 4, and 2 nodes would remain");
@@ -254,7 +257,8 @@ public sealed class GroupTests
     private static NodeDefinition Node(string name, int host = 1) => new(name, IPAddress.Parse($"10.0.5.{host}"), 30080, 100, []);
 
     private ChangeGroup Command(string group, ServiceDefinition[] services, params NodeDefinition[] nodes) => ChangeGroup.To(
-        new(new NodeHealthSettings(), [.. services]) { Nodes = [.. nodes] }, new HashSet<string>(), _cluster.State, group, 0, force: false);
+        new(new NodeHealthSettings(), [.. services]) { Nodes = [.. nodes] }, new HashSet<string>(), _cluster.State, group, 0,
+        Overrides.None);
 
     private CommandAnswer Put(string group, ServiceDefinition[] services, params NodeDefinition[] nodes) =>
         _cluster.Apply(Command(group, services, nodes));

@@ -90,7 +90,7 @@ public sealed class RenameTests
         edited.Cluster.Shares("www").Keys.Should().Equal("a", "added", "b", "c", "dns-10.0.0.8");
 
         void Apply(ServiceDefinition service, NodeSource nodes) => edited.Do(
-            new ApplySettings(edited.State.Baseline with { Services = [service], Sources = [nodes] }, [], Prune: false, Force: false));
+            new ApplySettings(edited.State.Baseline with { Services = [service], Sources = [nodes] }, [], Prune: false, Overrides.None));
     }
 
     [Fact]

@@ -64,7 +64,7 @@ internal sealed class TextHistory
     private void ReleaseFloating()
     {
         IPAddress address = IPAddress.Parse("192.0.2.234");
-        Do(new ApplySettings(_cluster.State.Baseline with { Floating = [new("front", [address])] }, [], Prune: false, Force: true));
+        Do(new ApplySettings(_cluster.State.Baseline with { Floating = [new("front", [address])] }, [], Prune: false, Overrides.Force));
         Do(new AssignAddress(address, default, default, default, new(1)));
     }
 
@@ -72,13 +72,13 @@ internal sealed class TextHistory
     {
         ClusterSettings file = _cluster.State.Baseline;
         foreach (string name in new[] { "former", "renamed" })
-            Do(new ApplySettings(file with { Services = [Cluster.Service(name, 99)] }, [], Prune: false, Force: true));
+            Do(new ApplySettings(file with { Services = [Cluster.Service(name, 99)] }, [], Prune: false, Overrides.Force));
     }
 
     private void ClaimAddress()
     {
         AddressRange range = AddressRange.Parse("198.51.100.7");
-        Do(new ApplySettings(_cluster.State.Baseline with { Pools = [new("public", [range])] }, [], Prune: false, Force: true));
+        Do(new ApplySettings(_cluster.State.Baseline with { Pools = [new("public", [range])] }, [], Prune: false, Overrides.Force));
         Do(new ChangeClaims("prod", LogIndex.Zero, 0, [], [new KeyAddress("default/web", range.First)]));
         if (_cluster.State.StateVersion >= StateVersions.GroupBindings)
             Do(new BindGroup("prod", "first:galelb.io/lb", ""));

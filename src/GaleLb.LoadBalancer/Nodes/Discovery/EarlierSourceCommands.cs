@@ -25,6 +25,6 @@ internal static class EarlierSourceCommands
             Nodes = [define.Definition],
             Sources = state.SourcesOf(command.Group),
         };
-        return new CommandEnvelope(new ChangeGroup(command.Group, Force: true, command.Seen, Request: 0, changed, [], []));
+        return new CommandEnvelope(new ChangeGroup(command.Group, Overrides.Force, command.Seen, Request: 0, changed, [], []));
     }
 }

@@ -22,7 +22,7 @@ public sealed class LingeringPlacesTests
         side.Apply(new DefineNode(new("db", IPAddress.Parse("10.98.2.11"), 0, 100, [])));
         if (hasFailed)
             side.Apply(new NodeDown("db", side.Node("db").LastChange, DownReason.Timeout));
-        side.Apply(new ApplySettings(side.State.Baseline, [], Prune: true, Force: false));
+        side.Apply(new ApplySettings(side.State.Baseline, [], Prune: true, Overrides.None));
         side.Tables.Release();
         side.Tables.Reconcile();
         side.AddMember(other.Id, other.Address);
