@@ -61,9 +61,9 @@ manual() { # TARGET : from standard input, dated
 	sed "s/^\.Dd .*/.Dd $day/" | gzip -9n >"$tree/usr/share/man/$1.gz"
 }
 
-pages() { # NAME : the pages for users, which messages, help texts and configuration files name
+pages() { # NAME : the manual, whose pages messages, help texts and configuration files name
 	local page
-	for page in "$root"/{README.md,docs/{*.md,guides/*.md,operations/*.md,reference/*.md}}; do
+	for page in "$root"/{README.md,docs/*.md,docs/*/*.md}; do
 		put 644 "$page" "usr/share/doc/$1/${page#"$root"/}"
 	done
 }

@@ -50,8 +50,8 @@ public sealed record ServiceNodeDocument
 
     /// <summary>
     /// The state in this service. active and starting nodes get new connections. standby: it could, but others have precedence. failing:
-    /// it fails the check of this service and passes that of another. checking: its first results are awaited. absent: the service lists a
-    /// node that does not exist. Everywhere else, active is called routable, and checking is called probing.
+    /// it is bypassed, or fails the check of this service and passes that of another. checking: its first results are awaited. absent: the
+    /// service lists a node that does not exist or is only for other services. Elsewhere, active and checking are routable and probing.
     /// </summary>
     [OneOf("active", "starting", "standby", "checking", "draining", "failing", "down", "blacklisted", "absent")]
     public string State { get; set; } = "";
