@@ -35,14 +35,17 @@ public sealed record ApiEndpoint(string Method, string Path, string Summary)
     public bool IsWrite => Method != "GET";
 
     /// <summary>All status codes of the endpoint, except general ones such as 405.</summary>
-    public IEnumerable<int> StatusCodes => OtherProblems
-        .Concat(Parameters.SelectMany(p => p.Refusals))
-        .Concat(Path.StartsWith(ApiRoot, StringComparison.Ordinal) ? [401, 403] : [])
-        .Concat(PathParameter is null ? [] : [404])
-        .Concat(Body is null ? [] : [400, 415])
-        .Concat(IsWrite ? [409, 422, 503] : [])
-        .Concat(!IsWrite && Parameters.Contains(ApiParameter.IfNoneMatch) ? [304] : [])
-        .Append(200).Distinct().Order();
+    public IEnumerable<int> StatusCodes => new SortedSet<int>(
+    [
+        200, .. OtherProblems, .. Parameters.SelectMany(p => p.Refusals),
+        .. CodesIf(Path.StartsWith(ApiRoot, StringComparison.Ordinal), 401, 403),
+        .. CodesIf(PathParameter is not null, 404),
+        .. CodesIf(Body is not null, 400, 415),
+        .. CodesIf(IsWrite, 409, 422, 503),
+        .. CodesIf(!IsWrite && Parameters.Contains(ApiParameter.IfNoneMatch), 304),
+    ]);
+
+    private static int[] CodesIf(bool applies, params int[] codes) => applies ? codes : [];
 
     public static ApiEndpoint Text(string path, string summary) => new("GET", path, summary) { MediaType = "text/plain" };
 

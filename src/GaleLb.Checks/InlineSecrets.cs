@@ -12,13 +12,20 @@ internal static class InlineSecrets
     private static readonly string[] Labels = ["auth", "pass", "pwd", "login", "token", "secret", "key", "cookie"];
 
     /// <summary>Returns the arguments of commands such as "AUTH secret" and "a1 LOGIN name secret".</summary>
-    public static IEnumerable<string> InCommands(string text) => text.Split(['\r', '\n', '\0'])
-        .Select(line => line.Split([' ', '\t', '=', ':'], StringSplitOptions.RemoveEmptyEntries))
-        .SelectMany(words => words.SkipWhile(word => !IsLabel(word)).Skip(1)).Select(word => word.Trim('"', '\'')).Where(CanBeSecret);
+    public static IEnumerable<string> InCommands(string text)
+    {
+        IEnumerable<string[]> lines =
+            text.Split(['\r', '\n', '\0']).Select(line => line.Split([' ', '\t', '=', ':'], StringSplitOptions.RemoveEmptyEntries));
+        IEnumerable<string> afterLabels = lines.SelectMany(words => words.SkipWhile(word => !IsLabel(word)).Skip(1));
+        return afterLabels.Select(word => word.Trim('"', '\'')).Where(CanBeSecret);
+    }
 
-    public static IEnumerable<string> InRequest(ServiceCheck check) =>
-        check.Headers.Where(header => IsLabel(header.Name)).SelectMany(header => header.Value.Split(' '))
-            .Concat(ParametersOf(check.Path).Where(IsSecret).Select(parameter => parameter.Split('=', 2)[1])).Where(CanBeSecret);
+    public static IEnumerable<string> InRequest(ServiceCheck check)
+    {
+        IEnumerable<string> inHeaders = check.Headers.Where(header => IsLabel(header.Name)).SelectMany(header => header.Value.Split(' '));
+        IEnumerable<string> inPath = ParametersOf(check.Path).Where(IsSecret).Select(parameter => parameter.Split('=', 2)[1]);
+        return inHeaders.Concat(inPath).Where(CanBeSecret);
+    }
 
     /// <summary>Returns a path with three asterisks as the value of each secret parameter.</summary>
     public static string Mask(string path) => path.Split('?', 2) is [var start, _]

@@ -22,9 +22,9 @@ public sealed record FileEntry(string Section, string Name, ImmutableArray<Setti
     public string? Find(string key) => Keys.FirstOrDefault(setting => setting.Key == key).Value;
 
     /// <summary>Returns the keys that differ. <see cref="SettingDifference.Ours"/> is the value of this entry.</summary>
-    public ImmutableArray<SettingDifference> DifferencesTo(FileEntry other) =>
-    [
-        .. Keys.Concat(other.Keys).Select(setting => setting.Key).Distinct(StringComparer.Ordinal)
-            .Select(key => new SettingDifference(key, Find(key), other.Find(key))).Where(key => key.Ours != key.Theirs),
-    ];
+    public ImmutableArray<SettingDifference> DifferencesTo(FileEntry other)
+    {
+        IEnumerable<string> names = Keys.Concat(other.Keys).Select(setting => setting.Key).Distinct(StringComparer.Ordinal);
+        return [.. names.Select(key => new SettingDifference(key, Find(key), other.Find(key))).Where(key => key.Ours != key.Theirs)];
+    }
 }

@@ -44,11 +44,12 @@ public sealed record SettingsMerge(ClusterSettings Edited, ClusterSettings Whole
         }
 
         ImmutableArray<SettingDifference> keys = change.Keys;
+        IEnumerable<Setting> unchanged = present.Keys.Where(setting => keys.All(key => key.Key != setting.Key));
         return present with
         {
             Keys =
             [
-                .. present.Keys.Where(setting => keys.All(key => key.Key != setting.Key)),
+                .. unchanged,
                 .. keys.Where(key => key.Theirs is not null).Select(key => new Setting(key.Key, key.Theirs!)),
             ],
         };

@@ -40,8 +40,11 @@ public static class RecoveredCluster
     /// Returns one voter, and a placeholder for each other address. The placeholders are observers, so that they do not count in the
     /// quorum. An empty replica at such an address joins by itself, and becomes a voter.
     /// </summary>
-    public static Membership Members(MemberId self, string ownAddress, IEnumerable<string> addresses, Func<MemberId> newId) => new(
-        addresses.Where(address => address != ownAddress).Distinct(StringComparer.Ordinal)
-            .Select(address => new Member(newId(), address, MemberRole.Observer, Vacant: true))
-            .Append(new Member(self, ownAddress, MemberRole.Voter)));
+    public static Membership Members(MemberId self, string ownAddress, IEnumerable<string> addresses, Func<MemberId> newId)
+    {
+        IEnumerable<string> others = addresses.Where(address => address != ownAddress).Distinct(StringComparer.Ordinal);
+        return new(
+            others.Select(address => new Member(newId(), address, MemberRole.Observer, Vacant: true))
+                .Append(new Member(self, ownAddress, MemberRole.Voter)));
+    }
 }

@@ -18,9 +18,10 @@ internal sealed class FlowEndings(ClusterState state)
             return (flows, []);
         if (flows == NodeFlows.Refuse && LongerThanTheCluster(node) is { Count: > 0 } lasting)
             return (NodeFlows.Keep, Rows(state.Services.Values.Where(service => !lasting.Contains(service.Name))));
+        IEnumerable<ServiceRecord> departed =
+            node.Departures.Where(d => d.Since is null).Select(d => state.FindService(d.Service)).OfType<ServiceRecord>();
         return (flows, Rows(
-            node.Departures.Where(d => d.Since is null).Select(d => state.FindService(d.Service)).OfType<ServiceRecord>()
-                .Concat(_withOneNode.Where(service => service.Chosen != node.Name && service.Includes(node)))));
+            departed.Concat(_withOneNode.Where(service => service.Chosen != node.Name && service.Includes(node)))));
     }
 
     /// <summary>Returns the rows of services whose flows end at a <see cref="LingeringPlace"/>.</summary>
@@ -54,8 +55,11 @@ internal sealed class FlowEndings(ClusterState state)
         return hasLeftGracefully && state.StateVersion >= StateVersions.LeavingNodes ? NodeFlows.KeepConnections : NodeFlows.Keep;
     }
 
-    private static ImmutableArray<ServiceId> Rows(IEnumerable<ServiceRecord> services) =>
-        [.. services.SelectMany(service => service.Endpoints).Select(endpoint => endpoint.Id).Distinct().OrderBy(id => id.Value)];
+    private static ImmutableArray<ServiceId> Rows(IEnumerable<ServiceRecord> services)
+    {
+        IEnumerable<ServiceId> ids = services.SelectMany(service => service.Endpoints).Select(endpoint => endpoint.Id);
+        return [.. ids.Distinct().OrderBy(id => id.Value)];
+    }
 
     /// <summary>The services whose own flow_grace has not passed yet. It does not delay a ban.</summary>
     private HashSet<string> LongerThanTheCluster(NodeRecord node) => IsBanned(node) ? [] :

@@ -105,8 +105,8 @@ internal sealed class CheckVotes
 
         if (notServing.Count == 0)
             return combined;
-        string detail = votes.OrderBy(vote => vote.Result.ForwardsNothing).Where(vote => notServing.Any(vote.Fails))
-            .Select(vote => vote.Result.Detail).FirstOrDefault("");
+        IEnumerable<Vote> failingVotes = votes.OrderBy(vote => vote.Result.ForwardsNothing).Where(vote => notServing.Any(vote.Fails));
+        string detail = failingVotes.Select(vote => vote.Result.Detail).FirstOrDefault("");
         bool failsAll = notServing.Count - draining.Count == services.Length;
         // A missing result is no failure, and no reason to route a node either.
         if (failsAll && isAwaited && node.Phase == NodePhase.Probing)
@@ -130,7 +130,8 @@ internal sealed class CheckVotes
         if (Array.TrueForAll(votes, vote => vote.Result.Logins.IsEmpty))
             return [];
         IEnumerable<string> services = votes.SelectMany(vote => vote.Result.Logins).Select(login => login.Service).Distinct();
-        return [.. services.Select(state.FindService).OfType<ServiceRecord>().Select(Of).OfType<LoginResult>()];
+        IEnumerable<ServiceRecord> records = services.Select(state.FindService).OfType<ServiceRecord>();
+        return [.. records.Select(Of).OfType<LoginResult>()];
 
         LoginResult? Of(ServiceRecord service)
         {
@@ -162,8 +163,9 @@ internal sealed class CheckVotes
         if (Array.TrueForAll(votes, vote => vote.Result.PassedTrials is not { IsEmpty: false }))
             return [];
         Vote[] voters = Prefer(votes, result => !result.ForwardsNothing);
-        return [.. voters.SelectMany(vote => vote.Result.PassedTrials ?? []).CountBy(service => service)
-            .Where(passed => 2 * passed.Value >= voters.Length).Select(passed => passed.Key)];
+        IEnumerable<KeyValuePair<string, int>> passes =
+            voters.SelectMany(vote => vote.Result.PassedTrials ?? []).CountBy(service => service);
+        return [.. passes.Where(passed => 2 * passed.Value >= voters.Length).Select(passed => passed.Key)];
     }
 
     /// <summary>Whether a node stays routable although it passes the check of none of its services.</summary>

@@ -60,11 +60,12 @@ public sealed partial class NodeHealthEvaluator
         if (frozen.Length == 0 || (!isServing && !frozen.Any(IsUsed)))
             return last;
         IEnumerable<string> failing = isServing ? last.NotServing : _state.ServicesOf(record).Select(service => service.Name);
+        IEnumerable<string> frozenAsFailing = frozen.Where(service => !IsUsed(service) || !record.Passes(service));
         return last with
         {
             Status = ServingStatus.Serving,
             NotServing = NodeDescription.Canonical(
-                [.. failing.Except(frozen), .. frozen.Where(service => !IsUsed(service) || !record.Passes(service))]),
+                [.. failing.Except(frozen), .. frozenAsFailing]),
             Draining = [.. last.Draining.Except(frozen), .. record.DrainRequests.Intersect(frozen)],
         };
 

@@ -11,10 +11,12 @@ public sealed class AddressUsers(ClusterState state, IReadOnlyDictionary<IpKey, 
     private ILookup<IpKey, ServiceDefinition>? _services;
 
     /// <summary>The services at each address. Staged ones count, because they could not be activated otherwise.</summary>
-    public ILookup<IpKey, ServiceDefinition> Services => _services ??= state.Services.Values.Select(service => service.Definition)
-        .Concat(state.Staged?.Settings.Services ?? [])
+    public ILookup<IpKey, ServiceDefinition> Services => _services ??= PresentAndStaged
         .SelectMany(service => service.Addresses.Select(address => (Key: IpKey.Of(address), Service: service)))
         .ToLookup(pair => pair.Key, pair => pair.Service);
+
+    private IEnumerable<ServiceDefinition> PresentAndStaged =>
+        state.Services.Values.Select(service => service.Definition).Concat(state.Staged?.Settings.Services ?? []);
 
     private SortedSet<IpKey> Floating => field ??= [.. Addresses.ServiceAddresses.Floating(state).Select(IpKey.Of)];
 
@@ -36,10 +38,14 @@ public sealed class AddressUsers(ClusterState state, IReadOnlyDictionary<IpKey, 
     public bool Moves(IPAddress address) => Services.Contains(IpKey.Of(address)) || Floating.Contains(IpKey.Of(address));
 
     /// <summary>Returns the addresses of machines in a pool.</summary>
-    public IEnumerable<IpKey> MachinesIn(AddressPool pool) => machines.Keys.Order()
-        .Concat(state.Addresses.Where(pair => pair.Value.IsSource).Select(pair => pair.Key)).Concat(Floating).Where(pool.Contains)
-        .Concat(pool.Ranges.SelectMany(range => NodesFrom(range.First).Select(node => node.Address).TakeWhile(range.Contains)))
-        .Distinct();
+    public IEnumerable<IpKey> MachinesIn(AddressPool pool)
+    {
+        IEnumerable<IpKey> sources = state.Addresses.Where(pair => pair.Value.IsSource).Select(pair => pair.Key);
+        IEnumerable<IpKey> ofReplicas = machines.Keys.Order().Concat(sources).Concat(Floating);
+        IEnumerable<IpKey> ofNodes =
+            pool.Ranges.SelectMany(range => NodesFrom(range.First).Select(node => node.Address).TakeWhile(range.Contains));
+        return ofReplicas.Where(pool.Contains).Concat(ofNodes).Distinct();
+    }
 
     /// <summary>Returns why a group cannot get an address that is not assigned; null if it can.</summary>
     public string? FindObstacle(IpKey address, string group)

@@ -202,8 +202,9 @@ public sealed class ClaimPlanner
     {
         HashSet<IpKey> later = [.. _freed, .. _requested];
         IpKey[] known = [.. _freed.Except(_requested), .. _requested];
-        return pool.Ranges.Where(range => range.Low.V6 == v6).SelectMany(range => range.Addresses()).Where(a => !later.Contains(a))
-            .Concat(known.Where(address => address.V6 == v6 && pool.Contains(address)));
+        IEnumerable<IpKey> unclaimed =
+            pool.Ranges.Where(range => range.Low.V6 == v6).SelectMany(range => range.Addresses()).Where(a => !later.Contains(a));
+        return unclaimed.Concat(known.Where(address => address.V6 == v6 && pool.Contains(address)));
     }
 
     private bool IsUnused(IpKey address) =>

@@ -20,9 +20,11 @@ public static class ChangeOutcome
     /// <summary>Returns a line for each drain, weight, ban and block that a restore would add or remove.</summary>
     public static IEnumerable<string> DescribeOrders(ClusterState before, ClusterState after) =>
     [
-        .. OrdersIn(before).Except(OrdersIn(after)).Select(order => $"{order} would end"),
-        .. OrdersIn(after).Except(OrdersIn(before)).Select(order => $"{order} would return"),
+        .. OrdersOnlyIn(before, after).Select(order => $"{order} would end"),
+        .. OrdersOnlyIn(after, before).Select(order => $"{order} would return"),
     ];
+
+    private static IEnumerable<string> OrdersOnlyIn(ClusterState one, ClusterState other) => OrdersIn(one).Except(OrdersIn(other));
 
     /// <summary>Returns lines about renames, withdrawals, the weights that apply, and new choices of the scheduler first.</summary>
     public static IEnumerable<string> Describe(ClusterState before, ClusterState after, bool isDryRun)

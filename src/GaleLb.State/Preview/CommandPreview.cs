@@ -99,12 +99,13 @@ public sealed record CommandPreview(CommandAnswer Answer, ImmutableArray<Service
 
     private static ServiceImpact Compare(string service, string?[] before, string?[] after)
     {
+        IEnumerable<(string? First, string? Second)> changedSlots = before.Zip(after).Where(slot => slot.First != slot.Second);
+        IEnumerable<SlotMove> unsorted =
+            changedSlots.CountBy(slot => slot).Select(move => new SlotMove(move.Key.First, move.Key.Second, move.Value));
         SlotMove[] moves =
         [
-            .. before.Zip(after).Where(slot => slot.First != slot.Second).CountBy(slot => slot)
-                .Select(move => new SlotMove(move.Key.First, move.Key.Second, move.Value))
-                .OrderByDescending(move => move.Slots)
-                .ThenBy(move => move.From, StringComparer.Ordinal).ThenBy(move => move.To, StringComparer.Ordinal),
+            .. unsorted.OrderByDescending(move => move.Slots).ThenBy(move => move.From, StringComparer.Ordinal)
+                .ThenBy(move => move.To, StringComparer.Ordinal),
         ];
         return new ServiceImpact(service, moves.Sum(move => move.Slots), before.Length, [.. moves]);
     }

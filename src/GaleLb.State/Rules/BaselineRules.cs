@@ -46,12 +46,14 @@ internal static class BaselineRules
         HashSet<string> oldServices = [.. old.Services.Select(s => s.Name)], oldNodes = [.. old.Nodes.Select(n => n.Name)];
         HashSet<string> services = [.. next.Services.Concat(wanted.Services).Select(s => s.Name)];
         HashSet<string> nodes = [.. next.Nodes.Concat(wanted.Nodes).Select(n => n.Name)];
+        IEnumerable<string> leavingServices = state.Services.Values.Where(s => s.Definition.Group.Length == 0).Select(s => s.Name)
+            .Where(name => !services.Contains(name) && (prunes || oldServices.Contains(name)));
+        IEnumerable<NodeDefinition> defined = state.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>();
+        IEnumerable<string> leavingNodes = defined.Where(Leaves).Select(n => n.Name);
         return new DefinitionChange(
             [.. wanted.Services.Where(s => state.FindService(s.Name) is not { } present || !s.Describes(present.Definition))],
-            [.. wanted.Nodes.Where(n => !n.Equals(state.FindNode(n.Name)?.Definition))],
-            [.. state.Services.Values.Where(s => s.Definition.Group.Length == 0).Select(s => s.Name)
-                .Where(name => !services.Contains(name) && (prunes || oldServices.Contains(name)))],
-            [.. state.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>().Where(Leaves).Select(n => n.Name)]);
+            [.. wanted.Nodes.Where(n => !n.Equals(state.FindNode(n.Name)?.Definition))], [.. leavingServices],
+            [.. leavingNodes]);
 
         bool Leaves(NodeDefinition node)
         {

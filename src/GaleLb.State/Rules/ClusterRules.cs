@@ -136,9 +136,11 @@ internal static class ClusterRules
             MemberFiles = t.State.MemberFiles.Clear(),
         };
 
+        IEnumerable<string> leavingServices =
+            old.Services.Select(s => s.Name).Where(name => Find(settings, name) is null && t.State.Services.ContainsKey(name));
         DefinitionChange change = new(
             [.. settings.Services.Where(service => IsNewOrChanged(old, service))], [.. settings.Nodes.Except(old.Nodes)],
-            [.. old.Services.Select(s => s.Name).Where(name => Find(settings, name) is null && t.State.Services.ContainsKey(name))],
+            [.. leavingServices],
             [.. FindLeaving(t, old, settings)]);
         GracefulChange? graceful = GracefulChange.Begin(t, change with { FormerFile = old }, endsConnections: false);
 
@@ -260,12 +262,14 @@ internal static class ClusterRules
         }
 
         HashSet<string> formerNodes = [.. FindLeaving(t, old, settings), .. defined.Select(n => n.Name)];
-        HashSet<string> formerServices =
-            [.. old.Services.Select(s => s.Name).Except(settings.Services.Select(s => s.Name)), .. changed.Select(s => s.Name)];
+        IEnumerable<string> leavingServices = old.Services.Select(s => s.Name).Except(settings.Services.Select(s => s.Name));
+        HashSet<string> formerServices = [.. leavingServices, .. changed.Select(s => s.Name)];
+        IEnumerable<ServiceDefinition> keptServices =
+            t.State.Services.Values.Select(s => s.Definition).Where(s => !formerServices.Contains(s.Name));
+        IEnumerable<NodeDefinition> keptNodes =
+            t.State.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>().Where(n => !formerNodes.Contains(n.Name));
         NodeCollision? collision = NodeCollision.Find(
-            t.State.Services.Values.Select(s => s.Definition).Where(s => !formerServices.Contains(s.Name)).Concat(changed),
-            t.State.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>().Where(n => !formerNodes.Contains(n.Name))
-                .Concat(defined));
+            keptServices.Concat(changed), keptNodes.Concat(defined));
         return collision is null ? null : t.Conflict(collision.Message, $"nodes.{collision.Node.Name}.port");
     }
 

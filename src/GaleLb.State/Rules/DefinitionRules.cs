@@ -26,8 +26,9 @@ internal static class DefinitionRules
         definition = definition with { Group = group };
         if (Check(t, definition) is { } refusal)
             return refusal;
-        IEnumerable<NodeDefinition> neighbours = definition.Addresses.SelectMany(t.State.NodesAt).DistinctBy(n => n.Name)
-            .Where(n => n.IsDefined && n.Name != definition.Name).Select(n => n.Definition!);
+        IEnumerable<NodeRecord> atSameAddress = definition.Addresses.SelectMany(t.State.NodesAt).DistinctBy(n => n.Name);
+        IEnumerable<NodeDefinition> neighbours =
+            atSameAddress.Where(n => n.IsDefined && n.Name != definition.Name).Select(n => n.Definition!);
         if (NodeCollision.Find(t.State.Services.Values.Select(s => s.Definition), neighbours.Append(definition)) is { } collision)
             return t.Conflict(collision.Message, "port");
         foreach (string service in definition.Services)

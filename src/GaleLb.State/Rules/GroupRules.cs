@@ -98,8 +98,9 @@ internal static class GroupRules
         ClusterState state, ChangeGroup command, ImmutableArray<NodeSource> formerSources, ImmutableArray<NodeSource> sources)
     {
         HashSet<string> removed = [.. command.RemovedNodes];
-        return state.Nodes.Values.Where(node => node.Group == command.Group).Select(node => node.Definition).OfType<NodeDefinition>()
-            .Where(node => !sources.AnyOwns(node) && (removed.Contains(node.Name) || formerSources.AnyOwns(node)))
+        IEnumerable<NodeDefinition> ofGroup =
+            state.Nodes.Values.Where(node => node.Group == command.Group).Select(node => node.Definition).OfType<NodeDefinition>();
+        return ofGroup.Where(node => !sources.AnyOwns(node) && (removed.Contains(node.Name) || formerSources.AnyOwns(node)))
             .Select(node => node.Name);
     }
 

@@ -114,13 +114,14 @@ internal static class RestoreRules
         if (isGraceful && saved.ClusterId == present.ClusterId)
             new RestoredHealth(t, present, renames).Keep();
         StateText text = new(TextCode.Restored, $"{saved.ClusterId}", $"{saved.AppliedIndex}", next.Services.Count, next.Nodes.Count);
-        string[] unlike =
-        [
-            .. present.Baseline.Services.Where(s => !s.Equals(next.FindService(s.Name)?.Definition)).Select(s => $"services.{s.Name}"),
-            .. present.Baseline.Nodes.Where(n => !n.Equals(next.FindNode(n.Name)?.Definition)).Select(n => $"nodes.{n.Name}"),
-            .. present.Baseline.Pools.Except(next.Pools.Defined).Select(pool => $"pools.{pool.Name}"),
-            .. present.Baseline.Floating.Except(next.Floating).Select(floating => $"floating.{floating.Name}"),
-        ];
+        IEnumerable<string> unlikeServices =
+            present.Baseline.Services.Where(s => !s.Equals(next.FindService(s.Name)?.Definition)).Select(s => $"services.{s.Name}");
+        IEnumerable<string> unlikeNodes =
+            present.Baseline.Nodes.Where(n => !n.Equals(next.FindNode(n.Name)?.Definition)).Select(n => $"nodes.{n.Name}");
+        IEnumerable<string> unlikePools = present.Baseline.Pools.Except(next.Pools.Defined).Select(pool => $"pools.{pool.Name}");
+        IEnumerable<string> unlikeFloating =
+            present.Baseline.Floating.Except(next.Floating).Select(floating => $"floating.{floating.Name}");
+        string[] unlike = [.. unlikeServices, .. unlikeNodes, .. unlikePools, .. unlikeFloating];
         if (unlike.Length > 0)
             text = new(TextCode.RestoredUnlikeFiles, text, string.Join(", ", unlike));
         string[] leftOut = [.. saved.Access.Tokens.Values.Except(t.State.Access.Tokens.Values).Select(token => token.Name)];

@@ -23,8 +23,9 @@ internal static class ServiceIdRules
         Inherit((old, row) => old.Service.Name == row.Service.Name);
 
         ServiceId[] freed = [.. before.Select(row => row.Endpoint.Id).Except(taken)];
-        IEnumerable<ServiceId> unused = Enumerable.Range(1, ServiceId.Max).Select(id => new ServiceId((ushort)id))
-            .Except(t.State.ServiceIdsFree).Concat(t.State.ServiceIdsFree).Except(before.Select(row => row.Endpoint.Id));
+        IEnumerable<ServiceId> freedLast = Enumerable.Range(1, ServiceId.Max).Select(id => new ServiceId((ushort)id))
+            .Except(t.State.ServiceIdsFree).Concat(t.State.ServiceIdsFree);
+        IEnumerable<ServiceId> unused = freedLast.Except(before.Select(row => row.Endpoint.Id));
         foreach ((Row row, ServiceId id) in after.Where(row => !ids.ContainsKey(row.Key)).Zip(unused))
             ids[row.Key] = id;
 

@@ -172,7 +172,8 @@ internal static class CheckValidation
             return (check.KeyFile.Length > 0 ? "cert_file" : "key_file", "cert_file and key_file are expected together");
         if (check.CaFile.Length > 0 && !check.Verify)
             return ("ca_file", "it has no effect with verify = false; expected only one of them");
-        if (check.Steps.Where(step => !step.Sends).Select(step => step.Text).Append(check.Expect).Any(HasMark) && check.IsExtended)
+        IEnumerable<string> expectedTexts = check.Steps.Where(step => !step.Sends).Select(step => step.Text).Append(check.Expect);
+        if (expectedTexts.Any(HasMark) && check.IsExtended)
             return (HasMark(check.Expect) ? "expect" : "steps", $"{ServiceCheck.PasswordMark} can only be sent, not expected");
         // Without any field of later releases, the mark is a text like any other.
         bool sendsPassword = (HasMark(check.Send) && check.IsExtended)

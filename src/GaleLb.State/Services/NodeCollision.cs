@@ -30,11 +30,9 @@ public sealed record NodeCollision(ServiceDefinition Service, NodeDefinition Nod
     /// <summary>Returns the first collision; null if there is none.</summary>
     public static NodeCollision? Find(IEnumerable<ServiceDefinition> services, IEnumerable<NodeDefinition> nodes)
     {
-        (NodeDefinition Node, IPAddress Address)[] neighbours =
-        [
-            .. nodes.SelectMany(node => node.Addresses, (node, address) => (node, address)).GroupBy(at => IpKey.Of(at.address))
-                .Where(at => at.Skip(1).Any()).SelectMany(at => at),
-        ];
+        var byAddress = nodes.SelectMany(node => node.Addresses, (node, address) => (node, address)).GroupBy(at => IpKey.Of(at.address));
+        var shared = byAddress.Where(at => at.Skip(1).Any());
+        (NodeDefinition Node, IPAddress Address)[] neighbours = [.. shared.SelectMany(at => at)];
         if (neighbours.Length == 0)
             return null;
         foreach (ServiceDefinition service in services)

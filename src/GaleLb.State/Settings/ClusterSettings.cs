@@ -29,7 +29,9 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
         Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1),
         Math.Max(Pools.IsEmpty ? 1 : Pools.Max(p => p.StateVersionMin), Floating.IsEmpty ? 1 : StateVersions.FloatingAddresses));
 
-    private uint NodesVersionMin => Nodes.Select(n => n.StateVersionMin).Concat(Sources.Select(s => s.StateVersionMin)).Max();
+    private uint NodesVersionMin => NodeVersions.Max();
+
+    private IEnumerable<uint> NodeVersions => Nodes.Select(n => n.StateVersionMin).Concat(Sources.Select(s => s.StateVersionMin));
 
     private uint ServicesVersionMin =>
         Math.Max(
@@ -44,10 +46,11 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
         if (stateVersion >= StateVersionMin)
             return this;
         int rows = 0;
+        IEnumerable<ServiceDefinition> services = Services.Select(s => s.For(stateVersion)).OfType<ServiceDefinition>()
+            .TakeWhile(s => (rows += s.Rows) <= ForwardingTable.AddressesMaxIn(stateVersion));
         return this with
         {
-            Services = [.. Services.Select(s => s.For(stateVersion)).OfType<ServiceDefinition>()
-                .TakeWhile(s => (rows += s.Rows) <= ForwardingTable.AddressesMaxIn(stateVersion))],
+            Services = [.. services],
             Nodes = [.. Nodes.Where(n => stateVersion >= n.StateVersionMin)],
             Sources = [.. Sources.Where(s => stateVersion >= s.StateVersionMin)],
             Pools = [.. Pools.Where(p => stateVersion >= p.StateVersionMin)],

@@ -14,13 +14,11 @@ public static class SettingsInEffect
     {
         ImmutableArray<NodeSource> sources = state.SourcesOf(group);
         HashSet<string> listed = [.. state.Baseline.Nodes.Select(node => node.Name)];
+        IEnumerable<NodeDefinition> nodes = state.Nodes.Values.Select(node => node.Definition).OfType<NodeDefinition>()
+            .Where(node => node.Group == group && (listed.Contains(node.Name) || !sources.AnyOwns(node)));
         return new ClusterSettings(state.NodeHealth, [.. state.Services.Values.Select(s => s.Definition).Where(s => s.Group == group)])
         {
-            Nodes =
-            [
-                .. state.Nodes.Values.Select(node => node.Definition).OfType<NodeDefinition>()
-                    .Where(node => node.Group == group && (listed.Contains(node.Name) || !sources.AnyOwns(node))),
-            ],
+            Nodes = [.. nodes],
             Sources = [.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
             Pools = group.Length == 0 ? state.Pools.Defined : [],
             Floating = group.Length == 0 ? state.Floating : [],
