@@ -59,8 +59,12 @@ internal sealed class ConnectionLogView(ApiCall call)
         }
     }
 
-    private static IEnumerable<string> NotesOf(ConnectionLogDocument log) => log.Replicas.Where(replica => replica.Lost > 0)
-        .Select(replica => $"replica {replica.Address} has lost records: {replica.Lost} in all").Append(log.Note).OfType<string>();
+    private static IEnumerable<string> NotesOf(ConnectionLogDocument log)
+    {
+        IEnumerable<string> losses = log.Replicas.Where(replica => replica.Lost > 0)
+            .Select(replica => $"replica {replica.Address} has lost records: {replica.Lost} in all");
+        return losses.Append(log.Note).OfType<string>();
+    }
 
     private ConnectionLogDocument ShowRecords(byte[] body, bool asTable)
     {

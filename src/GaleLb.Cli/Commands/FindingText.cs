@@ -21,11 +21,17 @@ internal static class FindingText
         ? Lines(health).Select(line => line.Severity == "note"
             ? ("note", line.Text, Tone.Plain)
             : ("warning", $"{line.Severity}: {line.Text}", ToneOf(line.Severity)))
-        : status.Warnings.Concat(Lines(status.Findings)).Concat(Rest(status.FindingsOmitted)).Select(t => ("warning", t, Tone.Attention));
+        : WarningsOf(status).Select(t => ("warning", t, Tone.Attention));
 
-    public static IEnumerable<(string Severity, string Text)> Lines(HealthDocument health) => health.Findings
-        .GroupBy(finding => finding.Severity).SelectMany(Lines, (same, line) => (same.Key, line))
-        .Concat(Rest(health.FindingsOmitted).Select(line => ("note", line)));
+    private static IEnumerable<string> WarningsOf(StatusDocument status) =>
+        status.Warnings.Concat(Lines(status.Findings)).Concat(Rest(status.FindingsOmitted));
+
+    public static IEnumerable<(string Severity, string Text)> Lines(HealthDocument health)
+    {
+        IEnumerable<(string Key, string line)> listed =
+            health.Findings.GroupBy(finding => finding.Severity).SelectMany(Lines, (same, line) => (same.Key, line));
+        return listed.Concat(Rest(health.FindingsOmitted).Select(line => ("note", line)));
+    }
 
     /// <summary>Each replica of a line has the finding for each of its nodes.</summary>
     public static IEnumerable<string> Lines(IEnumerable<FindingDocument> findings) => findings

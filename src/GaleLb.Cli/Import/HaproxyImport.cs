@@ -41,10 +41,14 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
     }
 
     /// <summary>Returns the hosts of peers and servers, also of sections that are left out, unless a proxy listens at their port.</summary>
-    private static IEnumerable<string> Machines(string[][] lines) => lines.Where(line => line is ["server" or "peer", _, _, ..])
-        .Select(line => Endpoint(line[2]))
-        .Except(lines.Where(line => line is ["bind", _, ..]).SelectMany(line => line[1].Split(',')).Select(Endpoint))
-        .Select(endpoint => endpoint.Host);
+    private static IEnumerable<string> Machines(string[][] lines)
+    {
+        IEnumerable<(string Host, string Port)> bound =
+            lines.Where(line => line is ["bind", _, ..]).SelectMany(line => line[1].Split(',')).Select(Endpoint);
+        IEnumerable<(string Host, string Port)> called =
+            lines.Where(line => line is ["server" or "peer", _, _, ..]).Select(line => Endpoint(line[2]));
+        return called.Except(bound).Select(endpoint => endpoint.Host);
+    }
 
     private static (string Host, string Port) Endpoint(string address)
     {
@@ -182,8 +186,11 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
             return !local.Any(start => target.StartsWith(start, StringComparison.Ordinal));
         }
 
-        static IEnumerable<string[]> Targets(IEnumerable<HaproxyLine> lines) => lines.Select(line => line.Words).Reverse()
-            .TakeWhile(words => words is not ["no", "log"]).Where(words => words is ["log", _, ..]);
+        static IEnumerable<string[]> Targets(IEnumerable<HaproxyLine> lines)
+        {
+            IEnumerable<string[]> lastFirst = lines.Select(line => line.Words).Reverse();
+            return lastFirst.TakeWhile(words => words is not ["no", "log"]).Where(words => words is ["log", _, ..]);
+        }
 
         static bool TakesInfo(string[] words) => words.Skip(3).TakeWhile(word => word is not ("info" or "debug"))
             .All(word => word is not ("emerg" or "alert" or "crit" or "err" or "warning" or "notice"));
@@ -238,9 +245,10 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
     {
         HaproxyLine?[] lines = back.Last("timeout", "tunnel") is { } tunnel ? [tunnel]
             : [front.Last("timeout", "client") ?? front.Last("clitimeout"), back.Last("timeout", "server") ?? back.Last("srvtimeout")];
+        IEnumerable<(SourceLine At, TimeSpan? Time)> written =
+            lines.OfType<HaproxyLine>().Select(line => (line.At, Time: HaproxyServers.Time(line, setup)));
         (SourceLine At, TimeSpan? Time)[] timeouts =
-            [.. lines.OfType<HaproxyLine>().Select(line => (line.At, HaproxyServers.Time(line, setup)))
-            .Where(timeout => timeout.Item2 > TimeSpan.Zero).OrderBy(timeout => timeout.Item2)];
+            [.. written.Where(timeout => timeout.Time > TimeSpan.Zero).OrderBy(timeout => timeout.Time)];
         return timeouts is [var shortest, ..] ? ImportText.IdleTimeout(
             shortest.Time, shortest.At, setup) : ServiceDefinition.IdleTimeoutMsMax;
     }
@@ -302,8 +310,8 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
             ids[i] ??= next;
         }
 
-        return [.. servers.Select(server => server.Imported).Index()
-            .OrderBy(server => server.Item.IsBackup && !usesAllBackups ? 0 : ids[server.Index]).Select(server => server.Item)];
+        return [.. servers.Index().OrderBy(server => server.Item.Imported.IsBackup && !usesAllBackups ? 0 : ids[server.Index])
+            .Select(server => server.Item.Imported)];
     }
 
     private ImportedService Stick(HaproxyLine stick, HaproxySection back, ImportedService service)

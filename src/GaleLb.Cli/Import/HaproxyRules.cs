@@ -19,11 +19,14 @@ internal sealed class HaproxyRules(HaproxySection proxy, HaproxyServers sections
     public bool HasLostChoice { get; private set; }
 
     /// <summary>The ports at which a <c>use_backend</c> begins or ceases to hold, in ascending order.</summary>
-    private int[] Borders => field ??=
-    [
-        .. _choices.SelectMany(choice => Alternatives(choice.Words[2..])).SelectMany(terms => terms ?? []).SelectMany(term => term.Tests)
-            .Distinct().SelectMany(test => Ports(test) ?? []).SelectMany(ports => new[] { ports.First, ports.Last + 1 }).Distinct().Order(),
-    ];
+    private int[] Borders => field ??= FindBorders();
+
+    private int[] FindBorders()
+    {
+        IEnumerable<Term> terms = _choices.SelectMany(choice => Alternatives(choice.Words[2..])).SelectMany(all => all ?? []);
+        IEnumerable<(int First, int Last)> tested = terms.SelectMany(term => term.Tests).Distinct().SelectMany(test => Ports(test) ?? []);
+        return [.. tested.SelectMany(ports => new[] { ports.First, ports.Last + 1 }).Distinct().Order()];
+    }
 
     /// <summary>Splits a range of ports into parts for which the same rules hold.</summary>
     public IEnumerable<HaproxyBind> Split(HaproxyBind bind)
@@ -157,11 +160,12 @@ internal sealed class HaproxyRules(HaproxySection proxy, HaproxyServers sections
     {
         if (Terms(track.Words is [_, _, _, _, "table", _, .. var condition] ? condition : track.Words[4..]) is not { } terms)
             return null;
+        IEnumerable<HaproxyLine> earlierAccepts = _requests.TakeWhile(rule => rule != track)
+            .Where(rule => rule.Words is [_, _, "accept", ..]).Where(rule => rule.Words[1] == track.Words[1]);
         ClientPrefix[]?[] networks =
         [
             .. terms.Select(term => term.IsNot ? Networks(term) : null),
-            .. _requests.TakeWhile(rule => rule != track).Where(rule => rule.Words is [_, _, "accept", ..])
-                .Where(rule => rule.Words[1] == track.Words[1]).Select(Accepted),
+            .. earlierAccepts.Select(Accepted),
         ];
         return networks.Contains(null) ? null : [.. networks.SelectMany(list => list!)];
     }

@@ -127,8 +127,9 @@ internal sealed class HaproxyServers(List<HaproxySection> sections, ImportedSetu
     private IPEndPoint[] NameServers(string name)
     {
         List<IPEndPoint> servers = [];
-        foreach (HaproxyLine line in _named[name].Where(section => section.Kind == "resolvers").SelectMany(section => section.Lines)
-            .Where(line => line.Words is ["nameserver", _, _, ..]).Take(NodeSource.NameServersMax))
+        IEnumerable<HaproxyLine> resolverLines =
+            _named[name].Where(section => section.Kind == "resolvers").SelectMany(section => section.Lines);
+        foreach (HaproxyLine line in resolverLines.Where(line => line.Words is ["nameserver", _, _, ..]).Take(NodeSource.NameServersMax))
         {
             (string host, string port) = ImportText.SplitPort(WithoutFamily(line.Words[2]));
             if (ImportText.TryAddress(

@@ -26,8 +26,9 @@ internal sealed class ImportReader(ImportSource source, ImportedSetup setup)
 
     private void ReadFile(string file, string[] lines, bool isPart, bool isOfDirectory)
     {
-        string[][] words = [.. lines.Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
-            .Select(line => line.TakeWhile(word => word[0] != '#').ToArray()).Where(line => line.Length > 0 && line[0][0] != '!')];
+        IEnumerable<string[]> withComments = lines.Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+        string[][] words = [.. withComments.Select(line => line.TakeWhile(word => word[0] != '#').ToArray())
+            .Where(line => line.Length > 0 && line[0][0] != '!')];
         if (NginxDump.Parse(lines) is { } dump && (dump.HasIncludes || words.Any(IsOfNginx)))
             _nginx.Add(NginxReader.Read(dump.MainFile, dump.LinesOf(dump.MainFile), source, setup, dump));
         else if (ManifestReader.Recognizes(words))

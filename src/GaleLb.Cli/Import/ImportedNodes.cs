@@ -78,8 +78,8 @@ internal sealed class ImportedNodes
     {
         ImportedServer first = roles[0].Server;
         string host = ServiceNames.Clean(first.Host);
-        string name = roles.Select(role => role.Server.Name).OfType<string>().Select(ServiceNames.Clean).Append(host)
-            .Append($"{host}-{port}").Append($"{host}-{port}-{_names.Count}").First(_names.Add);
+        IEnumerable<string> serverNames = roles.Select(role => role.Server.Name).OfType<string>().Select(ServiceNames.Clean);
+        string name = serverNames.Concat([host, $"{host}-{port}", $"{host}-{port}-{_names.Count}"]).First(_names.Add);
         ImportedNode node = new(
             name, port, Limit(roles, setup), NodeDescription.Canonical([.. roles.Select(role => role.Service.Definition.Name)]),
             [.. roles.Select(role => role.Server)]);

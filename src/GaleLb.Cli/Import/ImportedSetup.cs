@@ -130,9 +130,13 @@ internal sealed class ImportedSetup
     public List<ImportedPool> Pools { get; } = [];
 
     /// <summary>In the order of weights, files and lines. Each consequence occurs once.</summary>
-    public IEnumerable<ImportNote> Notes => _notes.OrderBy(note => note.Weight)
-        .ThenBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number)
-        .GroupBy(note => (note.Consequence, note.Weight)).Select(same => same.First().Joined([.. same.Skip(1)]));
+    public IEnumerable<ImportNote> Notes =>
+        SortedNotes.GroupBy(note => (note.Consequence, note.Weight)).Select(Join);
+
+    private IEnumerable<ImportNote> SortedNotes =>
+        _notes.OrderBy(note => note.Weight).ThenBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number);
+
+    private static ImportNote Join(IEnumerable<ImportNote> same) => same.First().Joined([.. same.Skip(1)]);
 
     /// <summary>The interfaces of the service addresses; empty if no file names one.</summary>
     public List<string> PublicInterfaces { get; } = [];

@@ -120,7 +120,8 @@ internal sealed class KeepalivedFloating(Statement root, ImportedSetup setup)
         List<(IPAddress Address, int Priority)> known = [];
         foreach (VrrpGroup machine in machines)
         {
-            if (machine.Own.Intersect(replicas).Concat(others.Except(machine.Peers)).FirstOrDefault() is not { } own)
+            IEnumerable<IPAddress> candidates = machine.Own.Intersect(replicas).Concat(others.Except(machine.Peers));
+            if (candidates.FirstOrDefault() is not { } own)
                 continue;
             if (others.Remove(own) && !setup.Replicas.Contains(own))
                 setup.ToDo(machine.Head.At, $"{own} stands for the machine of this file; replace it in the quorum and in prefer");

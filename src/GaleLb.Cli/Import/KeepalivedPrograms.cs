@@ -59,7 +59,8 @@ internal sealed class KeepalivedPrograms(Statement root, ImportedSetup setup)
         {
             Statement[] releases = [.. Releases.Select(name => block.Find(name)).OfType<Statement>()];
             Statement? release = releases.FirstOrDefault(), any = block.Find("notify");
-            foreach (Statement other in releases.Where(other => !other.Words.Skip(1).SequenceEqual(releases[0].Words.Skip(1))))
+            bool HasFirstProgram(Statement other) => other.Words.Skip(1).SequenceEqual(releases[0].Words.Skip(1));
+            foreach (Statement other in releases.Where(other => !HasFirstProgram(other)))
                 setup.ToDo(other.At, $"{other.Keyword}: this was left out; on_release runs {releases[0].Keyword} for every cause");
             if ((release ?? any) is { } line)
                 setup.Note(line.At, $"{line.Keyword}: on_release runs only on the holder, before the address goes, and not at a start");

@@ -41,11 +41,12 @@ internal static class LbTomlWriter
         for (int attempt = 1; setup.Services.Count + setup.Pools.Count > 0 || !floating.IsEmpty; attempt++)
         {
             ImportedNodes nodes = new(setup);
+            var rankedPools = setup.Pools.OrderBy(pool => pool.Rank).Select(pool => pool.Definition);
             ClusterSettings settings = new(new(), [.. setup.Services.Select(service => ServiceConversion.Of(service, nodes, setup))])
             {
                 Nodes = [.. nodes.Defined.Select(node => node.Definition)],
                 Sources = [.. nodes.Sources.Select(node => node.Source)],
-                Pools = [.. setup.Pools.OrderBy(pool => pool.Rank).Select(pool => pool.Definition)],
+                Pools = [.. rankedPools],
             };
             string text = Sections(settings, floating, setup);
             string whole = Head(files, settings, setup) + text;
@@ -206,8 +207,8 @@ internal static class LbTomlWriter
         taken.UnionWith(setup.MovingAddresses.Select(moving => moving.Address));
         string[] networks = known is [{ AddressFamily: AddressFamily.InterNetworkV6 }, ..]
             ? ["2001:db8::"] : ["192.0.2.", "198.51.100.", "203.0.113."];
-        IEnumerable<IPAddress> examples = networks.SelectMany(net => Enumerable.Range(1, 254).Select(i => IPAddress.Parse($"{net}{i}")))
-            .Where(address => !settings.Pools.Any(pool => pool.Contains(IpKey.Of(address))));
+        IEnumerable<IPAddress> hosts = networks.SelectMany(net => Enumerable.Range(1, 254).Select(i => IPAddress.Parse($"{net}{i}")));
+        IEnumerable<IPAddress> examples = hosts.Where(address => !settings.Pools.Any(pool => pool.Contains(IpKey.Of(address))));
         return [.. known, .. examples.Where(address => !taken.Contains(address)).Take(Math.Max(0, count - known.Length))];
     }
 

@@ -24,11 +24,8 @@ internal sealed class TextTable(params string[] headings)
 
     public void Write(TextOutput output)
     {
-        int[] widths =
-        [
-            .. Enumerable.Range(0, _headings.Length)
-                .Select(i => _rows.Select(r => Width(r[i].Text)).Append(Width(_headings[i])).Where(w => w <= PaddedWidthMax).Max()),
-        ];
+        IEnumerable<int> WidthsInColumn(int i) => _rows.Select(r => Width(r[i].Text)).Append(Width(_headings[i]));
+        int[] widths = [.. Enumerable.Range(0, _headings.Length).Select(i => WidthsInColumn(i).Where(w => w <= PaddedWidthMax).Max())];
         WriteRow(output, [.. _headings.Select(h => new Cell(h, Tone.Faint))], widths);
         foreach (Cell[] row in _rows)
         {

@@ -55,7 +55,8 @@ internal sealed class ReportCollector(ApiClient api, CancellationToken cancellat
             replicas.Add((address, await ReadReplicaAsync(address)));
         }
 
-        Answered = replicas.Select(replica => IdOf(replica.Documents)).OfType<string>().Distinct(StringComparer.Ordinal).Count();
+        IEnumerable<string> ids = replicas.Select(replica => IdOf(replica.Documents)).OfType<string>();
+        Answered = ids.Distinct(StringComparer.Ordinal).Count();
         JsonObject report = new()
         {
             ["time"] = now,
@@ -86,10 +87,10 @@ internal sealed class ReportCollector(ApiClient api, CancellationToken cancellat
         // On loopback, the API has no TLS even if it has elsewhere. The token must not go out in plain text then.
         bool hasTls = address.Scheme == Uri.UriSchemeHttps || replica["metrics"] is not JsonArray metrics
             || metrics.Any(line => ((string)line!).StartsWith("galelb_certificate_", StringComparison.Ordinal));
-        return Parse(replica["cluster"]!, CliJson.Default.ClusterDocument).Members
-            .Where(member => !member.Vacant && !known.Contains(member.Id))
-            .Select(member => IPEndPoint.TryParse(member.ApiAddress ?? "", out IPEndPoint? at) ? at : null)
-            .OfType<IPEndPoint>().Select(at => new Uri($"{(hasTls ? "https" : "http")}://{at}"));
+        var unasked = Parse(replica["cluster"]!, CliJson.Default.ClusterDocument).Members
+            .Where(member => !member.Vacant && !known.Contains(member.Id));
+        return unasked.Select(member => IPEndPoint.TryParse(member.ApiAddress ?? "", out IPEndPoint? at) ? at : null).OfType<IPEndPoint>()
+            .Select(at => new Uri($"{(hasTls ? "https" : "http")}://{at}"));
     }
 
     /// <summary>Those without nodes come first, then those on backup nodes.</summary>

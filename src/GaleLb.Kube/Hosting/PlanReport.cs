@@ -19,11 +19,9 @@ internal sealed class PlanReport(KubeOptions options, ClusterSnapshot cluster, B
     {
         ServicePlan[] all = [.. plan.Services.UnionBy(afterMove.Services, NameOf).OrderBy(NameOf, StringComparer.Ordinal)];
         Service[] unreadable = [.. cluster.Services.Values.Where(KeptState.Keeps)];
+        IEnumerable<string> unplanned = _present.Select(services => services.Key).Except(plan.Services.Select(NameOf));
         string[] removed =
-        [
-            .. _present.Select(services => services.Key).Except(plan.Services.Select(NameOf))
-                .Except(unreadable.Select(service => service.Metadata.Key.ToString())).Order(StringComparer.Ordinal),
-        ];
+            [.. unplanned.Except(unreadable.Select(service => service.Metadata.Key.ToString())).Order(StringComparer.Ordinal)];
         return
         [
             .. all.SelectMany(Describe),

@@ -166,8 +166,9 @@ internal sealed class AddressLayout
                 wanted.Add((service, address));
         }
 
-        foreach (IGrouping<IPAddress, ObjectKey> owners in wanted.OrderBy(one => !_heldByAddress.Contains(one.Address))
-            .ThenBy(one => one.Service.ToString(), StringComparer.Ordinal).GroupBy(one => one.Address, one => one.Service)
+        IEnumerable<(ObjectKey Service, IPAddress Address)> heldFirst =
+            wanted.OrderBy(one => !_heldByAddress.Contains(one.Address)).ThenBy(one => one.Service.ToString(), StringComparer.Ordinal);
+        foreach (IGrouping<IPAddress, ObjectKey> owners in heldFirst.GroupBy(one => one.Address, one => one.Service)
             .Take(ForeignServices.AddressesMax))
         {
             SlotAt(owners.Key, owners.First().ToString()).Foreign.AddRange(owners);
@@ -206,8 +207,11 @@ internal sealed class AddressLayout
     }
 
     /// <summary>Whether all Services that have a claim under a key want to leave it.</summary>
-    private bool IsBeingLeft(AddressSlot slot, string key) => !slot.IsKept && slot.Users.Where(user => user.ClaimKey == key)
-        .Select(user => Placements[user.Key]).Where(other => other.Home == slot).All(other => other.AsksToMove);
+    private bool IsBeingLeft(AddressSlot slot, string key) =>
+        !slot.IsKept && PlacementsOf(slot, key).Where(other => other.Home == slot).All(other => other.AsksToMove);
+
+    private IEnumerable<Placement> PlacementsOf(AddressSlot slot, string key) =>
+        slot.Users.Where(user => user.ClaimKey == key).Select(user => Placements[user.Key]);
 
     private AddressSlot? FindByNewKey(Placement one) =>
         one.Desired.HasNewKey && _byOwnKey.GetValueOrDefault(one.Desired.ClaimKey) is { } slot && slot != one.Home ? slot : null;

@@ -34,12 +34,12 @@ internal sealed class Admission(KubeOptions options)
     public Admitted Of(ClusterSnapshot cluster, GroupHoldings holdings, int room)
     {
         ILookup<ObjectKey?, ServiceDocument> served = holdings.Services.Values.ToLookup(service => _names.ServiceOf(service.Name));
+        var wanted = cluster.Services.Values.Where(service => DesiredService.IsWanted(service, options))
+            .Select(service => _read.GetValue(service, DesiredService.Read).ServedBy([.. served[service.Metadata.Key]]))
+            .Select(desired => (Desired: desired, ByPresence: desired.Ports.ToLookup(port => IsPresent(desired, port))));
         (DesiredService Desired, ILookup<bool, ServicePort> ByPresence)[] ordered =
         [
-            .. cluster.Services.Values.Where(service => DesiredService.IsWanted(service, options))
-                .Select(service => _read.GetValue(service, DesiredService.Read).ServedBy([.. served[service.Metadata.Key]]))
-                .Select(desired => (Desired: desired, ByPresence: desired.Ports.ToLookup(port => IsPresent(desired, port))))
-                .OrderBy(one => !one.ByPresence.Contains(true)).ThenBy(one => one.Desired.Published.IsEmpty)
+            .. wanted.OrderBy(one => !one.ByPresence.Contains(true)).ThenBy(one => one.Desired.Published.IsEmpty)
                 .ThenBy(one => one.Desired.Service.Metadata.CreationTimestamp)
                 .ThenBy(one => one.Desired.Key.ToString(), StringComparer.Ordinal),
         ];
@@ -59,9 +59,9 @@ internal sealed class Admission(KubeOptions options)
         }
 
         // A Service that cannot be served gets no new address. An address in a status is adopted before a new Service can get it.
-        IEnumerable<AddressSlot> targets = ordered.Where(one => !one.Desired.Ports.IsEmpty).SelectMany(one => one.Desired.Placements)
-            .OrderBy(one => one.Wish.Address is null).ThenBy(one => one.Home is { Held: null }).Select(one => one.Target)
-            .OfType<AddressSlot>();
+        IEnumerable<Placement> servable = ordered.Where(one => !one.Desired.Ports.IsEmpty).SelectMany(one => one.Desired.Placements);
+        IEnumerable<AddressSlot> targets = servable.OrderBy(one => one.Wish.Address is null).ThenBy(one => one.Home is { Held: null })
+            .Select(one => one.Target).OfType<AddressSlot>();
         IEnumerable<AddressSlot> inUse = Families.SelectMany(family => layouts[family].InUse);
         AddressSlot[] slots = [.. inUse.Union(targets)];
         return new Admitted([.. ordered.Select(one => one.Desired)], [.. slots, .. slots.SelectMany(slot => slot.Alternatives)]);

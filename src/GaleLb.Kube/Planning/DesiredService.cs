@@ -106,9 +106,10 @@ internal sealed record DesiredService
     /// <summary>Returns a copy that knows the services which GaleLB has for the Service.</summary>
     public DesiredService ServedBy(IReadOnlyList<ServiceDocument> present)
     {
+        IEnumerable<string> addresses = present.SelectMany(service => service.Addresses).Distinct();
         DesiredService known = this with
         {
-            Served = [.. present.SelectMany(service => service.Addresses).Distinct().Select(AddressText.Parse).OfType<IPAddress>()],
+            Served = [.. addresses.Select(AddressText.Parse).OfType<IPAddress>()],
             Annotations = Annotations.Keeping(present, Settled, HasNodePorts),
         };
         // A mistake must not end a Service that works, nor give a new one an address that it did not mean.

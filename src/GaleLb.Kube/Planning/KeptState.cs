@@ -41,10 +41,14 @@ internal sealed record KeptState(
         HashSet<string> keys = [.. unreadable.Select(key => key.ToString())], namespaces = [.. unreadable.Select(key => key.Namespace)];
         (ObjectKey Key, ServiceRequest Request)[] present =
             [.. services.Select(service => (names.ServiceOf(service.Name) ?? default, RequestOf(service)))];
+        IEnumerable<(ObjectKey Key, ServiceRequest Request)> unreadableServices =
+            present.Where(service => unreadable.Contains(service.Key));
+        IEnumerable<(ObjectKey Key, ServiceRequest Request)> servicesWithoutSlice =
+            present.Where(service => withoutSlice.Contains(service.Key));
         return new KeptState(
-            present.Where(service => unreadable.Contains(service.Key)).ToLookup(service => service.Key, service => service.Request),
+            unreadableServices.ToLookup(service => service.Key, service => service.Request),
             [.. addresses.Where(IsKept).Select(address => new ClaimRequest(address.Key, address.Family))],
-            present.Where(service => withoutSlice.Contains(service.Key)).ToDictionary(s => s.Request.Name!, s => s.Request),
+            servicesWithoutSlice.ToDictionary(s => s.Request.Name!, s => s.Request),
             [.. nodes.Select(node => new Worker(
                 node.Document.Id, node.Node, IPAddress.Parse(node.Document.Address), IsExcluded: node.Document.Weight == 0))]);
 

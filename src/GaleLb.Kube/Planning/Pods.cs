@@ -31,13 +31,13 @@ internal sealed class Pods
     }
 
     /// <summary>Returns each endpoint once, although it can be in two slices for a moment.</summary>
-    private static Pod[] Collect(IEnumerable<EndpointSlice> slices) =>
-    [
-        .. slices.SelectMany(slice => (slice.Endpoints ?? []).Where(IsUsable).Select(endpoint => (
-                Address: endpoint.Addresses![0], Pod: new Pod(endpoint.NodeName, FamilyOf(slice), endpoint.Conditions.Ready ?? true))))
-            .OrderByDescending(endpoint => endpoint.Pod.IsReady).DistinctBy(endpoint => (endpoint.Address, endpoint.Pod.Node))
-            .Select(endpoint => endpoint.Pod),
-    ];
+    private static Pod[] Collect(IEnumerable<EndpointSlice> slices)
+    {
+        var endpoints = slices.SelectMany(slice => (slice.Endpoints ?? []).Where(IsUsable).Select(endpoint => (
+            Address: endpoint.Addresses![0], Pod: new Pod(endpoint.NodeName, FamilyOf(slice), endpoint.Conditions.Ready ?? true))));
+        var readyFirst = endpoints.OrderByDescending(endpoint => endpoint.Pod.IsReady);
+        return [.. readyFirst.DistinctBy(endpoint => (endpoint.Address, endpoint.Pod.Node)).Select(endpoint => endpoint.Pod)];
+    }
 
     private static AddressFamily FamilyOf(EndpointSlice slice) => slice.AddressType switch
     {

@@ -33,8 +33,9 @@ internal sealed class Rejections
         foreach (RejectionDocument rejection in rejected)
         {
             // Names have dots, so that of one node can begin with that of another.
-            if (definitions.Where(d => $"{rejection.Field}.".StartsWith(d.Path, StringComparison.Ordinal))
-                .OrderByDescending(d => d.Path.Length).Select(d => d.Key).FirstOrDefault() is { } key)
+            IEnumerable<(string Path, string Key)> enclosing =
+                definitions.Where(d => $"{rejection.Field}.".StartsWith(d.Path, StringComparison.Ordinal));
+            if (enclosing.OrderByDescending(d => d.Path.Length).Select(d => d.Key).FirstOrDefault() is { } key)
             {
                 all = all.SetItem(key, rejection.Detail.TrimEnd('.'));
             }

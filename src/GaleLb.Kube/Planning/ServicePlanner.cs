@@ -119,12 +119,13 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         Worker[] usable = [.. families.SelectMany(workers.Usable)];
         if (!desired.IsLocal || !usable.Any(IsDistant))
             return FindDistant(desired, usable);
+        IEnumerable<Pod> allPods = desired.Ports.Select(pods.Of).Distinct().SelectMany(found => found);
+        IEnumerable<Choice> keptLists = desired.Ports.Select(port => KeepList(desired, port)).OfType<Choice>();
+        IEnumerable<string?> keptNames = keptLists.SelectMany(kept => kept.Nodes.Select(node => node.Name).Concat(kept.Backups));
         HashSet<string?> used =
         [
-            .. desired.Ports.Select(pods.Of).Distinct().SelectMany(found => found)
-                .Select(pod => workers.Find(pod.Node ?? "", pod.Family)?.Name),
-            .. desired.Ports.Select(port => KeepList(desired, port)).OfType<Choice>()
-                .SelectMany(kept => kept.Nodes.Select(node => node.Name).Concat(kept.Backups)),
+            .. allPods.Select(pod => workers.Find(pod.Node ?? "", pod.Family)?.Name),
+            .. keptNames,
         ];
         return FindDistant(desired, Array.FindAll(usable, worker => used.Contains(worker.Name)));
     }
@@ -251,11 +252,11 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     /// </summary>
     private Choice ChooseByPods(DesiredService desired, Pod[] found, bool isL2, long costMax)
     {
+        IEnumerable<IGrouping<Worker?, Pod>> usable = found.GroupBy(pod => workers.Find(pod.Node ?? "", pod.Family))
+            .Where(node => node.Key is not null).Where(node => !isL2 || node.Key!.IsExcluded || !IsDistant(node.Key));
         (Worker Worker, int Ready)[] nodes =
         [
-            .. found.GroupBy(pod => workers.Find(pod.Node ?? "", pod.Family)).Where(node => node.Key is not null)
-                .Where(node => !isL2 || node.Key!.IsExcluded || !IsDistant(node.Key))
-                .Select(node => (Worker: node.Key!, Ready: Math.Min(node.Count(pod => pod.IsReady), NodeDescription.WeightMax)))
+            .. usable.Select(node => (Worker: node.Key!, Ready: Math.Min(node.Count(pod => pod.IsReady), NodeDescription.WeightMax)))
                 .OrderBy(node => node.Worker.Name, StringComparer.Ordinal),
         ];
         IEnumerable<Worker> ready = nodes.Where(node => node is { Ready: > 0, Worker.IsExcluded: false }).Select(node => node.Worker);
@@ -266,10 +267,11 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
             [.. affordable.Where(node => node.Ready == 0).Select(node => node.Worker).Take(ServiceDefinition.BackupNodesMax)];
         (Worker Worker, int Ready)[] listed = [.. affordable.Where(node => !backups.Contains(node.Worker)).Take(NodeList.ItemsMax)];
         string why = affordable.Length < nodes.Length ? " for each port, because the Service has so many ports" : "";
+        IEnumerable<Worker> withReadyPods = listed.Where(node => node.Ready > 0).Select(node => node.Worker);
+        IEnumerable<Worker> serving = withReadyPods.Concat(backups).Where(worker => !worker.IsExcluded);
         return new Choice(
             listed.Length == 0 ? NoNodes : [.. listed.Select(node => new ListedNodeFields(node.Worker.Name, node.Ready))],
-            [.. backups.Select(worker => worker.Name)],
-            [.. listed.Where(node => node.Ready > 0).Select(node => node.Worker).Concat(backups).Where(worker => !worker.IsExcluded)],
+            [.. backups.Select(worker => worker.Name)], [.. serving],
             listed.Length + backups.Length == nodes.Length ? null : new(
                 Reason.LimitReached, $"With the policy Local, GaleLB uses the pods of at most {listed.Length} addresses of nodes{why}."));
     }

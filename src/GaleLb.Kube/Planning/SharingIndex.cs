@@ -21,7 +21,10 @@ internal sealed class SharingIndex
     }
 
     /// <summary>Returns the claims with the key of a Service, in its namespace and those that it lists, in the order of addition.</summary>
-    public IEnumerable<AddressSlot> Find(DesiredService desired) => desired.Annotations.ShareNamespaces.Add(desired.Key.Namespace)
-        .SelectMany(space => _claims.GetValueOrDefault((desired.Annotations.AnyShareKey, space)) ?? [])
-        .OrderBy(one => one.Rank).Select(one => one.Slot).Distinct();
+    public IEnumerable<AddressSlot> Find(DesiredService desired)
+    {
+        IEnumerable<(AddressSlot Slot, int Rank)> claims = desired.Annotations.ShareNamespaces.Add(desired.Key.Namespace)
+            .SelectMany(space => _claims.GetValueOrDefault((desired.Annotations.AnyShareKey, space)) ?? []);
+        return claims.OrderBy(one => one.Rank).Select(one => one.Slot).Distinct();
+    }
 }

@@ -51,14 +51,15 @@ internal sealed class Workers
         // A machine that has joined again under another name leaves its former Node behind, with the same address.
         KubeNode[] newestFirst = [.. nodes.OrderByDescending(node => node.Metadata.CreationTimestamp)
             .ThenBy(node => node.Metadata.Name, StringComparer.Ordinal)];
-        Worker[] all = [.. newestFirst
+        IEnumerable<Worker> ofNodes = newestFirst
             .SelectMany(node => AddressesOf(node).Select(address => new Worker(
                 names.Of(node.Metadata.Name, address.AddressFamily), node.Metadata.Name, address, IsExcluded(node, options))
             {
                 ForCluster = StandingOf(node, options, isLocal: false),
                 ForLocal = StandingOf(node, options, isLocal: true),
-            }))
-            .Concat(facts.Kept.Nodes).DistinctBy(worker => worker.Address).OrderBy(worker => worker.Name, StringComparer.Ordinal)];
+            }));
+        IEnumerable<Worker> withKept = ofNodes.Concat(facts.Kept.Nodes).DistinctBy(worker => worker.Address);
+        Worker[] all = [.. withKept.OrderBy(worker => worker.Name, StringComparer.Ordinal)];
         All = [.. all.Where(worker => rejections.Of(worker.Request) is null)];
         _byNode = All.Where(worker => defined.Contains(worker.Name)).ToDictionary(worker => (worker.Node, worker.Address.AddressFamily));
         _usable = All.Where(worker => defined.Contains(worker.Name) && !worker.IsExcluded)
@@ -85,11 +86,14 @@ internal sealed class Workers
     }.OfType<string>()));
 
     /// <summary>Returns the first address of each family; internal ones come first.</summary>
-    private static IEnumerable<IPAddress> AddressesOf(KubeNode node) =>
-        node.Status.Addresses.Where(address => address.Type is "InternalIP" or "ExternalIP")
-            .OrderBy(address => address.Type != "InternalIP").Select(address => AddressText.Parse(address.Address))
-            .OfType<IPAddress>().Select(address => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
+    private static IEnumerable<IPAddress> AddressesOf(KubeNode node)
+    {
+        IEnumerable<NodeAddress> internalFirst = node.Status.Addresses.Where(address => address.Type is "InternalIP" or "ExternalIP")
+            .OrderBy(address => address.Type != "InternalIP");
+        IEnumerable<IPAddress> parsed = internalFirst.Select(address => AddressText.Parse(address.Address)).OfType<IPAddress>();
+        return parsed.Select(address => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
             .DistinctBy(address => address.AddressFamily);
+    }
 
     private static bool IsExcluded(KubeNode node, KubeOptions options) =>
         IsBeingDeleted(node) || (options.IgnoreExcludeLabel == false && HasLabel(node));

@@ -34,13 +34,11 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
         foreach (string gone in _byUid.Keys.Except(uids))
             _byUid.Remove(gone);
         int room = WritesMax - _running.Count(write => !write.IsCompleted);
-        Func<Task>[] due =
-        [
-            .. released.Select(service => FindWork(service, ServiceStatusPatch.Release(service), verdict: null, cancellation))
-                .Concat(publications.OrderBy(p => p.Verdict.Reason == Reason.Pending)
-                    .Select(p => FindWork(p.Service, PatchFor(p), p.Verdict, cancellation)))
-                .OfType<Func<Task>>().Take(room + 1),
-        ];
+        IEnumerable<Func<Task>?> releases =
+            released.Select(service => FindWork(service, ServiceStatusPatch.Release(service), verdict: null, cancellation));
+        IEnumerable<Func<Task>?> updates = publications.OrderBy(p => p.Verdict.Reason == Reason.Pending)
+            .Select(p => FindWork(p.Service, PatchFor(p), p.Verdict, cancellation));
+        Func<Task>[] due = [.. releases.Concat(updates).OfType<Func<Task>>().Take(room + 1)];
         Task[] started = [.. due.Take(room).Select(write => write())];
         _running.AddRange(started);
         await Task.WhenAll(started).WaitAsync(WaitMax, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
