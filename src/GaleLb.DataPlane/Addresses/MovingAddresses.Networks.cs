@@ -89,9 +89,11 @@ internal sealed partial class MovingAddresses
     /// <summary>Returns <paramref name="last"/> if nothing has changed.</summary>
     private PublicNetwork Describe(Segment segment, IEnumerable<IPNetwork> routed, PublicNetwork? last)
     {
-        IEnumerable<IPNetwork> found = segment.Own.Where(own => own.IsGlobal && own.PrefixLength < own.Address.GetAddressBytes().Length * 8)
-            .Select(own => new IPNetwork(own.Address, own.PrefixLength))
-            .Union(routed.Where(subnet => subnet.BaseAddress is { IsIPv6LinkLocal: false, IsIPv6Multicast: false }));
+        IEnumerable<IPNetwork> ownSubnets = segment.Own
+            .Where(own => own.IsGlobal && own.PrefixLength < own.Address.GetAddressBytes().Length * 8)
+            .Select(own => new IPNetwork(own.Address, own.PrefixLength));
+        IEnumerable<IPNetwork> found =
+            ownSubnets.Union(routed.Where(subnet => subnet.BaseAddress is { IsIPv6LinkLocal: false, IsIPv6Multicast: false }));
         bool hasLink = segment.HasLink(_requests);
         // Addresses and routes may go with the link, and return later than it. Its service addresses belong to no other interface then.
         IPNetwork[] kept =

@@ -109,9 +109,7 @@ public sealed partial class KernelDataPlane
 
     private LocalBinding Bind(NetworkSnapshot network) => new(
         _options.SelfAddresses.IsEmpty
-            ? _own.Follow(
-                _publicLinks.SelectMany(link => network.AddressesOf(link.Ifindex)).Select(a => a.Address)
-                    .Where(a => !a.IsIPv6LinkLocal && !a.Equals(Segment.Placeholder) && _moving?.Known.Contains(a) != true), NowMs())
+            ? _own.Follow(FixedPublicAddresses(network), NowMs())
             : _options.SelfAddresses)
     {
         HostAddresses =
@@ -122,4 +120,8 @@ public sealed partial class KernelDataPlane
         ControlPorts = _options.ControlPorts,
         ProtectedPorts = _options.ProtectedPorts,
     };
+
+    private IEnumerable<IPAddress> FixedPublicAddresses(NetworkSnapshot network) => _publicLinks
+        .SelectMany(link => network.AddressesOf(link.Ifindex)).Select(a => a.Address)
+        .Where(a => !a.IsIPv6LinkLocal && !a.Equals(Segment.Placeholder) && _moving?.Known.Contains(a) != true);
 }

@@ -43,15 +43,19 @@ public sealed partial class KernelDataPlane : IPublicObserver
                 _neighbourSockets[link.Name] = (_neighbourSockets.GetValueOrDefault(link.Name).Socket ?? new(link.Ifindex), link);
         }
 
+        IEnumerable<IGrouping<AddressFamily, InterfaceAddress>> AddressesByFamily(Link link) =>
+            network.AddressesOf(link.Ifindex).Where(a => a.IsGlobal).GroupBy(a => a.Address.AddressFamily);
+        IEnumerable<IPAddress> ReplicasIn(ImmutableArray<IPNetwork> subnets) =>
+            replicas.Where(replica => subnets.Any(subnet => subnet.Contains(replica)));
         return
         [
             .. from link in links
-               from own in network.AddressesOf(link.Ifindex).Where(a => a.IsGlobal).GroupBy(a => a.Address.AddressFamily)
+               from own in AddressesByFamily(link)
                let subnets = own.Select(a => new IPNetwork(a.Address, a.PrefixLength)).ToImmutableArray()
                let routers = Some(DefaultGateways(link, own.Key) is [_, ..] usual ? usual : gateways[link.Ifindex], own.Key)
                select new PublicNeighbours(
                    link.Name, own.MaxBy(a => routers.Any(a.HasInSubnet))!.Address, subnets, routers,
-                   Some(replicas.Where(replica => subnets.Any(subnet => subnet.Contains(replica))), own.Key)),
+                   Some(ReplicasIn(subnets), own.Key)),
         ];
 
         IPAddress[] DefaultGateways(Link link, AddressFamily family) =>

@@ -57,9 +57,10 @@ public static class OrphanedPrograms
         try
         {
             using NetlinkSocket netlink = NetlinkSocket.Open();
+            IEnumerable<Link> devices = interfaces.Distinct().Select(NetworkSnapshot.Read(netlink).Find).OfType<Link>();
             return
             [
-                .. from device in interfaces.Distinct().Select(NetworkSnapshot.Read(netlink).Find).OfType<Link>()
+                .. from device in devices
                    from point in new[] { TcAttachPoint.Ingress, TcAttachPoint.Egress }
                    from filter in BpfFilter.Read(new TcHook(device.Ifindex, point), netlink).Where(one => one.IsOfGaleLb)
                    let direction = point == TcAttachPoint.Ingress ? "ingress" : "egress"

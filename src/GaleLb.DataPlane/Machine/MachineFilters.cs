@@ -50,9 +50,11 @@ internal sealed class MachineFilters(
 
     private Placement OfLoopback => At(loopback, TcAttachPoint.Egress, programs.Loopback);
 
-    private IEnumerable<Placement> OfSharedMachine =>
-        PublicLinks.WithoutDeleted(publicLinks).Append(privateLink).Where(side => !side.IsHeaderless).DistinctBy(side => side.Ifindex)
-            .SelectMany(side => new[] { At(side, TcAttachPoint.Ingress, programs.Held), At(side, TcAttachPoint.Egress, programs.Turn) });
+    private IEnumerable<Placement> OfSharedMachine => LinksWithHeaders
+        .SelectMany(side => new[] { At(side, TcAttachPoint.Ingress, programs.Held), At(side, TcAttachPoint.Egress, programs.Turn) });
+
+    private IEnumerable<Link> LinksWithHeaders =>
+        PublicLinks.WithoutDeleted(publicLinks).Append(privateLink).Where(side => !side.IsHeaderless).DistinctBy(side => side.Ifindex);
 
     private IEnumerable<Placement> OfFence =>
         PublicLinks.WithoutDeleted(publicLinks).Concat([privateLink, loopback]).DistinctBy(side => side.Ifindex).SelectMany(FenceAt);

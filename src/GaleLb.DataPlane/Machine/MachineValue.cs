@@ -13,11 +13,12 @@ internal static class MachineValue
     public const int LoopbackIfindex = 1;
 
     /// <summary>Leaves out other interfaces: a remote client may have the same address as a bridge for containers.</summary>
-    public static IPAddress[] Addresses(NetworkSnapshot network, ImmutableArray<Link> publicLinks, Link privateLink) =>
-    [
-        .. publicLinks.Append(privateLink).Select(link => link.Ifindex).Append(LoopbackIfindex).SelectMany(network.AddressesOf)
-            .Select(a => a.Address).Where(a => !IPAddress.IsLoopback(a) && !a.IsIPv6LinkLocal).Distinct().Take(GaleLimit.OwnAddressesMax),
-    ];
+    public static IPAddress[] Addresses(NetworkSnapshot network, ImmutableArray<Link> publicLinks, Link privateLink)
+    {
+        IEnumerable<int> ifindexes = publicLinks.Append(privateLink).Select(link => link.Ifindex).Append(LoopbackIfindex);
+        IEnumerable<IPAddress> assigned = ifindexes.SelectMany(network.AddressesOf).Select(a => a.Address);
+        return [.. assigned.Where(a => !IPAddress.IsLoopback(a) && !a.IsIPv6LinkLocal).Distinct().Take(GaleLimit.OwnAddressesMax)];
+    }
 
     /// <param name="former">The value in the map.</param>
     public static GaleMachine Build(

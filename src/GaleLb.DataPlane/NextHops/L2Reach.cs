@@ -41,8 +41,10 @@ internal sealed class L2Reach
     public bool AreShared { get; init; }
 
     /// <summary>The neighbours of the replicas and gateways that the kernel should resolve or confirm.</summary>
-    public IEnumerable<NeighbourKey> Probes => _replicas.Addresses.Select(a => a.Address).Concat(_replicas.Gateways).SelectMany(KeysOf)
-        .Where(key => _neighbours.GetValueOrDefault(key) is not { IsUsable: true, IsStale: false });
+    public IEnumerable<NeighbourKey> Probes =>
+        ReplicasAndGateways.SelectMany(KeysOf).Where(key => _neighbours.GetValueOrDefault(key) is not { IsUsable: true, IsStale: false });
+
+    private IEnumerable<IPAddress> ReplicasAndGateways => _replicas.Addresses.Select(a => a.Address).Concat(_replicas.Gateways);
 
     /// <summary>Returns why L2 cannot reach a node, as a clause about it; null if it can.</summary>
     public string? Obstacle(IPAddress node, Route route, GaleNextHop hop)

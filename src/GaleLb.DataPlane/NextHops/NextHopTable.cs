@@ -214,9 +214,11 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
         {
             Dictionary<NodeIndex, NextHopResolution> resolutions = entries.ToDictionary(e => e.Node.Index, e => e.Resolution);
             ILookup<NodeIndex, NodeRow> seconds = entries.Select(e => e.Node).Seconds();
+            string? SecondProblemOf(NodeRow node) =>
+                seconds[node.Index].Select(second => resolutions[second.Index].Problem).FirstOrDefault();
             return [.. entries.Select(e => e.Node).Present().Select(node => StatusOf(node, resolutions[node.Index]) with
             {
-                SecondProblem = seconds[node.Index].Select(second => resolutions[second.Index].Problem).FirstOrDefault(),
+                SecondProblem = SecondProblemOf(node),
                 Mac = resolutions[node.Index] is { Problem: null, L2Obstacle: null } near ? near.Value.DestinationMac : null,
             })];
         });

@@ -78,11 +78,10 @@ internal sealed class ClientRoutePlan
     private void AddUsualNetworks(bool isIPv6, Prefix[] clients, HashSet<Prefix> exceptions)
     {
         const int LengthMax = 64, TriedMax = 64;
-        Prefix[] free =
-        [
-            .. clients.Except(exceptions).Where(client => client.Length <= LengthMax && FlagsOf(isIPv6, client) != GaleConfigFlag.None)
-                .OrderBy(client => (client.Length, client.Bits)).Take(TriedMax).Where(client => !exceptions.Any(client.Contains)),
-        ];
+        IEnumerable<Prefix> candidates =
+            clients.Except(exceptions).Where(client => client.Length <= LengthMax && FlagsOf(isIPv6, client) != GaleConfigFlag.None);
+        IEnumerable<Prefix> largest = candidates.OrderBy(client => (client.Length, client.Bits)).Take(TriedMax);
+        Prefix[] free = [.. largest.Where(client => !exceptions.Any(client.Contains))];
         _usual.AddRange(free.Where(client => free.Count(other => other.Contains(client)) == 1)
             .Take(GaleLimit.UsualNetworksMax).Select(client => (isIPv6, client)));
     }

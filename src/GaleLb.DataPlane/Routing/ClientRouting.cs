@@ -143,8 +143,8 @@ internal sealed class ClientRouting
         if (mayLeadElsewhere)
             return false;
         RouteEntry[] best = _tables.Find(service, client, _ => true, link);
-        return best.Where(r => (r.Metric, r.Source) == (best[0].Metric, best[0].Source))
-            .FirstOrDefault(r => r.Hops.Any(IsOnLink))?.Hops.All(IsOnLink) == true;
+        IEnumerable<RouteEntry> preferred = best.Where(r => (r.Metric, r.Source) == (best[0].Metric, best[0].Source));
+        return preferred.FirstOrDefault(r => r.Hops.Any(IsOnLink))?.Hops.All(IsOnLink) == true;
 
         bool IsOnLink(RouteHop hop) => hop.Ifindex == link.Ifindex;
     }

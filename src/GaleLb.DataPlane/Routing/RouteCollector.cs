@@ -51,8 +51,9 @@ internal sealed class RouteCollector
     /// <summary>Takes the most common gateway of each interface, with the number of its routes as the weight.</summary>
     private static RouteEntry Summarize(bool isIPv6, uint table, Group group)
     {
-        IEnumerable<RouteHop> hops = group.Uses.Select(use => use.Key with { Weight = use.Value })
-            .OrderBy(hop => hop.Ifindex).ThenByDescending(hop => hop.Weight).DistinctBy(hop => hop.Ifindex);
+        IEnumerable<RouteHop> weighted = group.Uses.Select(use => use.Key with { Weight = use.Value });
+        IEnumerable<RouteHop> hops =
+            weighted.OrderBy(hop => hop.Ifindex).ThenByDescending(hop => hop.Weight).DistinctBy(hop => hop.Ifindex);
         return new RouteEntry(isIPv6, table, default, RouteType.Unicast, [.. hops]) { Metric = uint.MaxValue, IsSummary = true };
     }
 

@@ -92,10 +92,13 @@ internal static class CheckPlan
     public static ImmutableArray<PortRange> ProxyPorts(NodeOptions options, IReadOnlyCollection<ServiceConfig> services) =>
         [.. PortsOf(options.Node, Mine(options, services).Where(service => service.ProxyProtocol))];
 
-    private static IEnumerable<PortRange> PortsOf(NodeIdentityOptions node, IEnumerable<ServiceConfig> services) =>
-        services.Select(service => (First: PortOf(node, service), More: IsRange(service) ? (int)(service.LastPort - service.Port) : 0))
-            .Where(ports => ports.First > 0 && ports.First + ports.More <= ushort.MaxValue)
-            .Select(ports => new PortRange((ushort)ports.First, (ushort)(ports.First + ports.More))).Distinct();
+    private static IEnumerable<PortRange> PortsOf(NodeIdentityOptions node, IEnumerable<ServiceConfig> services)
+    {
+        IEnumerable<(int First, int More)> valid = services
+            .Select(service => (First: PortOf(node, service), More: IsRange(service) ? (int)(service.LastPort - service.Port) : 0))
+            .Where(ports => ports.First > 0 && ports.First + ports.More <= ushort.MaxValue);
+        return valid.Select(ports => new PortRange((ushort)ports.First, (ushort)(ports.First + ports.More))).Distinct();
+    }
 
     /// <summary>Returns the services that this node belongs to.</summary>
     public static ServiceConfig[] Mine(NodeOptions options, IReadOnlyCollection<ServiceConfig> services) =>

@@ -27,11 +27,12 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
         ImmutableArray<string> awaited = [.. result.Awaited.Where(service => _failures.GetValueOrDefault(service) >= fall).Union(draining)];
         if (awaited.IsEmpty)
             return report with { Awaited = [] };
+        IEnumerable<string> details = awaited.Select(service => $"the check of {service} still runs").Prepend(report.Detail).Except([""]);
         report = report with
         {
             NotServing = [.. report.NotServing.Union(awaited)],
             Draining = [.. report.Draining.Union(draining)],
-            Detail = string.Join("; ", awaited.Select(service => $"the check of {service} still runs").Prepend(report.Detail).Except([""])),
+            Detail = string.Join("; ", details),
             Awaited = awaited,
         };
         bool allHaveFailed = report.NotServing.Length - report.Draining.Length == services.Length;

@@ -80,8 +80,8 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
     {
         using Lock.Scope scope = _gate.EnterScope();
         HostChanges changes = addresses.Changes;
-        ulong graceMs = _direct.Where(service => service.Protocol == "tcp")
-            .Select(service => service.HasFlowGraceMs ? service.FlowGraceMs : AssumedGraceMs).DefaultIfEmpty().Max();
+        IEnumerable<ServiceConfig> tcpServices = _direct.Where(service => service.Protocol == "tcp");
+        ulong graceMs = tcpServices.Select(service => service.HasFlowGraceMs ? service.FlowGraceMs : AssumedGraceMs).DefaultIfEmpty().Max();
         try
         {
             if (graceMs == 0 || changes.Addresses.IsEmpty || !hasConnections(changes.Addresses))

@@ -59,15 +59,13 @@ internal sealed class NodeServiceAddresses(string device, IHostNetwork network, 
             return [];
         if (!options.Forwarding.Addresses.IsEmpty)
             return options.Forwarding.Addresses;
+        IEnumerable<ServiceConfig> direct = services.Where(
+            service => service.Forwarding == "l2"
+            || (service.Forwarding == "l3" && options.Forwarding.Mode == NodeForwardingMode.L3));
+        IEnumerable<IPAddress> offered = direct.Where(service => options.Node.Offers(service.Name, service.Group)).SelectMany(Of);
         return
         [
-            .. services
-                .Where(
-                    service => service.Forwarding == "l2"
-                    || (service.Forwarding == "l3" && options.Forwarding.Mode == NodeForwardingMode.L3))
-                .Where(service => options.Node.Offers(service.Name, service.Group))
-                .SelectMany(Of)
-                .Distinct()
+            .. offered.Distinct()
                 // With a replica's address, this node would send its heartbeats to itself.
                 .Where(address => !options.LoadBalancers.Any(replica => address.Equals(replica.Ip))),
         ];

@@ -31,14 +31,15 @@ internal sealed record HostAddress(InterfaceAddress Entry, byte Flags)
         IReadOnlyList<HostAddress> all, IPAddress first, IPAddress? present, IReadOnlySet<string> ofServices, IPNetwork[] allowed)
     {
         int? ifindex = all.FirstOrDefault(one => one.Entry.Address.Equals(first))?.Entry.Ifindex;
-        return all.Where(one => (one.Flags & Unsteady) == 0).Select(one => one.Entry)
+        IEnumerable<InterfaceAddress> steady = all.Where(one => (one.Flags & Unsteady) == 0).Select(one => one.Entry);
+        IEnumerable<InterfaceAddress> candidates = steady
             .Where(one => one.Ifindex == ifindex && one.Address.AddressFamily != first.AddressFamily)
             .Where(one => one is { IsGlobal: true, IsMoving: false } && !ofServices.Contains(one.Address.ToString()))
-            .Where(one => !one.IsDeprecated || one.Address.Equals(present))
+            .Where(one => !one.IsDeprecated || one.Address.Equals(present));
+        return candidates
             .OrderBy(one => (!allowed.Any(network => network.Contains(one.Address)), one.IsDeprecated, !one.Address.Equals(present)))
             // An address without a subnet is often one that moves between machines.
             .ThenBy(one => (one.PrefixLength == 8 * one.Address.GetAddressBytes().Length, one.HasLifetime))
-            .ThenBy(one => one.Address.ToString(), StringComparer.Ordinal)
-            .FirstOrDefault()?.Address;
+            .ThenBy(one => one.Address.ToString(), StringComparer.Ordinal).FirstOrDefault()?.Address;
     }
 }
