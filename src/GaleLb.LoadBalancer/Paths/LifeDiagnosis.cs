@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
@@ -39,7 +40,8 @@ internal sealed class LifeDiagnosis(Func<ForwardingTable> table, Func<ClusterSta
         if (targets.IsEmpty)
             return true;
         ClusterState cluster = state();
-        ServiceRecord[] services = [.. served.Select(row => row.Name).Distinct().Select(cluster.FindService).OfType<ServiceRecord>()];
+        IEnumerable<string> serviceNames = served.Select(row => row.Name).Distinct();
+        ServiceRecord[] services = [.. serviceNames.Select(cluster.FindService).OfType<ServiceRecord>()];
         // The node may still work for a service that allows no probes.
         if (services.Any(service => !service.Definition.Probes))
             return true;
@@ -58,8 +60,8 @@ internal sealed class LifeDiagnosis(Func<ForwardingTable> table, Func<ClusterSta
     /// <summary>The endpoints of other nodes for the services that they share with this one.</summary>
     private static IEnumerable<Target> NeighboursOf(ForwardingTable current, RingRow[] rings, NodeRow node)
     {
-        HashSet<NodeIndex> others = [.. rings.SelectMany(r => r.Slots.Where(i => i != node.Index).Distinct().Take(NeighboursMax))
-            .Take(NeighboursMax)];
+        IEnumerable<NodeIndex> NeighboursIn(RingRow ring) => ring.Slots.Where(i => i != node.Index).Distinct().Take(NeighboursMax);
+        HashSet<NodeIndex> others = [.. rings.SelectMany(NeighboursIn).Take(NeighboursMax)];
         return current.Nodes.Where(n => others.Contains(n.Index)).SelectMany(n => TargetsOf(ServicesOf(current, RingsOf(rings, n)), n));
     }
 
@@ -67,10 +69,13 @@ internal sealed class LifeDiagnosis(Func<ForwardingTable> table, Func<ClusterSta
     private static IEnumerable<Target> StandbysOf(ForwardingTable current, ClusterState cluster, ServiceRecord[] services) =>
         from service in services
         let rows = current.Services.Where(row => row.Name == service.Name).ToArray()
-        from standby in cluster.Nodes.Values.Where(other => service.CanServe(other) && !service.HasInRing(other)).Take(NeighboursMax)
+        from standby in NodesOutsideRing(cluster, service)
         from node in current.Nodes.Where(row => row.Name == standby.Name).Present()
         from target in TargetsOf(rows, node)
         select target;
+
+    private static IEnumerable<NodeRecord> NodesOutsideRing(ClusterState cluster, ServiceRecord service) =>
+        cluster.Nodes.Values.Where(other => service.CanServe(other) && !service.HasInRing(other)).Take(NeighboursMax);
 
     private static ServiceRow[] ServicesOf(ForwardingTable current, IEnumerable<RingRow> rings)
     {
@@ -89,12 +94,9 @@ internal sealed class LifeDiagnosis(Func<ForwardingTable> table, Func<ClusterSta
     private static ImmutableArray<Target> TargetsOf(ServiceRow[] served, NodeRow node)
     {
         bool aliveIfRefused = served.Length > EndpointsMax || served.Any(PathPolicy.MayRefuseAtNode);
-        return
-        [
-            .. served.Where(s => s.Protocol == Protocol.Tcp)
-                .Select(s => new Target(new IPEndPoint(node.Address, s.PortAt(node, s.Port)), aliveIfRefused))
-                .Distinct().Take(EndpointsMax),
-        ];
+        IEnumerable<Target> targets = served.Where(s => s.Protocol == Protocol.Tcp)
+            .Select(s => new Target(new IPEndPoint(node.Address, s.PortAt(node, s.Port)), aliveIfRefused));
+        return [.. targets.Distinct().Take(EndpointsMax)];
     }
 
     private async Task<bool> AnswersAsync(Target target, CancellationToken stop)

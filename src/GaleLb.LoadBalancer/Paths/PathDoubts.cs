@@ -28,21 +28,23 @@ internal sealed class PathDoubts
             .Select(verdict => (verdict.Service, verdict.Node)).Distinct()
             .ToDictionary(pair => pair, pair => _reported.GetValueOrDefault(pair, round.Now));
         // A replica that has lost one service may have lost all, and one that takes its addresses must serve all.
-        bool hasNewLoss = round.Others.SelectMany(other => other.Services.Values)
-            .Concat(round.Samples.Values.Where(Fails).Select(ReachOf)).Any(IsNewLoss);
+        IEnumerable<ServiceReach> ownLosses = round.Samples.Values.Where(Fails).Select(ReachOf);
+        bool hasNewLoss = round.Others.SelectMany(other => other.Services.Values).Concat(ownLosses).Any(IsNewLoss);
         int impaired = round.Others.Count(other => other.IsImpaired);
         hasNewLoss |= impaired > _impaired;
         _impaired = impaired;
         if (hasNewLoss && !(round.Now - _sweptAt < SweepPause))
             _sweptAt = round.Now;
+        IEnumerable<ClientPath> besideFailing = round.Table.Unusual.Where(path => path.Value.Run is { Fails: true })
+            .SelectMany(path => OlderThan(path.Value.Run!.Value.Since, round.Beside(path.Key)));
+        IEnumerable<ClientPath> reported = _reported.SelectMany(pair => OlderThan(pair.Value, PathsOf(pair.Key.Service, pair.Key.Node)));
         return
         [
             .. round.Table.Bypassed,
             .. round.Traffic.Stumbling.SelectMany(path => PathsOf(path.Service, path.Node)),
             .. round.Faults.SelectMany(fault => PathsOf(fault.Service, fault.Node)),
-            .. _reported.SelectMany(pair => OlderThan(pair.Value, PathsOf(pair.Key.Service, pair.Key.Node))),
-            .. round.Table.Unusual.Where(path => path.Value.Run is { Fails: true })
-                .SelectMany(path => OlderThan(path.Value.Run!.Value.Since, round.Beside(path.Key))),
+            .. reported,
+            .. besideFailing,
             .. round.Now - _sweptAt < SweepPause ? OlderThan(_sweptAt, round.Samples.Values.SelectMany(paths => paths)) : [],
         ];
 

@@ -89,7 +89,10 @@ internal static class PathPolicy
     }
 
     /// <summary>A node may take a service address only for UDP, by a NAT rule. Neither gale-node nor a probe sees that.</summary>
-    private static bool HasTcpEvidence(ClientPath path, ClusterState state) =>
-        state.Nodes[path.Node].Bypassed.Append(path.Service).Select(state.FindService).Any(
+    private static bool HasTcpEvidence(ClientPath path, ClusterState state)
+    {
+        var services = state.Nodes[path.Node].Bypassed.Append(path.Service).Select(state.FindService);
+        return services.Any(
             service => service is { Definition.Protocol: Protocol.Tcp } && service.Endpoints.Any(e => Equals(e.Address, path.Address)));
+    }
 }

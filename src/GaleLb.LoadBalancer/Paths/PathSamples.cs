@@ -16,9 +16,11 @@ internal sealed class PathSamples
     {
         if (table.Digest != _chosen.Digest)
             _chosen = (table.Digest, Choose(table));
-        return _chosen.Nodes.Where(s => state.FindService(s.Key) is { Definition.Probes: true })
-            .Select(s => (s.Key, Paths: s.Value.SelectMany(n => ClientPath.Probed(state, s.Key, n).Take(1)).ToArray()))
-            .Where(service => service.Paths.Length > 0).ToDictionary(StringComparer.Ordinal);
+        IEnumerable<KeyValuePair<string, string[]>> probed =
+            _chosen.Nodes.Where(s => state.FindService(s.Key) is { Definition.Probes: true });
+        IEnumerable<(string Key, ClientPath[] Paths)> samples =
+            probed.Select(s => (s.Key, Paths: s.Value.SelectMany(n => ClientPath.Probed(state, s.Key, n).Take(1)).ToArray()));
+        return samples.Where(service => service.Paths.Length > 0).ToDictionary(StringComparer.Ordinal);
     }
 
     private static Dictionary<string, string[]> Choose(ForwardingTable table)

@@ -45,11 +45,11 @@ internal sealed class PathSchedule
             .ToLookup(path => PauseAfter(path.Value) == BackOffMax, path => path.Key);
         HashSet<ClientPath> doubts = [.. doubted.Where(path => !table[path].IsTroubled && !_doubtedAt.ContainsKey(path))];
         Dictionary<string, int> sent = new(StringComparer.Ordinal);
+        IEnumerable<ClientPath> due = isOld[false].Where(path => now - table[path].ProbedAt >= PauseAfter(table[path]) - Slack);
+        IEnumerable<ClientPath> urgent = needed.Union(due).Union(doubts).Union(Retry(isOld[true], table, now));
         List<ClientPath> chosen =
         [
-            .. needed.Union(isOld[false].Where(path => now - table[path].ProbedAt >= PauseAfter(table[path]) - Slack))
-                .Union(doubts).Union(Retry(isOld[true], table, now))
-                .Where(path => Allows(state, path) && (sent[path.Node] = sent.GetValueOrDefault(path.Node) + 1) <= UrgentPerNodeMax)
+            .. urgent.Where(path => Allows(state, path) && (sent[path.Node] = sent.GetValueOrDefault(path.Node) + 1) <= UrgentPerNodeMax)
                 .Take(UrgentMax),
         ];
         foreach (ClientPath path in chosen.Where(doubts.Contains))

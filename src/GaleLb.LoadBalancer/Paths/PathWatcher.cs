@@ -146,14 +146,15 @@ internal sealed class PathWatcher(
     {
         ClusterState state = round.State;
         HashSet<ClientPath> explained = [.. _table.Unusual.Where(p => p.Value.Outcome.StopsAll).SelectMany(p => p.Key.OfClients(state))];
+        IEnumerable<KeyValuePair<ClientPath, PathRecord>> broken = _table.Unusual.Where(path => path.Value.Health == PathHealth.Broken)
+            .OrderByDescending(path => path.Value.Outcome.StopsAll).Take(PathSchedule.UrgentMax);
+        IEnumerable<Finding> unexplained = _traffic.Failing.Where(path => !explained.Contains(path.Key))
+            .Select(path => diagnosis.Describe(path.Key, path.Value, state.Services[path.Key.Service].Forwarded)).OfType<Finding>();
         return
         [
-            .. _table.Unusual.Where(path => path.Value.Health == PathHealth.Broken).OrderByDescending(path => path.Value.Outcome.StopsAll)
-                .Take(PathSchedule.UrgentMax).Select(p => PathPolicy.Describe(p.Key, p.Value.Outcome, _traffic.FindFailing(p.Key, state))),
+            .. broken.Select(p => PathPolicy.Describe(p.Key, p.Value.Outcome, _traffic.FindFailing(p.Key, state))),
             .. diagnosis.FindUnsentDatagrams(_traffic.Addresses), .. diagnosis.FindUnsentSegments(_traffic, round.Now),
-            .. _traffic.Failing.Where(path => !explained.Contains(path.Key))
-                .Select(path => diagnosis.Describe(path.Key, path.Value, state.Services[path.Key.Service].Forwarded))
-                .OfType<Finding>().Take(PathSchedule.UrgentMax),
+            .. unexplained.Take(PathSchedule.UrgentMax),
             .. from fault in round.Faults
                where fault.Kind == NodeFaultKind.WrongAnswerAddress
                select new Finding(FindingCode.WrongAnswerAddress, $"gale-node reports: {fault.Detail}")

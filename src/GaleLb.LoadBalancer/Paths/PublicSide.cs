@@ -195,9 +195,10 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
             return own;
         IPAddress[] clients = [.. faults.Select(fault => fault.Unrouted).OfType<IPAddress>()];
         bool hearsEnough = own.HearsOnly is null || faults.All(fault => fault.HearsOnly <= own.HearsOnly);
+        Neighbourhood steadiest = links.Select(link => link.Steady).DefaultIfEmpty().Max();
         return own with
         {
-            Hears = links.Select(link => link.Steady).DefaultIfEmpty().Max(),
+            Hears = steadiest,
             HasRoutes = hearsEnough && clients.Length > 0 && clients.All(client => observer.HasRoute(address, client)),
         };
     }

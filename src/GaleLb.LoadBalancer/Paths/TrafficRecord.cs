@@ -29,8 +29,9 @@ internal sealed class TrafficRecord
     public IReadOnlyDictionary<ClientPath, FailingPath> Failing => _failing;
 
     /// <summary>The paths on which clients have just tried in vain, however briefly.</summary>
-    public IEnumerable<ClientPath> Stumbling => _nodes.Where(node => node.Value.Stumbles).Select(node => node.Key)
-        .Concat(_failing.Where(path => path.Value.OthersSucceed).Select(path => path.Key));
+    public IEnumerable<ClientPath> Stumbling => _nodes.Where(node => node.Value.Stumbles).Select(node => node.Key).Concat(FailingAlone);
+
+    private IEnumerable<ClientPath> FailingAlone => _failing.Where(path => path.Value.OthersSucceed).Select(path => path.Key);
 
     /// <summary>Returns when a client last succeeded on a probed path; null if none has within a minute.</summary>
     public TimeSpan? SucceededAt(ClientPath probed, ClusterState state) =>

@@ -108,8 +108,11 @@ internal sealed class AccessApi(
 
     private long NodesWith(string token) => Reports().Sum(member => member.Report?.NodeTokens.GetValueOrDefault(token) ?? 0);
 
-    private IEnumerable<(string Address, AccessReport? Report)> Reports() =>
-        parts.Replica.Status.Membership.Members.Where(member => member.Id != parts.Replica.Self && !member.Vacant)
+    private IEnumerable<(string Address, AccessReport? Report)> Reports()
+    {
+        var others = parts.Replica.Status.Membership.Members.Where(member => member.Id != parts.Replica.Self && !member.Vacant);
+        return others
             .Select(member => (member.Address, parts.Network.Accepted.FirstOrDefault(theirs => theirs.MemberId == member.Id.Value)?.Access))
             .Prepend((parts.Identity.Address, own()));
+    }
 }

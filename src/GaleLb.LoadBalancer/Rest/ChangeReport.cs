@@ -105,12 +105,13 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
     private EndingDocument[] Count(EndingConnections ending)
     {
         IDataPlane dataPlane = parts.DataPlane;
-        IEnumerable<EndingDocument> counted = dataPlane.ListFlows(FlowFilter.Everything, FlowsMax)
-            .Where(flow => flow is { State: not ("closed" or "time_wait"), WasEnded: false })
-            .Select(flow => ending.Find(
+        IEnumerable<FlowRow> open = dataPlane.ListFlows(FlowFilter.Everything, FlowsMax)
+            .Where(flow => flow is { State: not ("closed" or "time_wait"), WasEnded: false });
+        IEnumerable<(string Service, string Node)> ended = open.Select(flow => ending.Find(
                 flow.Protocol, flow.Client.Address, flow.Service, flow.NodeIndex,
                 flow.State is "syn_sent" or "syn_received" ? TimeSpan.Zero : flow.Idle))
-            .OfType<(string Service, string Node)>().CountBy(pair => pair)
+            .OfType<(string Service, string Node)>();
+        IEnumerable<EndingDocument> counted = ended.CountBy(pair => pair)
             .Select(count => new EndingDocument { Service = count.Key.Service, Node = count.Key.Node, Connections = count.Value });
         HashSet<string> inUse = [.. dataPlane.CountDirectConnections().Where(count => count.Value > 0).Select(count => count.Key)];
         IEnumerable<EndingDocument> named = ending.FindDirect(inUse)

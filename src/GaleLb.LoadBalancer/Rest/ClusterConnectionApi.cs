@@ -96,9 +96,10 @@ internal sealed class ClusterConnectionApi(StateReader states, ClusterConnection
         State = TableQuery.Word(request, "state", FlowFilter.AllStates) ?? "",
     };
 
-    private static ConnectionCountDocument[] Largest(Dictionary<string, long> counts, int limit) =>
-    [
-        .. counts.OrderByDescending(count => count.Value).ThenBy(count => count.Key, NaturalOrder.Instance).Take(limit)
-            .Select(count => new ConnectionCountDocument { Name = count.Key, Connections = count.Value }),
-    ];
+    private static ConnectionCountDocument[] Largest(Dictionary<string, long> counts, int limit)
+    {
+        IEnumerable<KeyValuePair<string, long>> largestFirst =
+            counts.OrderByDescending(count => count.Value).ThenBy(count => count.Key, NaturalOrder.Instance);
+        return [.. largestFirst.Take(limit).Select(count => new ConnectionCountDocument { Name = count.Key, Connections = count.Value })];
+    }
 }

@@ -14,10 +14,13 @@ internal sealed class DefinitionObstacles(
     Func<ClusterState> state)
 {
     /// <summary>Returns the first obstacle; null if there is none.</summary>
-    public Problem? Find(ClusterSettings settings) =>
-        settings.Services.Select(Find).Concat(settings.Nodes.Select(node => Find(node, isOfOperator: true)))
-            .FirstOrDefault(problem => problem is not null)
-        ?? FindTakenPort(settings) ?? FindMachineAddress(settings);
+    public Problem? Find(ClusterSettings settings)
+    {
+        IEnumerable<Problem?> problems =
+            settings.Services.Select(Find).Concat(settings.Nodes.Select(node => Find(node, isOfOperator: true)));
+        return problems.FirstOrDefault(problem => problem is not null)
+            ?? FindTakenPort(settings) ?? FindMachineAddress(settings);
+    }
 
     /// <summary>Returns the first service of a file that takes a group's port at a replica's own address; null if none does.</summary>
     public Problem? FindTakenPort(ClusterSettings settings) => settings.Services
@@ -38,8 +41,9 @@ internal sealed class DefinitionObstacles(
         HashSet<IPAddress> guarded = localNodes.GuardedAddresses();
         IEnumerable<NodeDefinition> otherNodes =
             localNodes.GuardedNodes(now).ExceptBy(file.Nodes.Concat(replaced.Nodes).Select(node => node.Name), node => node.Name);
-        IEnumerable<ServiceDefinition> otherServices = now.Services.Values.Select(service => service.Definition)
-            .ExceptBy(file.Services.Concat(replaced.Services).Select(service => service.Name), service => service.Name);
+        IEnumerable<string> namedServices = file.Services.Concat(replaced.Services).Select(service => service.Name);
+        IEnumerable<ServiceDefinition> otherServices =
+            now.Services.Values.Select(service => service.Definition).ExceptBy(namedServices, service => service.Name);
         string? conflict = localNodes.FindConflict(
             now, file.Nodes.Where(node => guarded.Contains(node.Address)).Concat(otherNodes), [.. file.Services, .. otherServices]);
         return conflict is null ? null : Problem.Invalid("nodes", conflict);

@@ -25,15 +25,20 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         routes.Map(ApiEndpoints.RemoveGroup, RemoveAsync);
     }
 
-    private static GroupDocument Describe(GroupRecord group, ClusterState state) => new()
+    private static GroupDocument Describe(GroupRecord group, ClusterState state)
     {
-        Name = group.Name,
-        Services = [.. state.Services.Values.Where(service => service.Definition.Group == group.Name).Select(service => service.Name)],
-        Nodes = [.. state.Nodes.Values.Where(node => node.Group == group.Name).Select(node => node.Name)],
-        Sources = [.. group.Sources.Select(source => source.Name)],
-        Controller = state.ControllerOf(group.Name),
-        Index = group.LastChange.Value,
-    };
+        IEnumerable<string> services =
+            state.Services.Values.Where(service => service.Definition.Group == group.Name).Select(service => service.Name);
+        return new()
+        {
+            Name = group.Name,
+            Services = [.. services],
+            Nodes = [.. state.Nodes.Values.Where(node => node.Group == group.Name).Select(node => node.Name)],
+            Sources = [.. group.Sources.Select(source => source.Name)],
+            Controller = state.ControllerOf(group.Name),
+            Index = group.LastChange.Value,
+        };
+    }
 
     private IResult Groups()
     {

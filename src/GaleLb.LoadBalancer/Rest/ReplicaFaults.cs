@@ -36,8 +36,8 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
         if (!status.Attached)
             yield return new(FindingCode.NotForwarding, "The packet programs are not attached. The log says why: journalctl -u gale-lb");
         ClusterState state = parts.Machine.State;
-        IEnumerable<string> unresolved = status.NextHops.Where(hop => !hop.Resolved).Select(hop => hop.Name)
-            .Where(name => state.FindNode(name)?.Phase == NodePhase.Routable).Distinct();
+        IEnumerable<string> withoutNextHop = status.NextHops.Where(hop => !hop.Resolved).Select(hop => hop.Name);
+        IEnumerable<string> unresolved = withoutNextHop.Where(name => state.FindNode(name)?.Phase == NodePhase.Routable).Distinct();
         if (Finding.Some(unresolved) is [_, ..] names)
             yield return new(FindingCode.NodesUnresolved, $"The replica finds no route or MAC address for {names}");
     }

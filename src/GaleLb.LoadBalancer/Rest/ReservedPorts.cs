@@ -16,8 +16,10 @@ internal sealed class ReservedPorts(
     /// <summary>Why clients could not reach a service; null if they can.</summary>
     public string? Refusal(ServiceDefinition service, Membership membership, uint stateVersion)
     {
-        string? taken = controlPorts.Where(Has).Select(port => $"gale-lb itself listens on port {port}")
-            .Concat(protectedPorts.Where(Has).Select(port => $"port {port} is protected (data_plane.protected_ports)")).FirstOrDefault();
+        IEnumerable<string> ofControl = controlPorts.Where(Has).Select(port => $"gale-lb itself listens on port {port}");
+        IEnumerable<string> ofProtected =
+            protectedPorts.Where(Has).Select(port => $"port {port} is protected (data_plane.protected_ports)");
+        string? taken = ofControl.Concat(ofProtected).FirstOrDefault();
         if (taken is null)
             return null;
         if (service.Addresses.IsEmpty)

@@ -68,8 +68,11 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
     private bool IsJoining(NodeRecord node, ServiceRecord service) => node is { IsDefined: true, Phase: NodePhase.Routable }
         && !node.Passes(service.Name) && string.IsNullOrEmpty(services.LastFailure(node, service.Name));
 
-    private bool AreAllJoining(ClusterState state, ServiceRecord service) =>
-        state.Nodes.Values.Where(service.Includes).Select(node => IsJoining(node, service)).DefaultIfEmpty().All(isJoining => isJoining);
+    private bool AreAllJoining(ClusterState state, ServiceRecord service)
+    {
+        IEnumerable<NodeRecord> nodes = state.Nodes.Values.Where(service.Includes);
+        return nodes.Select(node => IsJoining(node, service)).DefaultIfEmpty().All(isJoining => isJoining);
+    }
 
     private bool IsAbandoned(ClusterState state, ServiceDefinition service, NodeRecord[] nodes) => nodes.Length == 0
         ? _abandoned.Contains(service)

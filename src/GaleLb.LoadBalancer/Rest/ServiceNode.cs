@@ -24,19 +24,22 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
     public static IEnumerable<ServiceNode> Of(ServiceRecord service, ClusterState state)
     {
         ServiceDefinition definition = service.Definition;
-        return state.Nodes.Values.Where(service.Includes).Select(node => Of(node, service, state)).Concat(Absent(service, state))
-            .Select(one => one with { IsBackup = definition.BackupIndexOf(one.Name) >= 0 })
+        IEnumerable<ServiceNode> all =
+            state.Nodes.Values.Where(service.Includes).Select(node => Of(node, service, state)).Concat(Absent(service, state));
+        return all.Select(one => one with { IsBackup = definition.BackupIndexOf(one.Name) >= 0 })
             .OrderBy(one => (definition.BackupIndexOf(one.Name), definition.Nodes.IndexOf(one.Name)))
             .ThenBy(one => one.Name, NaturalOrder.Instance);
     }
 
     /// <summary>Returns the nodes that a service lists and does not have.</summary>
-    public static IEnumerable<ServiceNode> Absent(ServiceRecord service, ClusterState state) =>
-        service.Definition.Nodes.Items.Where(listed => listed.IsOneNode).Select(listed => listed.Name)
-            .Union(service.Definition.BackupNodes)
-            .Where(name => !name.EndsWith('*') && !(state.FindNode(name) is { } node && service.Includes(node)))
+    public static IEnumerable<ServiceNode> Absent(ServiceRecord service, ClusterState state)
+    {
+        IEnumerable<string> named = service.Definition.Nodes.Items.Where(listed => listed.IsOneNode).Select(listed => listed.Name)
+            .Union(service.Definition.BackupNodes);
+        return named.Where(name => !name.EndsWith('*') && !(state.FindNode(name) is { } node && service.Includes(node)))
             .Select(name => new ServiceNode(
                 name, null, "absent", state.FindNode(name) is null ? "there is no such node" : "the node is for other services only"));
+    }
 
     public static (string Word, string? Reason) StateOf(NodeRecord node, ServiceRecord service, ClusterState state) =>
         service.HasInRing(node) ? InRing(node, service) : OutOfRing(node, service, state);

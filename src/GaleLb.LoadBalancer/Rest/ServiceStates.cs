@@ -58,9 +58,10 @@ internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailur
         }
 
         failed = [.. failed.DistinctBy(one => one.Node.Name)];
+        IEnumerable<string> standbys = inOtherRole.Where(one => one.Value.Node.Phase == NodePhase.Down).Select(one => one.Key);
         return new(services, failed, [.. inOtherRole.Values.ExceptBy(failed.Select(one => one.Node.Name), one => one.Node.Name)])
         {
-            Standbys = [.. inOtherRole.Where(one => one.Value.Node.Phase == NodePhase.Down).Select(one => one.Key)],
+            Standbys = [.. standbys],
         };
     }
 
