@@ -25,12 +25,15 @@ internal static class AddressFindings
         .. conflicts.GroupBy(c => (c.Mac, c.Interface)).Select(machine => new Finding(
             FindingCode.AddressConflict,
             $"another machine, {machine.Key.Mac} on {machine.Key.Interface}, also answers for "
-            + $"{List(machine.Select(c => c.Address.ToString()).Order(StringComparer.Ordinal))}; remove the address there, or "
+            + $"{List(AddressesOf(machine))}; remove the address there, or "
             + "stop the program that adds it, such as keepalived" + AboutNode(nodeAt?.Invoke(machine.Key.Mac), state))
         {
             Subject = $"{machine.Key.Mac}",
         }),
     ];
+
+    private static IEnumerable<string> AddressesOf(IEnumerable<AddressConflict> machine) =>
+        machine.Select(c => c.Address.ToString()).Order(StringComparer.Ordinal);
 
     private static string AboutNode(string? node, ClusterState state) => (node is null ? "" : $". That machine is the node {node}")
         + (state.Groups.IsEmpty ? "" : ". If kube-proxy runs in IPVS mode there, set ipvs.strictARP to true");

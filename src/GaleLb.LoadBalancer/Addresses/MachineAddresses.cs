@@ -22,20 +22,24 @@ internal sealed class MachineAddresses(
     public AddressUsers UsersIn(ClusterState state) => new(state, Describe(withReplicas: true));
 
     /// <summary>Returns the known addresses of members and of listed replicas. Each replica reports its own in the handshake.</summary>
-    public HashSet<IpKey> OfReplicas() =>
-    [
-        .. Listeners().Select(at => at.Address).Concat(local().Own)
-            .Concat(peers.All.SelectMany(peer => Read(peer.Introduction?.OwnAddresses ?? []))).Select(IpKey.Of),
-    ];
+    public HashSet<IpKey> OfReplicas()
+    {
+        IEnumerable<IPAddress> ofOthers = peers.All.SelectMany(peer => Read(peer.Introduction?.OwnAddresses ?? []));
+        IEnumerable<IPAddress> listening = Listeners().Select(at => at.Address);
+        return [.. listening.Concat(local().Own).Concat(ofOthers).Select(IpKey.Of)];
+    }
 
     /// <summary>Returns the addresses that the other replicas have on interfaces that GaleLB does not use.</summary>
     public IEnumerable<IpKey> FurtherOfReplicas() =>
         peers.All.SelectMany(peer => Read(peer.Introduction?.FurtherAddresses ?? [])).Select(IpKey.Of);
 
     /// <summary>Returns the endpoints at which the replicas are known to take calls of replicas and REST requests.</summary>
-    public IEnumerable<IPEndPoint> Listeners() => membership().Members.Select(member => member.Address).Concat(identity.Peers)
-        .Concat(peers.All.Select(peer => peer.Introduction?.ApiAddress)).Append(identity.ApiAddress)
-        .Select(text => IPEndPoint.TryParse(text ?? "", out IPEndPoint? at) ? at : null).OfType<IPEndPoint>();
+    public IEnumerable<IPEndPoint> Listeners()
+    {
+        IEnumerable<string?> forPeers = membership().Members.Select(member => member.Address).Concat(identity.Peers);
+        IEnumerable<string?> forApi = peers.All.Select(peer => peer.Introduction?.ApiAddress).Append(identity.ApiAddress);
+        return forPeers.Concat(forApi).Select(text => IPEndPoint.TryParse(text ?? "", out IPEndPoint? at) ? at : null).OfType<IPEndPoint>();
+    }
 
     /// <summary>Returns the pool that settings would give a machine's address, and the reason; null if there is none.</summary>
     /// <remarks>An address that is already in a pool does not count, so that a node that came later blocks no other change.</remarks>
@@ -44,10 +48,11 @@ internal sealed class MachineAddresses(
         foreach (AddressPool pool in settings.Pools)
         {
             AddressUsers users = UsersIn(state);
-            IEnumerable<(IpKey Address, string? Machine)> found = users.MachinesIn(pool).Select(a => (a, users.FindMachine(a))).Concat(
-                settings.Nodes.SelectMany(
-                        n => n.Addresses, (n, at) => (Address: IpKey.Of(at), Machine: (string?)$"the address of node '{n.Name}'"))
-                    .Where(node => pool.Contains(node.Address)));
+            IEnumerable<(IpKey Address, string? Machine)> ofMachines = users.MachinesIn(pool).Select(a => (a, users.FindMachine(a)));
+            IEnumerable<(IpKey Address, string? Machine)> ofNodes = settings.Nodes.SelectMany(
+                    n => n.Addresses, (n, at) => (Address: IpKey.Of(at), Machine: (string?)$"the address of node '{n.Name}'"))
+                .Where(node => pool.Contains(node.Address));
+            IEnumerable<(IpKey Address, string? Machine)> found = ofMachines.Concat(ofNodes);
             if (found.FirstOrDefault(item => state.Pools.FindContaining(item.Address) is null) is { Machine: not null } first)
                 return (pool.Name, $"{first.Address.ToAddress()} is {first.Machine}; expected only addresses that no machine has");
         }

@@ -29,11 +29,13 @@ internal sealed class ConfigurationDriftMonitor(
     /// <summary>Reachable replicas, grouped by the digest of their files.</summary>
     public ImmutableArray<ConfigurationGroup> Groups =>
     [
-        .. Heard.Select(p => (p.Introduction!.ConfigDigest, p.Address)).Append((ConfigDigest: file.Digest, identity.Address))
-            .GroupBy(r => r.ConfigDigest, r => r.Address, StringComparer.Ordinal)
-            .Select(g => new ConfigurationGroup(g.Key, [.. g.Order(StringComparer.Ordinal)]))
-            .OrderBy(g => -g.Replicas.Length).ThenBy(g => g.Digest, StringComparer.Ordinal),
+        .. Digests.GroupBy(r => r.ConfigDigest, r => r.Address, StringComparer.Ordinal)
+            .Select(g => new ConfigurationGroup(g.Key, [.. g.Order(StringComparer.Ordinal)])).OrderBy(g => -g.Replicas.Length)
+            .ThenBy(g => g.Digest, StringComparer.Ordinal),
     ];
+
+    private IEnumerable<(string ConfigDigest, string Address)> Digests =>
+        Heard.Select(p => (p.Introduction!.ConfigDigest, p.Address)).Append((ConfigDigest: file.Digest, identity.Address));
 
     /// <summary>Only replicas of this cluster count, since log indexes of different clusters cannot be compared.</summary>
     private IEnumerable<PeerRecord> Heard =>

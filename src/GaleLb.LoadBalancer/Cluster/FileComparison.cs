@@ -32,11 +32,14 @@ internal sealed class FileComparison
         Edits = SettingsChange.Between(taken, File);
         IsTaken = Edits.IsEmpty && !hasJoinedSince;
 
+        bool AddsOwnAddress(ServiceDefinition service, ServiceDefinition shared) =>
+            service.Addresses.Except(shared.Addresses).Any(ownAddresses.Contains);
+
         // Each file can name its replica's address for a service. In the log, that would take the service from the other replicas.
         ServiceDefinition WithoutOwnAddresses(ServiceDefinition service) =>
             service.Addresses.Any(ownAddresses.Contains)
             && state.Baseline.Services.FirstOrDefault(s => s.Name == service.Name) is { } shared
-            && service.Addresses.Except(shared.Addresses).Any(ownAddresses.Contains)
+            && AddsOwnAddress(service, shared)
                 ? service with { Addresses = shared.Addresses }
                 : service;
     }
@@ -54,9 +57,12 @@ internal sealed class FileComparison
     public bool IsFormer => FormerFiles.Contains(_state, File);
 
     /// <summary>Returns the services, nodes, sources and pools in effect that a reload would remove.</summary>
-    public IEnumerable<string> FindRemovals() => Edits.Where(edit => edit.After is null)
-        .IntersectBy(SettingsEntries.Of(SettingsInEffect.Of(_state)).Select(entry => entry.Path), edit => edit.Entry.Path)
-        .Select(edit => $"{edit.Kind} {edit.Entry.Name}");
+    public IEnumerable<string> FindRemovals()
+    {
+        IEnumerable<string> pathsInEffect = SettingsEntries.Of(SettingsInEffect.Of(_state)).Select(entry => entry.Path);
+        return Edits.Where(edit => edit.After is null).IntersectBy(pathsInEffect, edit => edit.Entry.Path)
+            .Select(edit => $"{edit.Kind} {edit.Entry.Name}");
+    }
 
     /// <summary>Returns the keys in which the file differs from what is in effect. What commands have added is no difference.</summary>
     public string[] FindDifferences()

@@ -110,7 +110,8 @@ internal sealed class IdleConnectionEnder(
             _ranAt[member] = Time.GetTimestamp();
 
         IEnumerable<MemberId> silent = _ranAt.Keys.Except(others.Where((_, i) => results[i] is not null));
-        uint knownMs = silent.Select(WithdrawnMs).Concat(answers.Select(answer => answer.KnownMs)).Append(flows.KnownMs).Min();
+        IEnumerable<uint> knownByOthers = silent.Select(WithdrawnMs).Concat(answers.Select(answer => answer.KnownMs));
+        uint knownMs = knownByOthers.Append(flows.KnownMs).Min();
         if (UsesArp && knownMs > RepeatedWithinMs)
             knownMs = uint.MaxValue;
         if (idle.Any(flow => knownMs <= flow.TimeoutMs))

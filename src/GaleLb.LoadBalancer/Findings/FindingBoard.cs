@@ -59,13 +59,11 @@ internal sealed class FindingBoard(
         ClientImpact impact = new(state, replica.Self, forwards, served);
         bool followsReport = !leads && others.Any(other => other.Leads);
         // Followers time the leader's findings too, so that an election interrupts none.
-        Finding[] all =
-        [
-            .. _lasting.Of(_sources.SelectMany(source => Ask(source, stop) ?? [new(FindingCode.FindingsIncomplete, "A source failed")]))
-                .Where(finding => IsVisible(finding) && !(followsReport && IsOfLeader(finding)))
-                .Select(impact.Weigh).Select(WithRemedy).Select(FindingCodec.Fit)
-                .DistinctBy(finding => (KeyOf(finding), finding.IsBeyondChecks ? "" : finding.Message)),
-        ];
+        IEnumerable<Finding> found =
+            _sources.SelectMany(source => Ask(source, stop) ?? [new(FindingCode.FindingsIncomplete, "A source failed")]);
+        IEnumerable<Finding> relevant = _lasting.Of(found).Where(finding => IsVisible(finding) && !(followsReport && IsOfLeader(finding)));
+        IEnumerable<Finding> described = relevant.Select(impact.Weigh).Select(WithRemedy).Select(FindingCodec.Fit);
+        Finding[] all = [.. described.DistinctBy(finding => (KeyOf(finding), finding.IsBeyondChecks ? "" : finding.Message))];
         ILookup<bool, Finding> isBeyond = all.ToLookup(finding => finding.IsBeyondChecks);
         ReplicaFindings own = new(address, forwards, [.. isBeyond.SelectMany(SelectFairly)], Excess(true), SelectDecisive(verdicts))
         {
@@ -76,10 +74,12 @@ internal sealed class FindingBoard(
 
         // All replicas use the same order, so that they show the same messages for a finding of the cluster.
         ImmutableArray<ReplicaFindings> reports = [.. others.Append(own).OrderBy(report => report.Replica, StringComparer.Ordinal)];
-        IEnumerable<VisibleFinding> visible = reports
-            .SelectMany(report => report.Findings.Where(IsVisible).Select(f => VisibleFinding.Of(f, report.Replica)).GroupBy(f => f.Key))
-            .DistinctBy(same => same.Key).SelectMany(same => same)
-            .OrderByDescending(finding => finding.Severity).ThenBy(finding => finding.Key.ToString(), StringComparer.Ordinal);
+        IEnumerable<VisibleFinding> VisibleIn(ReplicaFindings report) =>
+            report.Findings.Where(IsVisible).Select(f => VisibleFinding.Of(f, report.Replica));
+        IEnumerable<IGrouping<FindingKey, VisibleFinding>> firstReports =
+            reports.SelectMany(report => VisibleIn(report).GroupBy(f => f.Key)).DistinctBy(same => same.Key);
+        IEnumerable<VisibleFinding> visible = firstReports.SelectMany(same => same).OrderByDescending(finding => finding.Severity)
+            .ThenBy(finding => finding.Key.ToString(), StringComparer.Ordinal);
         int forwarding = members.Count(peer => FindingCodec.Forwards(peer?.Introduction)) + (forwards ? 1 : 0);
         _report = FindingCodec.Write(leads ? own : own with { Findings = own.Findings.RemoveAll(IsOfLeader) });
         _view = new FindingsView([.. visible], reports, forwarding)
@@ -109,23 +109,25 @@ internal sealed class FindingBoard(
     {
         IEnumerable<Finding> sorted = all.OrderBy(f => f.Code, StringComparer.Ordinal).ThenBy(f => f.Service, StringComparer.Ordinal)
             .ThenBy(f => f.Node, StringComparer.Ordinal).ThenBy(f => f.Subject, StringComparer.Ordinal);
-        return sorted.GroupBy(f => f.Severity).OrderByDescending(same => same.Key)
-            .SelectMany(same => InTurns(same.GroupBy(f => f.Code).Select(code => InTurns(code.GroupBy(f => f.Service)))))
-            .Take(FindingCodec.FindingsMax);
+        IEnumerable<IGrouping<Severity, Finding>> worstFirst = sorted.GroupBy(f => f.Severity).OrderByDescending(same => same.Key);
+        static IEnumerable<IEnumerable<Finding>> ByCode(IEnumerable<Finding> same) =>
+            same.GroupBy(f => f.Code).Select(code => InTurns(code.GroupBy(f => f.Service)));
+        return worstFirst.SelectMany(same => InTurns(ByCode(same))).Take(FindingCodec.FindingsMax);
 
-        static IEnumerable<Finding> InTurns(IEnumerable<IEnumerable<Finding>> groups) =>
-            groups.SelectMany(group => group.Index()).OrderBy(one => one.Index).Take(FindingCodec.FindingsMax).Select(one => one.Item);
+        static IEnumerable<Finding> InTurns(IEnumerable<IEnumerable<Finding>> groups)
+        {
+            IEnumerable<(int Index, Finding Item)> turns = groups.SelectMany(group => group.Index()).OrderBy(one => one.Index);
+            return turns.Take(FindingCodec.FindingsMax).Select(one => one.Item);
+        }
     }
 
     /// <summary>Prefers the verdicts that end a bypass, then those that prevent one, then those that begin one.</summary>
     private ImmutableArray<PathVerdict> SelectDecisive(PathVerdict[] verdicts)
     {
         ClusterState state = machine.State;
-        return
-        [
-            .. verdicts.OrderBy(Rank).ThenBy(v => v.Node, StringComparer.Ordinal).ThenBy(v => v.Service, StringComparer.Ordinal)
-                .Take(FindingCodec.VerdictsMax),
-        ];
+        IEnumerable<PathVerdict> ranked =
+            verdicts.OrderBy(Rank).ThenBy(v => v.Node, StringComparer.Ordinal).ThenBy(v => v.Service, StringComparer.Ordinal);
+        return [.. ranked.Take(FindingCodec.VerdictsMax)];
 
         int Rank(PathVerdict verdict)
         {

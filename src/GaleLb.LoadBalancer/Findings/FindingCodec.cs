@@ -14,26 +14,32 @@ internal static class FindingCodec
     public const int FindingsMax = 100;
     public const int VerdictsMax = 1024;
 
-    public static FindingReport Write(ReplicaFindings report) => new()
+    public static FindingReport Write(ReplicaFindings report)
     {
-        ForwardsNothing = !report.Forwards,
-        Omitted = report.Omitted,
-        OthersOmitted = report.OthersOmitted,
-        Leads = report.Leads,
-        Served = report.Served is { } served ? new() { Addresses = { served.Select(Write) } } : null,
-        Findings = { report.Findings.Where(f => f.IsBeyondChecks).Select(Write) },
-        Others = { report.Findings.Where(f => !f.IsBeyondChecks).Select(Write) },
-        Verdicts = { report.Verdicts.Select(v => new ReportedVerdict { Service = v.Service, Node = v.Node, State = (uint)v.State }) },
-    };
+        IEnumerable<ReportedFinding> beyondChecks = report.Findings.Where(f => f.IsBeyondChecks).Select(Write);
+        IEnumerable<ReportedFinding> others = report.Findings.Where(f => !f.IsBeyondChecks).Select(Write);
+        return new()
+        {
+            ForwardsNothing = !report.Forwards,
+            Omitted = report.Omitted,
+            OthersOmitted = report.OthersOmitted,
+            Leads = report.Leads,
+            Served = report.Served is { } served ? new() { Addresses = { served.Select(Write) } } : null,
+            Findings = { beyondChecks },
+            Others = { others },
+            Verdicts = { report.Verdicts.Select(v => new ReportedVerdict { Service = v.Service, Node = v.Node, State = (uint)v.State }) },
+        };
+    }
 
     public static ReplicaFindings Read(Introduction introduction)
     {
         FindingReport report = introduction.Fitness?.Findings ?? new FindingReport();
-        IEnumerable<Finding> findings = report.Findings.Take(FindingsMax).Select(f => Read(f, isBeyondChecks: true))
-            .Concat(report.Others.Take(FindingsMax).Select(f => Read(f, isBeyondChecks: false)));
+        IEnumerable<Finding> beyondChecks = report.Findings.Take(FindingsMax).Select(f => Read(f, isBeyondChecks: true));
+        IEnumerable<Finding> findings = beyondChecks.Concat(report.Others.Take(FindingsMax).Select(f => Read(f, isBeyondChecks: false)));
+        IEnumerable<PathVerdict> verdicts =
+            report.Verdicts.Take(VerdictsMax).Select(v => new PathVerdict(v.Service, v.Node, (PathState)v.State));
         return new ReplicaFindings(
-            introduction.Address, Forwards(introduction), [.. findings], report.Omitted,
-            [.. report.Verdicts.Take(VerdictsMax).Select(v => new PathVerdict(v.Service, v.Node, (PathState)v.State))])
+            introduction.Address, Forwards(introduction), [.. findings], report.Omitted, [.. verdicts])
         {
             OthersOmitted = report.OthersOmitted,
             Leads = report.Leads,

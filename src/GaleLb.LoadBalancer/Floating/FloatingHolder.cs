@@ -32,7 +32,7 @@ internal sealed class FloatingHolder(IPAddress own, Func<ImmutableArray<Floating
         get
         {
             lock (_gate)
-                return _sections.Where(section => section.Tenure is { HasPrograms: true }).Select(TimeoutOf).DefaultIfEmpty().Max();
+                return _sections.Select(s => s.Tenure is { HasPrograms: true } ? TimeoutOf(s) : TimeSpan.Zero).DefaultIfEmpty().Max();
         }
     }
 

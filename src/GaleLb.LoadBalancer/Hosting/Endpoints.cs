@@ -18,8 +18,9 @@ internal sealed record Endpoints(
     public IEnumerable<Finding> Findings => [.. Remarks, .. Finding.Each(FindingCode.ListenerFailed, [.. Node.Problems, .. Peer.Problems])];
 
     /// <summary>This replica's own TCP ports. No service may use them.</summary>
-    public ImmutableArray<ushort> ControlPorts =>
-        [.. Node.Concat(Peer).Concat(Api).Select(e => (ushort)e.Port).Distinct().Order()];
+    public ImmutableArray<ushort> ControlPorts => [.. All.Select(e => (ushort)e.Port).Distinct().Order()];
+
+    private IEnumerable<IPEndPoint> All => Node.Concat(Peer).Concat(Api);
 
     /// <exception cref="StartException">The address of this replica in the list uses the port for nodes or for the REST API.</exception>
     public static Endpoints Of(LoadBalancerOptions options, LocalInterface privateSide, IPEndPoint self)

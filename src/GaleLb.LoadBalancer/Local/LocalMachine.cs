@@ -56,17 +56,16 @@ internal sealed class LocalMachine(DataPlaneOptions options, IDataPlane dataPlan
             .Where(hop => names.Contains(network.Find(hop.Ifindex)?.Name) && !hop.Gateway.IsIPv6LinkLocal).Select(hop => hop.Gateway);
         IEnumerable<IPAddress> further =
             network.Addresses.Where(a => a.IsGlobal && !names.Contains(network.Find(a.Ifindex)?.Name)).Select(a => a.Address);
-        return new MachineView(
-            [.. options.SourceAddresses.Union(own.Except(dataPlane.HeldAddresses)).Take(AddressesMax)],
-            [.. gateways.Distinct().Take(AddressesMax)])
+        IEnumerable<IPAddress> ownAddresses = options.SourceAddresses.Union(own.Except(dataPlane.HeldAddresses)).Take(AddressesMax);
+        IEnumerable<InterfaceAddress> fixedAddresses = network.Addresses.Where(a => a.IsGlobal && !a.IsMoving);
+        IEnumerable<LocalInterface> interfaces = network.Links.Where(link => link.IsUp || names.Contains(link.Name)).GroupJoin(
+            fixedAddresses, link => link.Ifindex, a => a.Ifindex,
+            (link, all) => new LocalInterface(link.Name, [.. all.Select(a => new LocalAddress(a.Address, a.PrefixLength))]));
+        IEnumerable<IPAddress> furtherAddresses = further.Except(dataPlane.HeldAddresses).Take(AddressesMax);
+        return new MachineView([.. ownAddresses], [.. gateways.Distinct().Take(AddressesMax)])
         {
-            Further = [.. further.Except(dataPlane.HeldAddresses).Take(AddressesMax)],
-            Interfaces =
-            [
-                .. network.Links.Where(link => link.IsUp || names.Contains(link.Name)).GroupJoin(
-                    network.Addresses.Where(a => a.IsGlobal && !a.IsMoving), link => link.Ifindex, a => a.Ifindex,
-                    (link, all) => new LocalInterface(link.Name, [.. all.Select(a => new LocalAddress(a.Address, a.PrefixLength))])),
-            ],
+            Further = [.. furtherAddresses],
+            Interfaces = [.. interfaces],
         };
     }
 

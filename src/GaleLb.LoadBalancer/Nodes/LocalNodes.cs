@@ -107,20 +107,26 @@ internal sealed class LocalNodes(
     public IEnumerable<string> Warnings(ClusterState state)
     {
         IPAddress[] loopback = IPAddress.IsLoopback(self) ? [] : [IPAddress.Loopback, IPAddress.IPv6Loopback];
-        return loopback.SelectMany(state.NodesAt)
-            .Select(node => $"node '{node.Name}': {LocalNodeLimits.ExplainLoopback(node.Place!.Address, [self])}")
-            .Concat(sharing.Balancers.Where(balancer => balancer.IsKnown).SelectMany(balancer => Warnings(state, balancer)))
-            .Distinct().Take(WarningsMax);
+        IEnumerable<string> ofLoopback = loopback.SelectMany(state.NodesAt)
+            .Select(node => $"node '{node.Name}': {LocalNodeLimits.ExplainLoopback(node.Place!.Address, [self])}");
+        IEnumerable<string> ofBalancers =
+            sharing.Balancers.Where(balancer => balancer.IsKnown).SelectMany(balancer => Warnings(state, balancer));
+        return ofLoopback.Concat(ofBalancers).Distinct().Take(WarningsMax);
     }
 
     /// <summary>Warns of services with one writer whose nodes have the service address on the machines of balancers.</summary>
-    public IEnumerable<string> FindOwnStandbys(ClusterState state, IEnumerable<ServiceDefinition> services) => services
-        .Where(service => service is { Forwarding: ForwardingMode.L2, Scheduler: Scheduler.First })
-        .Where(service => GuardedAddresses().SelectMany(state.NodesAt).Any(service.Includes))
-        .Where(service => state.Nodes.Values.Where(service.Includes).Skip(1).Any())
-        .Select(service => $"service {service.Name}: clients on the machine of a node reach that node, even a standby, because with L2 "
-            + "the service address is on its loopback interface; use forwarding = \"l4\", or run the clients elsewhere")
-        .Take(WarningsMax);
+    public IEnumerable<string> FindOwnStandbys(ClusterState state, IEnumerable<ServiceDefinition> services)
+    {
+        IEnumerable<ServiceDefinition> withOneActive =
+            services.Where(service => service is { Forwarding: ForwardingMode.L2, Scheduler: Scheduler.First });
+        IEnumerable<ServiceDefinition> withLocalNode =
+            withOneActive.Where(service => GuardedAddresses().SelectMany(state.NodesAt).Any(service.Includes));
+        bool HasStandby(ServiceDefinition service) => state.Nodes.Values.Where(service.Includes).Skip(1).Any();
+        return withLocalNode.Where(HasStandby)
+            .Select(service => $"service {service.Name}: clients on the machine of a node reach that node, even a standby, because with L2 "
+                + "the service address is on its loopback interface; use forwarding = \"l4\", or run the clients elsewhere")
+            .Take(WarningsMax);
+    }
 
     /// <summary>Returns the node with which a change turns on shared machines at some balancer; null if it does not.</summary>
     public NodeRecord? FindFirstToShare(ClusterState before, ClusterState after) =>

@@ -77,13 +77,12 @@ internal sealed partial class NodeChecker
     {
         _compared ??= _nodes.Values.SelectMany(node => node.Services.Concat(node.AtSecond)).Where(other => !other.LacksSigns)
             .ToLookup(other => other.Service);
-        return
-        [
-            .. services.SelectMany(service => _compared[service.Service])
-                .Where(other => other is { State: CheckOutcome.Passed, LacksSigns: false })
-                .Where(other => other.Target.AddressFamily == address.AddressFamily && !other.Target.Address.Equals(address))
-                .Where(other => Outlives(other.Signs, former)).Select(other => other.Probe).Distinct().Take(ComparedMax),
-        ];
+        IEnumerable<CheckedService> healthy = services.SelectMany(service => _compared[service.Service])
+            .Where(other => other is { State: CheckOutcome.Passed, LacksSigns: false });
+        IEnumerable<CheckedService> comparable = healthy
+            .Where(other => other.Target.AddressFamily == address.AddressFamily && !other.Target.Address.Equals(address))
+            .Where(other => Outlives(other.Signs, former));
+        return [.. comparable.Select(other => other.Probe).Distinct().Take(ComparedMax)];
     }
 
     /// <summary>Whether a node with the given signs is known to work better than one that has stopped giving the former ones.</summary>

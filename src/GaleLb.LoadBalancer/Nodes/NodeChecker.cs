@@ -86,8 +86,9 @@ internal sealed partial class NodeChecker(
         lock (_gate)
         {
             // The new check follows the former one.
-            return _nodes.Values.Select(node => (node.Record.Name, node.Services.LastOrDefault(s => s.Service == service)?.Last))
-                .Where(found => found.Last is { Outcome: not CheckOutcome.Passed })
+            IEnumerable<(string Name, CheckResult? Last)> results =
+                _nodes.Values.Select(node => (node.Record.Name, node.Services.LastOrDefault(s => s.Service == service)?.Last));
+            return results.Where(found => found.Last is { Outcome: not CheckOutcome.Passed })
                 .Select(found => $"{found.Name}: {found.Last?.Detail}").FirstOrDefault();
         }
     }
@@ -248,20 +249,30 @@ internal sealed partial class NodeChecker(
         if (failing.Length > 0)
             _reached ??= _nodes.Values.SelectMany(n => n.Services).Where(IsReached).CountBy(s => s.Service).ToDictionary();
 
+        IEnumerable<string?> details = failing.Select(s => s.Last?.Detail).Where(detail => detail?.Length > 0).Distinct();
+        IEnumerable<LoginResult> logins =
+            counted.Where(s => s is { Logins: not null, Last: not null }).Select(s => s.Logins!.Report(s.Service, Now));
+        IEnumerable<string> passedTrials =
+            node.Services.Where(s => s is { IsTrial: true, Last.Outcome: CheckOutcome.Passed }).Select(s => s.Service);
+        IEnumerable<ulong> awaitedIndexes = counted.Where(s => s.IsAwaited).Select(s => s.AwaitedBy - 1);
+        ulong checksIndex = awaitedIndexes.Append(_checksIndex).Min();
+        IEnumerable<string> silent = failing.Where(s => s.Last is null or { Outcome: CheckOutcome.Unreached }).Select(s => s.Service);
+        IEnumerable<string> draining = failing.Where(s => s.State == CheckOutcome.Draining).Select(s => s.Service);
+        IEnumerable<string> unreached = failing.Select(s => s.Service).Where(name => _reached!.GetValueOrDefault(name) == 0);
         heartbeats.Report(new Heartbeat(
             node.Record.Name, node.Description, ServingStatus.Serving,
             [.. failing.Select(s => s.Service)],
-            string.Join("; ", failing.Select(s => s.Last?.Detail).Where(detail => detail?.Length > 0).Distinct().Take(3)))
+            string.Join("; ", details.Take(3)))
         {
             IsCheck = true,
             Second = ReportOfSecond(node),
-            Logins = [.. counted.Where(s => s is { Logins: not null, Last: not null }).Select(s => s.Logins!.Report(s.Service, Now))],
-            PassedTrials = [.. node.Services.Where(s => s is { IsTrial: true, Last.Outcome: CheckOutcome.Passed }).Select(s => s.Service)],
-            ChecksIndex = counted.Where(s => s.IsAwaited).Select(s => s.AwaitedBy - 1).Append(_checksIndex).Min(),
+            Logins = [.. logins],
+            PassedTrials = [.. passedTrials],
+            ChecksIndex = checksIndex,
             ForwardsNothing = ForwardsNothing,
-            Silent = [.. failing.Where(s => s.Last is null or { Outcome: CheckOutcome.Unreached }).Select(s => s.Service)],
-            Draining = [.. failing.Where(s => s.State == CheckOutcome.Draining).Select(s => s.Service)],
-            Unreached = [.. failing.Select(s => s.Service).Where(name => _reached!.GetValueOrDefault(name) == 0), .. InDoubt(counted)],
+            Silent = [.. silent],
+            Draining = [.. draining],
+            Unreached = [.. unreached, .. InDoubt(counted)],
         });
     }
 

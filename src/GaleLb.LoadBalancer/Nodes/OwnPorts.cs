@@ -25,8 +25,9 @@ internal sealed class OwnPorts(
     ];
 
     /// <summary>Names a service of a group that reaches such a port, if there is one. A member can come later than the node.</summary>
-    public IEnumerable<string> Warnings => _addresses.Order().SelectMany(address => state.NodesAt(address.ToAddress()))
-        .Select(Describe).Select(FindObstacle).OfType<string>().Take(1);
+    public IEnumerable<string> Warnings => NodesOnReplicas.Select(node => FindObstacle(Describe(node))).OfType<string>().Take(1);
+
+    private IEnumerable<NodeRecord> NodesOnReplicas => _addresses.Order().SelectMany(address => state.NodesAt(address.ToAddress()));
 
     /// <summary>Returns a node that has an address as a definition, also if it sends heartbeats.</summary>
     public static NodeDefinition Describe(NodeRecord node) => new(node.Name, node.Place!.Address, node.Port, node.Weight, node.Services)

@@ -35,18 +35,20 @@ internal sealed class ReportedFaults(ClusterMachine machine)
     private static ServiceDefinition? FindDirect(ClusterState state, string service) =>
         state.FindService(service)?.Definition is { Forwarding: not ForwardingMode.L4 } definition ? definition : null;
 
-    private static NodeFault[] Read(ClusterState state, HeartbeatRequest request) =>
-    [
-        .. request.Faults.Items
-            .Where(fault => fault.Kind is HostFaultKind.Unprepared or HostFaultKind.WrongAnswerAddress)
+    private static NodeFault[] Read(ClusterState state, HeartbeatRequest request)
+    {
+        IEnumerable<HostFault> relevant =
+            request.Faults.Items.Where(fault => fault.Kind is HostFaultKind.Unprepared or HostFaultKind.WrongAnswerAddress)
             // A node does not know which services list it.
-            .Where(fault => FindDirect(state, fault.Service)?.Lists(request.Node) == true)
-            .DistinctBy(fault => (fault.Service, fault.Kind))
-            .Take(PerNodeMax)
-            .Select(fault => new NodeFault(
+            .Where(fault => FindDirect(state, fault.Service)?.Lists(request.Node) == true);
+        IEnumerable<HostFault> kept = relevant.DistinctBy(fault => (fault.Service, fault.Kind)).Take(PerNodeMax);
+        return
+        [
+            .. kept.Select(fault => new NodeFault(
                 request.Node, fault.Service,
                 fault.Kind == HostFaultKind.Unprepared ? NodeFaultKind.Unprepared : NodeFaultKind.WrongAnswerAddress, Clean(fault.Detail))),
-    ];
+        ];
+    }
 
     private static string Clean(string detail) => detail.Length <= DetailMax && !detail.Any(char.IsControl)
         ? detail

@@ -26,7 +26,8 @@ internal sealed class PeerAccess(
     {
         if (Callers?.IsOutdated(context, ListenerKind.Peer) == true)
             return Refuse(context, OpenCallers.Outdated).Status;
-        if (identity.Peers.Concat(membership().Members.Select(m => m.Address)).Concat(guests()).Any(address => IsOf(address, context)))
+        IEnumerable<string> expected = identity.Peers.Concat(membership().Members.Select(m => m.Address)).Concat(guests());
+        if (expected.Any(address => IsOf(address, context)))
         {
             Callers?.Admit(context, ListenerKind.Peer);
             return Status.DefaultSuccess;

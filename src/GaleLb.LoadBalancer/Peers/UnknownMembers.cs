@@ -61,8 +61,8 @@ internal sealed class UnknownMembers(TimeProvider time)
     {
         lock (_calls)
         {
-            return [.. _calls.Where(call => !IsOld(call.At)).Select(call => call.Claim)
-                .Where(claim => claim.Called == own.Self && claim.End.IsNewerThan(own.End)).Select(claim => claim.Address)];
+            IEnumerable<MemberClaim> recent = _calls.Where(call => !IsOld(call.At)).Select(call => call.Claim);
+            return [.. recent.Where(claim => claim.Called == own.Self && claim.End.IsNewerThan(own.End)).Select(claim => claim.Address)];
         }
     }
 

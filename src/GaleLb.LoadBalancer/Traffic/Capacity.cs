@@ -79,12 +79,13 @@ internal sealed record Capacity(long Flows, long FlowsMax, ImmutableArray<PortUs
                     portsTowards(node.Index)));
             }
         }
+        IEnumerable<IGrouping<string, PortUse>> byNode =
+            uses.Where(use => use.Used > 0).GroupBy(use => use.Node.Name, StringComparer.Ordinal);
+        IEnumerable<PortUse> fullestFirst = uses.Where(use => use.Ports > 0).OrderByDescending(use => use.Share);
         return new Capacity(
-            census.Targets.Values.Sum(count => count.Open) + census.Copies, flowsMax,
-            [.. uses.Where(use => use.Ports > 0).OrderByDescending(use => use.Share)])
+            census.Targets.Values.Sum(count => count.Open) + census.Copies, flowsMax, [.. fullestFirst])
         {
-            BusiestNode = uses.Where(use => use.Used > 0).GroupBy(use => use.Node.Name, StringComparer.Ordinal)
-                .MaxBy(node => node.Sum(use => use.Used))?.Key,
+            BusiestNode = byNode.MaxBy(node => node.Sum(use => use.Used))?.Key,
         };
     }
 

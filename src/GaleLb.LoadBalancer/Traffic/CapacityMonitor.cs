@@ -39,6 +39,7 @@ internal sealed class CapacityMonitor(IDataPlane dataPlane, DataPlaneOptions opt
     public ReplicaCapacity? ToMessage()
     {
         Capacity now = _current;
+        IEnumerable<PortUse> shared = now.Ports.DistinctBy(use => use.Node.Name, StringComparer.Ordinal).Take(SharedPortsMax);
         return !options.Forwards ? null : new ReplicaCapacity
         {
             Flows = (ulong)now.Flows,
@@ -47,8 +48,7 @@ internal sealed class CapacityMonitor(IDataPlane dataPlane, DataPlaneOptions opt
             Warnings = { now.Findings.Select(finding => finding.Message) },
             SourcePorts =
             {
-                now.Ports.DistinctBy(use => use.Node.Name, StringComparer.Ordinal).Take(SharedPortsMax)
-                    .Select(use => new SourcePortUse { Node = use.Node.Name, Used = (ulong)use.Used, Ports = (ulong)use.Ports }),
+                shared.Select(use => new SourcePortUse { Node = use.Node.Name, Used = (ulong)use.Used, Ports = (ulong)use.Ports }),
             },
         };
     }

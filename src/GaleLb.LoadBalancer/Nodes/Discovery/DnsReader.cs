@@ -135,12 +135,15 @@ internal sealed class DnsReader(NodeSource source, MachineNameServers machine, T
     }
 
     /// <summary>Many servers refuse a family that a name does not have, which is no problem.</summary>
-    private string? FindProblem(Found[] all) =>
-        all.FirstOrDefault(f => f is { Failure: not null, Addresses.Length: > 0 })?.Failure
-        ?? all.GroupBy(f => f.Host).Where(host => host.All(f => f.Addresses.Length == 0))
-            .Select(host => host.Select(f => f.Failure).OfType<string>().FirstOrDefault()
-                ?? (source.Family == SourceFamily.Both ? $"{host.Key} has no address" : null))
-            .OfType<string>().FirstOrDefault();
+    private string? FindProblem(Found[] all)
+    {
+        IEnumerable<IGrouping<string, Found>> unresolved = all.GroupBy(f => f.Host).Where(host => host.All(f => f.Addresses.Length == 0));
+        static string? FirstFailure(IEnumerable<Found> host) => host.Select(f => f.Failure).OfType<string>().FirstOrDefault();
+        IEnumerable<string?> problems = unresolved.Select(host => FirstFailure(host)
+            ?? (source.Family == SourceFamily.Both ? $"{host.Key} has no address" : null));
+        return all.FirstOrDefault(f => f is { Failure: not null, Addresses.Length: > 0 })?.Failure
+            ?? problems.OfType<string>().FirstOrDefault();
+    }
 
     private IEnumerable<NodeDefinition> Nodes(Found found) =>
         found.Targets.SelectMany(_ => found.Addresses, (target, address) => source.Define(address, target.Port, target.Weight));

@@ -166,11 +166,16 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
     }
 
     /// <summary>Returns the collision with a node of another source of the same owner; null if there is none.</summary>
-    private NodeCollision? FindOverlap(ClusterState state, NodeDefinition node) => state.NodesAt(node.Address)
-        .Where(other => other.IsDefined && other.Group == group).Select(other => other.Definition!)
-        .Where(other => !source.Owns(other) && state.SourcesOf(group).Any(sibling => sibling.Owns(other)))
-        .Select(other => NodeCollision.Find(state.Services.Values.Select(s => s.Definition), [other, node with { Group = group }]))
-        .FirstOrDefault(collision => collision is not null);
+    private NodeCollision? FindOverlap(ClusterState state, NodeDefinition node)
+    {
+        IEnumerable<NodeDefinition> neighbours =
+            state.NodesAt(node.Address).Where(other => other.IsDefined && other.Group == group).Select(other => other.Definition!);
+        IEnumerable<NodeDefinition> ofOtherSources =
+            neighbours.Where(other => !source.Owns(other) && state.SourcesOf(group).Any(sibling => sibling.Owns(other)));
+        return ofOtherSources
+            .Select(other => NodeCollision.Find(state.Services.Values.Select(s => s.Definition), [other, node with { Group = group }]))
+            .FirstOrDefault(collision => collision is not null);
+    }
 
     private static string Describe(NodeCollision overlap) => overlap.Node.Port != overlap.Other.Port
         ? overlap.Message

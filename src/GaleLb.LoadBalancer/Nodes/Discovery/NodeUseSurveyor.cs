@@ -78,9 +78,10 @@ internal sealed class NodeUseSurveyor(
         (NodeUseList? List, bool IsEarlier)[] others = await Task.WhenAll(replica.Status.Membership.Members
             .Where(member => !member.Vacant && member.Id != replica.Self && !network.Directory.IsWitness(member.Id))
             .Select(member => AskAsync(member.Id, stop)));
-        return new UseSurvey(
-            [.. others.Select(other => other.List).OfType<NodeUseList>().Append(ReadHere())
-                .Select(list => list.Nodes.DistinctBy(use => use.Node).ToDictionary(use => use.Node))],
+        IEnumerable<NodeUseList> lists = others.Select(other => other.List).OfType<NodeUseList>().Append(ReadHere());
+        IEnumerable<Dictionary<string, NodeUse>> byReplica =
+            lists.Select(list => list.Nodes.DistinctBy(use => use.Node).ToDictionary(use => use.Node));
+        return new UseSurvey([.. byReplica],
             IsIncomplete: others.Any(other => other is (null, false)), HasEarlierRelease: others.Any(other => other.IsEarlier));
     }
 

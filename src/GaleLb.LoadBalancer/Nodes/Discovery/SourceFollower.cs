@@ -34,10 +34,12 @@ internal sealed class SourceFollower(
     private volatile Task[] _running = [];
 
     /// <summary>What is wrong with the sources, and which nodes have lost their source. A follower knows only about host names.</summary>
-    public IEnumerable<Finding> Findings => machine.State.OwnedSources
+    public IEnumerable<Finding> Findings =>
+        SourceFindings.Concat(Finding.Each(FindingCode.NodesOwnerless, _ownerless.Warnings(machine.State)));
+
+    private IEnumerable<Finding> SourceFindings => machine.State.OwnedSources
         .Select(owned => (owned.Source.Name, Problem: FindWarning(owned.Group, owned.Source)))
-        .Where(source => !string.IsNullOrEmpty(source.Problem)).Select(Describe)
-        .Concat(Finding.Each(FindingCode.NodesOwnerless, _ownerless.Warnings(machine.State)));
+        .Where(source => !string.IsNullOrEmpty(source.Problem)).Select(Describe);
 
     /// <summary>Each source with what is wrong with it, if this replica leads.</summary>
     public IEnumerable<(string Name, string? Problem)> Problems => _followed.Select(followed => (followed.Source.Name, followed.Problem));
