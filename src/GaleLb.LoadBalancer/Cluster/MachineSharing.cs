@@ -1,3 +1,4 @@
+using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
@@ -15,8 +16,9 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// </summary>
 /// <param name="hasKey">Whether the file sets shared_machines.</param>
 internal sealed class MachineSharing(
-    bool hasKey, ReplicaIdentity identity, ClusterMachine machine, PeerHandshake handshake, PeerDirectory peers, IDataPlane dataPlane,
-    TableReconciler tables, TimeProvider time, ILogger<MachineSharing> log) : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
+    bool hasKey, ReplicaIdentity identity, ClusterMachine machine, IReplica replica, Func<MachineView> local, PeerDirectory peers,
+    IDataPlane dataPlane, TableReconciler tables, TimeProvider time, ILogger<MachineSharing> log)
+    : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
     public const string Key = "[data_plane] shared_machines = true";
 
@@ -34,9 +36,9 @@ internal sealed class MachineSharing(
     public IEnumerable<BalancerMachine> Balancers => identity.IsWitness ? Others : Others.Prepend(Own);
 
     private BalancerMachine Own =>
-        new(identity.Endpoint.Address, handshake.LocalMachine().Own.Concat(handshake.LocalMachine().Further), IsKnown: true, _isOn);
+        new(identity.Endpoint.Address, local().Own.Concat(local().Further), IsKnown: true, _isOn);
 
-    private IEnumerable<BalancerMachine> Others => handshake.Status.Membership.Members.Where(member => member.Address != identity.Address)
+    private IEnumerable<BalancerMachine> Others => replica.Status.Membership.Members.Where(member => member.Address != identity.Address)
         .Select(member => BalancerMachine.Of(member.Address, peers.Find(member.Address)?.Introduction)).OfType<BalancerMachine>();
 
     /// <summary>Returns a node that the operator's file or command has defined at a balancer's address in the quorum.</summary>

@@ -46,7 +46,7 @@ internal sealed class AddressModule : IAsyncDisposable
     {
         (_cluster, _plane, _time) = (cluster, plane, time);
         plane.DataPlane.FollowReplicas(() => ReplicaMachines.Of(
-            cluster.Replica.Status.Membership, cluster.Replica.Self, cluster.Network.Directory, cluster.PeerHandshake.LocalMachine()));
+            cluster.Replica.Status.Membership, cluster.Replica.Self, cluster.Network.Directory, cluster.LocalMachine()));
         if (options.Failover == AddressFailover.Arp && !plane.Options.IsWitness)
         {
             System.Net.IPAddress own = cluster.Identity.Endpoint.Address;
@@ -68,7 +68,6 @@ internal sealed class AddressModule : IAsyncDisposable
             ReadAccess = () => Paths?.PublicSide?.Access,
             Floating = Floating,
         };
-        cluster.PeerHandshake.Fitness = () => FitnessCodec.Write(Fitness.Own);
         Leader = new AddressLeader(
             cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
         // The replica that leads need not be one that announces addresses.
@@ -91,7 +90,6 @@ internal sealed class AddressModule : IAsyncDisposable
             };
         }
         IDirectCopier? direct = plane.DataPlane.DirectCopier;
-        cluster.PeerHandshake.TakesDirectFlows = direct is not null;
         if (copier is not null || direct is not null)
         {
             IFlowCopier nat = copier ?? NoNatFlows.Instance;
@@ -135,7 +133,7 @@ internal sealed class AddressModule : IAsyncDisposable
             IsWitness = plane.Options.IsWitness,
             Heartbeats = Heartbeats,
             Floating = Floating,
-            MachineToken = cluster.PeerHandshake.Machine?.Token ?? 0,
+            MachineToken = cluster.OwnMachine?.Token ?? 0,
             Fitness = () => Fitness,
         };
         Heartbeats.Renewed = _holder.RunNow;
@@ -172,7 +170,7 @@ internal sealed class AddressModule : IAsyncDisposable
     [
         .. Floating.ReadFindings(),
         .. AddressFindings.OfMachine(
-            _cluster.Machine.State, _cluster.File.Started.HasSmallFlowTable, _cluster.PeerHandshake.LocalMachine()),
+            _cluster.Machine.State, _cluster.File.Started.HasSmallFlowTable, _cluster.LocalMachine()),
     ];
 
     public void Start()

@@ -25,7 +25,6 @@ internal sealed class FindingsModule : IAsyncDisposable
         Board.Add(() => UnservedAddresses.Find(cluster.Machine.State, Board.View, hasLog: !cluster.Replica.Status.DirectoryEmpty));
         _leader = new FindingLeader(
             () => Board.View, cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<FindingLeader>());
-        cluster.PeerHandshake.Findings = () => Board.Report;
         Board.Add(() => LoginFindings.Read(nodes.Observations.BlockedLogins));
         bool compares = hasFailover && !plane.Options.IsWitness;
         if (plane.DataPlane.Paths is null && !compares)

@@ -45,7 +45,7 @@ public sealed class CommandProposerTests : IAsyncDisposable
             new PeerHandshake(
                 identity, file, () => _replica.Status, machine,
                 () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
-            _ => { });
+            _ => { }, addReport: _ => { });
         _proposer = new CommandProposer(_replica, _network, new ClusterMachine(clock, State.ClusterState.StateVersionMax), _time);
         _replica.Role = RaftRole.Follower;
     }

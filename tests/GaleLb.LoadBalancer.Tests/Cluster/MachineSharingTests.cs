@@ -118,12 +118,12 @@ public sealed class MachineSharingTests : IAsyncDisposable
         Meet();
         Define();
         _side.Tables.Reconcile();
-        _side.Cluster.PeerHandshake.Own().SharedMachines.Should().BeFalse();
+        _side.Network.OwnIntroduction(to: "").SharedMachines.Should().BeFalse();
 
         _side.Tables.Release();
         _side.Tables.Reconcile();
 
-        _side.Cluster.PeerHandshake.Own().SharedMachines.Should().BeTrue();
+        _side.Network.OwnIntroduction(to: "").SharedMachines.Should().BeTrue();
     }
 
     [Fact]
@@ -153,8 +153,8 @@ public sealed class MachineSharingTests : IAsyncDisposable
     {
         _kernel.ShareMachine(wasOn);
         return new(
-            hasKey, _side.Cluster.Identity, _side.Machine, _side.Cluster.PeerHandshake, _side.Directory, _kernel, _side.Tables, _side.Time,
-            _log);
+            hasKey, _side.Cluster.Identity, _side.Machine, _side.Cluster.Replica, _side.Cluster.LocalMachine, _side.Directory, _kernel,
+            _side.Tables, _side.Time, _log);
     }
 
     private bool Follow(MachineSharing sharing)

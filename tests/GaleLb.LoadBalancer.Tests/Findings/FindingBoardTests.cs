@@ -286,12 +286,14 @@ public sealed class FindingBoardTests : IAsyncLifetime
     {
         await using NodeSide side = new();
         await using FindingsModule module = new(side.Cluster, side.Plane, side.Nodes, side.Time, NullLoggerFactory.Instance);
-        side.Cluster.PeerHandshake.Fitness = () => new();
+        ReplicaReport report = new(side.Cluster, side.Plane.DataPlane, () => new(), () => module.Board.Report, access: () => null);
+        var own = side.Cluster.PeerHandshake.Own();
         module.Board.Add(() => [Silent]);
 
         await module.Board.RunOnceAsync(CancellationToken.None);
+        report.WriteTo(own);
 
-        FindingCodec.Read(side.Cluster.PeerHandshake.Own()).Findings.Should().Equal(Silent);
+        FindingCodec.Read(own).Findings.Should().Equal(Silent);
     }
 
     private static MemberId Id(int replica) => new(0x10 + (ulong)replica);

@@ -160,7 +160,7 @@ public sealed class LinkObstaclesTests : IDisposable
         TableView table = new(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null);
         network.Start(
             SoleReplica.Id, new PeerHandshake(identity, new FileSettings(SampleOptions.Of()), () => replica.Status, machine, () => table),
-            _ => { });
+            _ => { }, addReport: _ => { });
         network.Follow(replica.Membership);
         return network;
     }

@@ -39,7 +39,7 @@ public sealed class MissedMemberTests : IAsyncDisposable
         TableView table = new(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null);
         _handshake = new PeerHandshake(Identity, file, () => _replica.Status, _machine, () => table);
         _network = new PeerNetwork(Identity, new PeerDirectory(), tls: null, _time, NullLogger<PeerNetwork>.Instance);
-        _network.Start(SoleReplica.Id, _handshake, _ => { });
+        _network.Start(SoleReplica.Id, _handshake, _ => { }, addReport: _ => { });
     }
 
     public ValueTask DisposeAsync() => _network.DisposeAsync();

@@ -39,7 +39,7 @@ public sealed class PeerLinkTests : IAsyncLifetime
             new PeerHandshake(
                 identity, new FileSettings(SampleOptions.Of()), () => replica.Status, machine,
                 () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
-            _ => { });
+            _ => { }, addReport: _ => { });
     }
 
     public async Task DisposeAsync()

@@ -36,7 +36,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
             new PeerHandshake(
                 identity, new FileSettings(SampleOptions.Of(enforce: true)), () => _replica.Status, machine,
                 () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
-            _introduced.Add);
+            _introduced.Add, addReport: _ => { });
     }
 
     public ValueTask DisposeAsync() => _network.DisposeAsync();
@@ -301,7 +301,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         await using NodeSide side = new();
         await using PeerNetwork network = new(identity, _directory, null, _time, _told) { ConnectionTimeout = TimeSpan.FromMinutes(2) };
         peer.Introduced = () => throw new RpcException(new Status(StatusCode.Unavailable, "starting"));
-        network.Start(SoleReplica.Id, side.Cluster.PeerHandshake, _ => { });
+        network.Start(SoleReplica.Id, side.Cluster.PeerHandshake, _ => { }, addReport: _ => { });
 
         await WaitsAsync(0, 100);
         await WaitsAsync(100, 200);

@@ -74,7 +74,7 @@ internal sealed class ApiHarness : IAsyncDisposable
         LoadBalancerOptions file = SampleOptions.Of();
         file = file with { PublicInterface = file.PublicInterface with { Failover = setup.Failover } };
         _cluster = new ClusterModule(
-            identity, new FileSettings(file), Machine, Replica, network, _plane, Time, NullLoggerFactory.Instance)
+            identity, new FileSettings(file), Machine, Replica, network, _plane, () => MachineView.None, Time, NullLoggerFactory.Instance)
         {
             Applied = new AppliedWait(
                 () => Replica.Membership,
@@ -107,7 +107,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             Recovery = Recovery,
         };
         _rest = new RestModule(rest, _cluster, _plane, _nodes, Time, NullLoggerFactory.Instance);
-        _cluster.Connect();
+        _cluster.Connect(new(_cluster, _plane.DataPlane, fitness: () => null, findings: () => null, access: () => null));
         if (setup.IsBootstrapped)
             Replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, _cluster.File.Cluster)).IsOk.Should().BeTrue();
     }

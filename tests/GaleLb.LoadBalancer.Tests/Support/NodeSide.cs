@@ -60,7 +60,8 @@ internal sealed class NodeSide : IAsyncDisposable
             ConnectionTimeout = Patience,
         };
         FileSettings file = new(SampleOptions.Of(checksTimeout: checksTimeout, services: services));
-        _cluster = new ClusterModule(identity, file, Machine, Engine, network, _plane, Time, NullLoggerFactory.Instance)
+        _cluster = new ClusterModule(
+            identity, file, Machine, Engine, network, _plane, () => MachineView.None, Time, NullLoggerFactory.Instance)
         {
             Applied = new AppliedWait(
                 () => Replica.Membership,
@@ -71,7 +72,7 @@ internal sealed class NodeSide : IAsyncDisposable
             _cluster, _plane, new NodeAccess(null, null, new Refusals(NullLogger<Refusals>.Instance)), new CheckSecrets("/nonexistent"),
             () => Lag, Time, new LoggerFactoryOf<LeaderLoop>(Told));
         Contact.Set(true, TimeSpan.Zero);
-        _cluster.Connect();
+        _cluster.Connect(new(_cluster, _plane.DataPlane, fitness: () => null, findings: () => null, access: () => null));
         if (founded)
             Replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, File.Cluster)).IsOk.Should().BeTrue();
     }
