@@ -1,5 +1,6 @@
 using System.Text;
 using GaleLb.Configuration.Options;
+using GaleLb.Configuration.Writing;
 
 namespace GaleLb.Configuration.Tests;
 
@@ -54,6 +55,17 @@ public sealed class PoolSectionsTests
             .Equal("first 192.0.2.0/24", "b 10.0.3.1-10.0.3.9");
         file.Warnings.Should().ContainSingle(warning => warning.Key == "pools[1].addresses[0]").Which.Detail.Should()
             .StartWith("10.0.3.1 is the address of node \"db\", so it is never assigned");
+    }
+
+    [Fact]
+    public void Export_Pools_HasOnlyTheKeysThatAreSet()
+    {
+        const string keys = "name = 'b'\naddresses = ['10.9.0.1-10.9.0.3', '2001:db8::1']\nauto_assign = false\nnamespaces = ['y', 'x']";
+
+        Read(keys).Options!.Pools.SelectMany(pool => SettingsEntries.Of(pool).Keys).Select(key => $"{key.Key} = {key.Value}").Should()
+            .Equal(
+                """addresses = ["192.0.2.0/24"]""", """addresses = ["10.9.0.1-10.9.0.3", "2001:db8::1"]""", "auto_assign = false",
+                """namespaces = ["y", "x"]""");
     }
 
     private static ConfigurationResult<LoadBalancerOptions> Read(string pool) =>
