@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.Configuration.Writing;
 using GaleLb.State.Blocks;
 using GaleLb.State.Keys;
+using GaleLb.State.Pools;
 using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Schema;
@@ -43,6 +44,7 @@ internal static class KeyReaders
         ListKind<IPAddress> list => ValueKinds.ListOf(NetworkKinds.Address, list.Expected).Boxed(),
         ListKind<IPEndPoint> list => ValueKinds.ListOf(NetworkKinds.NameServer, list.Expected, mayBeEmpty: false).Boxed(),
         ListKind<ClientPrefix> list => ValueKinds.ListOf(NetworkKinds.Clients, list.Expected).Boxed(),
+        ListKind<AddressRange> list => ValueKinds.ListOf(NetworkKinds.Range, list.Expected, mayBeEmpty: false).Boxed(),
         ListKind<ListedNode> list => ValueKinds.ListOf(ListedNodeKind.Kind, list.Expected).Boxed(),
         ListKind<CheckStep> => CheckDialogueKinds.Steps.Boxed(),
         ListKind<CheckHeader> => CheckDialogueKinds.Headers.Boxed(),
@@ -58,6 +60,8 @@ internal static class KeyReaders
         TextForm.HostName => NetworkKinds.HostName,
         TextForm.UnitName => TextKinds.UnitName,
         TextForm.ProcessName => TextKinds.ProcessName,
+        TextForm.PoolName => TextKinds.PoolName,
+        TextForm.Namespace => TextKinds.Namespace,
         TextForm.FilePath => TextKinds.FilePath,
         TextForm.SecretFile => CheckDialogueKinds.SecretFile,
         _ => CheckDialogueKinds.Text,

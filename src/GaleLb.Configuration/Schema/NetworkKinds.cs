@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Toml;
 using GaleLb.State.Blocks;
+using GaleLb.State.Pools;
 
 namespace GaleLb.Configuration.Schema;
 
@@ -33,6 +34,8 @@ internal static class NetworkKinds
         ValueKinds.ListOf(Address, "a list of IP addresses such as [\"10.0.0.2\"]");
 
     public static readonly ValueKind<IPNetwork> Network = new("a network such as \"10.0.0.0/8\" or \"2001:db8::/32\"", ReadNetwork);
+
+    public static readonly ValueKind<AddressRange> Range = new(AddressRange.Expected, ReadRange);
 
     /// <summary>A network of clients, which reach services by IPv4 or IPv6, never by mapped addresses.</summary>
     public static readonly ValueKind<ClientPrefix> Clients = new(Network.Name, ReadClients);
@@ -154,6 +157,19 @@ internal static class NetworkKinds
         IPAddress first = NetworkAddress(address, prefix);
         result = new IPNetwork(first, prefix);
         return first.Equals(address) || ValueKinds.Fail(value, path, report, $"\"{result}\"", $"has bits set beyond /{prefix}");
+    }
+
+    private static bool ReadRange(
+        TomlValue value, string path, ConfigurationReport report, [MaybeNullWhen(false)] out AddressRange result)
+    {
+        result = null;
+        if (value is not TomlString text)
+        {
+            return ValueKinds.Fail(value, path, report, AddressRange.Expected);
+        }
+
+        string? fault = AddressRange.TryParse(text.Value, out result) ? result.Check() : "is not one";
+        return fault is null || ValueKinds.Fail(value, path, report, AddressRange.Expected, fault);
     }
 
     private static bool ReadClients(

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Toml;
 using GaleLb.State.Keys;
+using GaleLb.State.Pools;
 using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Schema;
@@ -35,6 +36,12 @@ internal static class TextKinds
     public static readonly ValueKind<string> UnitName = Text(TextKind.UnitExpected, TextKind.IsUnitName);
 
     public static readonly ValueKind<string> ProcessName = Text(TextKind.ProcessExpected, TextKind.IsProcessName);
+
+    public static readonly ValueKind<string> PoolName = Text(
+        $"a name of 1 to {AddressPool.NameMax} letters, digits, '.', '_' and '-' that begins with a letter or digit",
+        name => AddressPool.CheckName(name) is null);
+
+    public static readonly ValueKind<string> Namespace = Text(AddressPool.NamespaceExpected, AddressPool.IsNamespace);
 
     public static readonly ValueKind<string> Argument = Text("text", t => !t.Contains('\0', StringComparison.Ordinal));
 

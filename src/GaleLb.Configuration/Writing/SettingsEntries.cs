@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using GaleLb.Configuration.Schema;
 using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
@@ -21,21 +22,19 @@ public static class SettingsEntries
         .. settings.Pools.Select(Of), .. settings.Floating.Select(Of),
     ];
 
-    public static FileEntry Of(AddressPool pool) => new(FileEntry.Pools, pool.Name, new KeyList()
-        .Texts(Keys.Pools.Addresses, pool.Ranges)
-        .Value(Keys.Pools.AutoAssign, pool.AutoAssign ? null : "false")
-        .Texts(Keys.Pools.Namespaces, pool.Namespaces).Keys);
+    public static FileEntry Of(AddressPool pool) => new(FileEntry.Pools, pool.Name, [.. KeyValues.Of(PoolKeys.All, pool)]);
 
-    public static FileEntry Of(NodeHealthSettings health) => new(FileEntry.Health, "", new KeyList(withDefaults: true)
-        .Number(Keys.NodeHealth.ChecksBeforeRouting, health.ChecksBeforeRouting)
-        .Duration(Keys.NodeHealth.ChecksTimeout, health.ChecksTimeoutMs)
-        .Number(Keys.NodeHealth.BlackListAfterFails, health.BlackListAfterFails)
-        .Duration(Keys.NodeHealth.BlackListExpiry, health.BlackListExpiryMs)
-        .Number(Keys.NodeHealth.MinRoutable, health.MinRoutable)
-        .Value(Keys.NodeHealth.MaxEjectShare, (health.MaxEjectSharePermille / 1000m).ToString("0.0##", CultureInfo.InvariantCulture))
-        .Duration(Keys.NodeHealth.FlowGrace, health.FlowGraceMs)
-        .Duration(Keys.NodeHealth.ForgetAfter, health.ForgetAfterMs)
-        .Keys);
+    public static FileEntry Of(NodeHealthSettings health) => new(FileEntry.Health, "",
+    [
+        Number(Keys.NodeHealth.ChecksBeforeRouting, health.ChecksBeforeRouting),
+        Duration(Keys.NodeHealth.ChecksTimeout, health.ChecksTimeoutMs),
+        Number(Keys.NodeHealth.BlackListAfterFails, health.BlackListAfterFails),
+        Duration(Keys.NodeHealth.BlackListExpiry, health.BlackListExpiryMs),
+        Number(Keys.NodeHealth.MinRoutable, health.MinRoutable),
+        new(Keys.NodeHealth.MaxEjectShare.Name, (health.MaxEjectSharePermille / 1000m).ToString("0.0##", CultureInfo.InvariantCulture)),
+        Duration(Keys.NodeHealth.FlowGrace, health.FlowGraceMs),
+        Duration(Keys.NodeHealth.ForgetAfter, health.ForgetAfterMs),
+    ]);
 
     public static FileEntry Of(State.Addresses.FloatingDefinition floating) =>
         new(FileEntry.Floating, floating.Name, [.. KeyValues.Of(FloatingKeys.All, floating)]);
@@ -48,4 +47,9 @@ public static class SettingsEntries
 
     public static FileEntry Of(NodeSource source) =>
         new(FileEntry.Nodes, source.Name, [.. KeyValues.Of(NodeKeys.Source, source), .. KeyValues.Of(NodeKeys.Parameters, source)]);
+
+    private static Setting Number(ConfigurationKey key, long value) => new(key.Name, value.ToString(CultureInfo.InvariantCulture));
+
+    private static Setting Duration(ConfigurationKey key, long ms) =>
+        new(key.Name, TomlLine.Text(DurationText.Format(TimeSpan.FromMilliseconds(ms))));
 }

@@ -12,8 +12,6 @@ namespace GaleLb.State.Formats;
 /// <summary>Encodes pools and claims, and the end of a snapshot of format version 3.</summary>
 internal static class PoolFormat
 {
-    private static readonly KeyTable<AddressPool> Fields = CreateFields();
-
     /// <summary>Whether the snapshot of a state needs this part.</summary>
     public static bool IsNeeded(ClusterState state) =>
         state.Pools is not { Defined.IsEmpty: true, Assigned.IsEmpty: true, Freed.IsEmpty: true }
@@ -28,10 +26,10 @@ internal static class PoolFormat
         string name = codec.Text(codec.IsTagged && NeedsTags(value) ? "" : value?.Name);
         if (name.Length > 0 || !codec.IsTagged)
             return new(name, codec.List(value?.Ranges, AddressPool.RangesMax, 11, Range));
-        AddressPool pool = codec.Tagged(Fields, value);
+        AddressPool pool = codec.Tagged(PoolKeys.All, value);
         return NeedsTags(pool) ? pool : throw codec.Bad(TextCode.RedundantFlags);
 
-        static bool NeedsTags(AddressPool? pool) => pool is { IsReserved: true } or { Name: "" };
+        static bool NeedsTags(AddressPool? pool) => pool is { StateVersionMin: >= StateVersions.ReservedPools } or { Name: "" };
     }
 
     public static ChangeClaims Claims(this scoped ref FieldCodec codec, ChangeClaims? value) => new(
@@ -58,24 +56,6 @@ internal static class PoolFormat
         return codec.IsWriting || FindFault(state) is not { } fault ? state : throw codec.Bad(fault);
     }
 
-    private static KeyTable<AddressPool> CreateFields()
-    {
-        ListKind<AddressRange> ranges = new(new(Range), AddressPool.RangesMax);
-        ListKind<string> namespaces = new(KeyKinds.Text, AddressPool.NamespacesMax);
-        KeyTable<AddressPool> fields = new KeyTable<AddressPool>(new("", []))
-            .Field(tag: 1, KeyKinds.Text, p => p.Name, (p, v) => p with { Name = v })
-            .Field(tag: 2, ranges, p => p.Ranges, (p, v) => p with { Ranges = v });
-        fields.Add<bool>(new(tag: 3, "auto_assign", KeyKinds.Flag, p => p.AutoAssign, (p, v) => p with { AutoAssign = v })
-        {
-            Since = StateVersions.ReservedPools,
-        });
-        fields.Add<ImmutableArray<string>>(new(tag: 4, "namespaces", namespaces, p => p.Namespaces, (p, v) => p with { Namespaces = v })
-        {
-            Since = StateVersions.ReservedPools,
-        });
-        return fields;
-    }
-
     private static string? FindFault(ClusterState state)
     {
         HashSet<(string, string, bool)> keys = [];
@@ -90,7 +70,7 @@ internal static class PoolFormat
         return IsNeeded(state) ? AddressPool.Check(state.Pools.Defined)?.Message : "format version 3 without a need for it";
     }
 
-    private static AddressRange Range(scoped ref FieldCodec codec, AddressRange? value) =>
+    public static AddressRange Range(scoped ref FieldCodec codec, AddressRange? value) =>
         new(Key(ref codec, value?.Low), Key(ref codec, value?.High), codec.Bool(value?.IsPrefix));
 
     private static PoolAssignment Assignment(scoped ref FieldCodec codec, PoolAssignment? value) =>

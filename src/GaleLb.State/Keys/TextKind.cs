@@ -22,6 +22,10 @@ public enum TextForm
     SecretFile,
     UnitName,
     ProcessName,
+    PoolName,
+
+    /// <summary>The name of a namespace of Kubernetes.</summary>
+    Namespace,
 }
 
 public sealed class TextKind(TextForm form) : KeyKind<string>(static (scoped ref codec, text) => codec.Text(text))

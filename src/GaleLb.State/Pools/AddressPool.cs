@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.State.Pools;
 
-/// <summary>Addresses that groups can claim for their services.</summary>
+/// <summary>Addresses that groups can claim for their services. <see cref="PoolKeys"/> describes the keys.</summary>
 public sealed record AddressPool(string Name, ImmutableArray<AddressRange> Ranges) : Settings.INamedSection
 {
     public const int PoolsMax = 64;
@@ -18,9 +19,7 @@ public sealed record AddressPool(string Name, ImmutableArray<AddressRange> Range
     /// <summary>The only namespaces whose claims get new addresses; empty for all.</summary>
     public ImmutableArray<string> Namespaces { get; init; } = [];
 
-    public bool IsReserved => !AutoAssign || !Namespaces.IsEmpty;
-
-    public uint StateVersionMin => IsReserved ? StateVersions.ReservedPools : StateVersions.Pools;
+    public uint StateVersionMin => Math.Max(StateVersions.Pools, PoolKeys.All.StateVersionMinOf(this));
 
     /// <summary>Whether Kubernetes allows this name for a namespace.</summary>
     public static bool IsNamespace(string name) =>
@@ -86,9 +85,7 @@ public sealed record AddressPool(string Name, ImmutableArray<AddressRange> Range
     /// <summary>Returns the number of addresses of one family.</summary>
     public UInt128 Count(bool v6) => Ranges.Where(range => range.Low.V6 == v6).Aggregate(UInt128.Zero, (sum, range) => sum + range.Size);
 
-    public bool Equals(AddressPool? other) =>
-        (Name, AutoAssign) == (other?.Name, other?.AutoAssign)
-        && Ranges.SequenceEqual(other!.Ranges) && Namespaces.SequenceEqual(other.Namespaces);
+    public bool Equals(AddressPool? other) => PoolKeys.All.AreSame(this, other);
 
     public override int GetHashCode() => HashCode.Combine(Name, Ranges.Length);
 }

@@ -45,13 +45,7 @@ public static class SettingsDigest
         foreach (Addresses.FloatingDefinition floating in settings.Floating)
             AddAll($"floating.{floating.Name}.", FloatingKeys.All.DigestOf(floating));
         foreach (AddressPool pool in settings.Pools)
-        {
-            Add($"pools.{pool.Name}.addresses", string.Join(',', pool.Ranges));
-            if (!pool.AutoAssign)
-                Add($"pools.{pool.Name}.auto_assign", "false");
-            if (!pool.Namespaces.IsEmpty)
-                Add($"pools.{pool.Name}.namespaces", string.Join(',', pool.Namespaces));
-        }
+            AddAll($"pools.{pool.Name}.", PoolKeys.All.DigestOf(pool));
 
         list.Sort((a, b) => string.CompareOrdinal(a.Key, b.Key));
         return [.. list];
