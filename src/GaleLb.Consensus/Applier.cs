@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using GaleLb.Consensus.Bootstrapping;
 using GaleLb.Consensus.Log;
 using GaleLb.State.Log;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using GaleLb.Configuration.Schema;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Keys;
 using GaleLb.State.Nodes;

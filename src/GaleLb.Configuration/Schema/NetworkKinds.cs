@@ -154,9 +154,9 @@ internal static class NetworkKinds
             return ValueKinds.Fail(value, path, report, Network.Name, "is not a network");
         }
 
-        IPAddress first = NetworkAddress(address, prefix);
-        result = new IPNetwork(first, prefix);
-        return first.Equals(address) || ValueKinds.Fail(value, path, report, $"\"{result}\"", $"has bits set beyond /{prefix}");
+        result = new IPNetwork(address, prefix);
+        return result.BaseAddress.Equals(address)
+            || ValueKinds.Fail(value, path, report, $"\"{result}\"", $"has bits set beyond /{prefix}");
     }
 
     private static bool ReadRange(
@@ -186,18 +186,6 @@ internal static class NetworkKinds
             || ValueKinds.Fail(
                 value, path, report, $"\"{network.BaseAddress.MapToIPv4()}/{network.PrefixLength - 96}\"",
                 "is an IPv4 network in IPv6 form");
-    }
-
-    private static IPAddress NetworkAddress(IPAddress address, int prefix)
-    {
-        byte[] bytes = address.GetAddressBytes();
-        for (int i = 0; i < bytes.Length; i++)
-        {
-            int kept = Math.Clamp(prefix - (i * 8), 0, 8);
-            bytes[i] &= (byte)(0xFF << (8 - kept));
-        }
-
-        return new IPAddress(bytes);
     }
 
     private static bool ReadReplica(

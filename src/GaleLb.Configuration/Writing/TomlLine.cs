@@ -26,8 +26,6 @@ public static class TomlLine
 
     public static string List(IEnumerable<string> values) => $"[{string.Join(", ", values.Select(Text))}]";
 
-    public static string Addresses(IEnumerable<IPAddress> addresses) => List(addresses.Select(address => address.ToString()));
-
     /// <summary>The addresses of replicas with a port.</summary>
     public static string Endpoints(IEnumerable<IPAddress> addresses, ushort port) =>
         $"[{string.Join(", ", addresses.Select(address => $"{{ ip = \"{address}\", port = {port} }}"))}]";

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Netlink;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using GaleLb.DataPlane.Native;
+using static GaleLb.DataPlane.Netlink.NetlinkAttributes;
 
 namespace GaleLb.DataPlane.Netlink;
 
@@ -25,17 +26,5 @@ internal sealed record BpfFilter(uint Priority, string Name)
             },
             $"list the filters of interface {hook.Ifindex}");
         return filters;
-    }
-
-    private static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> bytes, int type)
-    {
-        NetlinkAttributes attributes = new(bytes);
-        while (attributes.MoveNext())
-        {
-            if (attributes.Type == type)
-                return attributes.Value;
-        }
-
-        return [];
     }
 }

@@ -9,8 +9,6 @@ internal sealed class FileOnDisk(string path, LoadBalancerOptions started)
 {
     private (DateTime, long)? _stamp;
 
-    public string Path => path;
-
     /// <summary>The last valid content.</summary>
     public LoadBalancerOptions Options { get; private set; } = started;
 

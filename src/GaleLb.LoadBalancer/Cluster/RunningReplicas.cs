@@ -1,7 +1,6 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
 

@@ -2,7 +2,6 @@ using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
 

@@ -6,7 +6,6 @@ using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Rules;
 

@@ -1,5 +1,4 @@
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Log;
 

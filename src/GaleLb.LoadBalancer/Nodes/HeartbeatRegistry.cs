@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Consensus;
-using GaleLb.Consensus.Wire;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;

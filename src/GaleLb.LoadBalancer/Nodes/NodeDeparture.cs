@@ -1,8 +1,6 @@
-using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.Rpc.V1;
 using GaleLb.State;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.Rpc.Server;
 using GaleLb.State.Log;
 using Grpc.Core;
 

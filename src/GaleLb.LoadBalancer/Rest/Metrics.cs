@@ -13,7 +13,6 @@ using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.LoadBalancer.Traffic;
-using GaleLb.Rpc.Security;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;

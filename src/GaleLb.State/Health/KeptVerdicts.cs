@@ -1,4 +1,3 @@
-using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
-using GaleLb.State.Services;
 
 namespace GaleLb.State.Scheduling;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Formats;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Rules;
 using GaleLb.State.Settings;

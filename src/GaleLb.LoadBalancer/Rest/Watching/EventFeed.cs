@@ -1,5 +1,4 @@
 using GaleLb.Api;
-using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Events;
