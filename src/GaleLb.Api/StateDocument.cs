@@ -34,6 +34,8 @@ public sealed record StateDocument
     public IReadOnlyList<ServiceStateDocument> Services { get; set; } = [];
     public IReadOnlyList<NodeStateDocument> Nodes { get; set; } = [];
     public IReadOnlyList<RetiredPlaceDocument> RetiredPlaces { get; set; } = [];
+
+    /// <summary>The removed nodes whose connections last.</summary>
     public IReadOnlyList<LingeringPlaceDocument> LingeringPlaces { get; set; } = [];
     public IReadOnlyList<BanStateDocument> Blacklist { get; set; } = [];
     public IReadOnlyList<BlockStateDocument> Blocks { get; set; } = [];

@@ -8,7 +8,7 @@ public sealed partial class LifecycleDocumentTests
     [Fact]
     public void Table_EveryRow_NamesATestThatExists()
     {
-        // The document has two kinds of rows: | from | what happens | to | fails | `test` | and | what | outcome | `test` |
+        // A row is: | from | what happens | to | failures | `test` |
         string[][] rows = [.. File.ReadAllLines(Path.Combine(Repository.Root, "docs", "internals", "node-transitions.md"))
             .Where(l => l.StartsWith('|')).Select(l => l.Trim('|').Split('|', StringSplitOptions.TrimEntries))];
         string[] named = [.. rows.Where(c => c[^1] is not "Test" && !c[^1].StartsWith("--", StringComparison.Ordinal))
