@@ -32,9 +32,10 @@ internal sealed class PendingChanges(
 
     /// <summary>Returns the services of a request that could still keep their former check, as they were after its entry.</summary>
     /// <param name="command">Null for a file.</param>
-    public ChangedServices Of(Command? command, LogIndex index)
+    /// <param name="preview">The state after a dry run.</param>
+    public ChangedServices Of(Command? command, LogIndex index, ClusterState? preview = null)
     {
-        ClusterState state = machine.History.Find(index) ?? machine.State;
+        ClusterState state = preview ?? machine.History.Find(index) ?? machine.State;
         return new ChangedServices(state, [.. state.Services.Values.Where(s => s.Pending?.Former is not null && IsMeant(s))]);
 
         bool IsMeant(ServiceRecord service) => command switch
@@ -62,6 +63,13 @@ internal sealed class PendingChanges(
         Batch forced = new([.. StillPending(changed, machine.State).Select(s => new RetryCheck(s.Name, s.CheckChange, Force: true))]);
         return forced.Commands.IsEmpty ? null : (await SubmitAsync(new CommandEnvelope(forced) { Origin = origin })).Answer?.Index;
     }
+
+    /// <summary>Says what <see cref="ForceAsync"/> does. The request's own entry may change nothing.</summary>
+    public string[] DescribeForcing(ChangedServices changed) =>
+    [
+        .. changed.Services.Select(service => $"service {service.Name} switches to its new check and port, "
+            + (service.HasFailedChange ? $"which no node passes, so its clients may fail{FailureOf(service)}" : "even if no node passes")),
+    ];
 
     /// <summary>Withdraws the changes that no node passes. Returns why the request fails; null if all are in effect.</summary>
     /// <param name="member">The replica whose file has the changes, or none.</param>

@@ -65,7 +65,7 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
         Changes = before is null || after is null ? null : DescribeChanges(before, after),
         Notes = before is null || after is null || ReferenceEquals(before, after)
             ? []
-            : [.. ChangeOutcome.Describe(before, after, isDryRun), .. DescribeSharing(before, after)],
+            : [.. ChangeOutcome.Describe(before, after, isDryRun), .. DescribeSharing(before, after), .. DescribeStaged(before, after)],
         Warnings = after is null ? Warnings :
         [
             .. Warnings, .. parts.LocalNodes.FindOwnStandbys(after, view(after).Services),
@@ -88,6 +88,11 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
         Keys = [.. change.Keys.Select(key => new KeyChangeDocument { Key = key.Key, From = key.Ours, To = key.Theirs })],
         Summary = change.ToString(),
     };
+
+    private static string[] DescribeStaged(ClusterState before, ClusterState after) =>
+        before.Staged is { } staged && after.Staged is null && !staged.Settings.IsSameAs(after.Baseline)
+            ? [$"this withdraws the file that was staged at index {staged.Index}"]
+            : [];
 
     private string[] DescribeSharing(ClusterState before, ClusterState after)
     {

@@ -77,7 +77,7 @@ internal sealed class CommandRunner(
         if (options.RequiresChecks && states.State.StateVersion < State.StateVersions.HeldChanges)
             return Problem.TooNew(RequestOptions.RequireChecks);
         if (options.DryRun)
-            return await PreviewAsync(envelope, report, aborted);
+            return await PreviewAsync(envelope, options, report, aborted);
         TimeSpan limit = WriteTimeout + (WriteTimePerMiB * ((request.ContentLength ?? 0) >> 20));
         return await SubmitAsync(envelope, options, report, limit, aborted);
     }
@@ -197,7 +197,7 @@ internal sealed class CommandRunner(
             return Problem.NoLeader(result.Failure + (result.Unknown ? ". To be sure, repeat it with the same Idempotency-Key." : "."));
         if (!answer.IsOk)
             return Refused(answer, envelope.Command);
-        bool mayChangeChecks = envelope.Command is ReplaceService or DefineNode or ChangeGroup or ApplySettings;
+        bool mayChangeChecks = MayChangeChecks(envelope.Command);
         // The report compares the states before and after the entry. It says so if they are missing.
         if ((report is not null || mayChangeChecks) && states.State.AppliedIndex < answer.Index)
             await ReadBarrier.PassAsync(replica, time, aborted);
@@ -206,13 +206,21 @@ internal sealed class CommandRunner(
             return await RespondAsync(answer, "committed", options, aborted, changes);
 
         ChangedServices changed = pending.Of(envelope.Command, answer.Index);
-        LogIndex? forcedAt = options.Overrides.HasFlag(Overrides.SkipChecks) ? await pending.ForceAsync(changed, options.Origin) : null;
+        string[] forcing = options.Overrides.HasFlag(Overrides.SkipChecks) ? pending.DescribeForcing(changed) : [];
+        LogIndex? forcedAt = forcing.Length > 0 ? await pending.ForceAsync(changed, options.Origin) : null;
+        if (forcedAt is not null)
+            changes = WithNotes(changes, forcing);
         if (options.RequiresChecks && await RequireChecksAsync(changed, answer.Index, options) is { } failure)
             return failure;
         if (options.Wait is null)
             await pending.AwaitAsync(changed, pending.UsualTimeout - time.GetElapsedTime(started), aborted);
         return await RespondAsync(answer, "committed", options, aborted, changes, changed, forcedAt);
     }
+
+    private static bool MayChangeChecks(Command command) => command is ReplaceService or DefineNode or ChangeGroup or ApplySettings;
+
+    private static ChangesDocument? WithNotes(ChangesDocument? report, string[] notes) =>
+        notes.Length == 0 ? report : (report ?? new() { Changes = [] }) with { Notes = [.. report?.Notes ?? [], .. notes] };
 
     /// <summary>Returns null if the change has passed. It is withdrawn even if its caller has left.</summary>
     private async Task<Problem?> RequireChecksAsync(ChangedServices changed, LogIndex index, RequestOptions options)
@@ -225,7 +233,8 @@ internal sealed class CommandRunner(
     }
 
     /// <summary>Evaluates the request against the current state without changing it.</summary>
-    private async Task<IResult> PreviewAsync(CommandEnvelope envelope, ChangeReport? report, CancellationToken aborted)
+    private async Task<IResult> PreviewAsync(
+        CommandEnvelope envelope, RequestOptions options, ChangeReport? report, CancellationToken aborted)
     {
         if (!await ReadBarrier.PassAsync(replica, time, aborted))
         {
@@ -236,15 +245,19 @@ internal sealed class CommandRunner(
         State.ClusterState state = states.State;
         CommandPreview preview = CommandPreview.Of(state, envelope);
         ChangeReport? endings = envelope.Command is NodeCommand or ServiceCommand ? Endings : null;
+        string[] forcing = options.Overrides.HasFlag(Overrides.SkipChecks) && MayChangeChecks(envelope.Command)
+            ? pending.DescribeForcing(pending.Of(envelope.Command, preview.Answer.Index, preview.After))
+            : [];
         return preview.Answer.IsOk
             ? Results.Json(
                 states.Describe(state, new DryRunDocument
                 {
                     DryRun = true,
                     Outcome = "would_commit",
-                    Detail = Text(preview.Answer),
+                    Detail = forcing.Length > 0 ? null : Text(preview.Answer),
                     Services = [.. preview.Impacts.Select(Describe)],
-                    Report = report?.OfDryRun(preview.Answer, state, preview.After) ?? endings?.OfEnding(state, preview.After),
+                    Report = WithNotes(
+                        report?.OfDryRun(preview.Answer, state, preview.After) ?? endings?.OfEnding(state, preview.After), forcing),
                 }),
                 RestJson.Answers.DryRunDocument)
             : Refused(preview.Answer, envelope.Command);

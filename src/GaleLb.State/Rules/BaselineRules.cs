@@ -36,7 +36,10 @@ internal static class BaselineRules
             return refusal;
         if (changes || command is ReloadSettings)
             KeepFiles(t, command, old);
-        return changes ? t.Ok() : t.Ok(TextCode.NothingToChange);
+        if (changes)
+            return t.Ok();
+        bool unstages = t.Overrides.HasFlag(Overrides.Unstage) && t.State.StateVersion >= StateVersions.SingleOverrides;
+        return unstages && t.State.Staged is not null ? ClusterRules.Apply(t, new UnstageSettings()) : t.Ok(TextCode.NothingToChange);
     });
 
     private static DefinitionChange FindChange(ClusterState state, BaselineChange command)

@@ -10,10 +10,7 @@ namespace GaleLb.State.Rules;
 internal static class HeldChangeRules
 {
     /// <summary>Whether the changes of this entry can be held.</summary>
-    /// <remarks>
-    /// With <see cref="Overrides.SkipChecks"/> they can, and a <see cref="RetryCheck"/> follows. Otherwise a node with a new port would
-    /// leave its rings, which needs the other overrides too.
-    /// </remarks>
+    /// <remarks>With only <see cref="Overrides.SkipChecks"/> they can, and a forced <see cref="RetryCheck"/> follows.</remarks>
     public static bool AreInForce(Transition t) => t.State.StateVersion >= StateVersions.HeldChanges && t.Overrides != Overrides.Force;
 
     /// <summary>Adds the check that the service has used so far, if that is known and fits its new definition.</summary>

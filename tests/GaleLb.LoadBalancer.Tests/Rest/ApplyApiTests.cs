@@ -227,6 +227,23 @@ public sealed class ApplyApiTests : IAsyncLifetime
             .Being(200).Json.GetProperty("report").GetProperty("ending").GetRawText();
     }
 
+    [Theory]
+    [InlineData(9, "unstage", true)]
+    [InlineData(9, "force", true)]
+    [InlineData(9, "ignore_guards", false)]
+    [InlineData(8, "force", false)]
+    public async Task Put_ThePresentFileWhileAnotherIsStaged_WithdrawsThatOnRequest(uint version, string parameter, bool withdraws)
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        api.Replica.Apply(new RaiseStateVersion(version));
+        (await api.SendAsync("PUT", "config", Web + Node)).Being(200);
+        api.Replica.Apply(new StageSettings(api.State.Baseline with { Nodes = [] })).IsOk.Should().BeTrue();
+
+        string report = (await api.SendAsync("PUT", $"config?{parameter}=true", Web + Node)).Being(200)["report"];
+
+        (api.State.Staged is null, report.Contains("withdraws the file", StringComparison.Ordinal)).Should().Be((withdraws, withdraws));
+    }
+
     [Fact]
     public async Task Weight_OfACommand_IsShownUntilTheFileReplacesIt()
     {

@@ -35,7 +35,10 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
         (await _api.GetAsync("services/web")).Json.GetProperty("change_held").GetBoolean().Should().BeTrue();
 
         (await PutAsync($"{path}?ignore_guards=true&end_connections=true", 81)).Should().Contain("pending");
-        (await PutAsync($"{path}?{parameter}=true", 81)).Should().StartWith("200").And.NotContain("pending");
+        const string warned = "200 *service web switches to its new check and port, which no node passes*";
+        (await PutAsync($"{path}?dry_run=true", 81)).Should().Contain("nothing to change").And.NotMatch(warned);
+        (await PutAsync($"{path}?{parameter}=true&dry_run=true", 81)).Should().Match(warned).And.NotContain("nothing to change");
+        (await PutAsync($"{path}?{parameter}=true", 81)).Should().Match(warned).And.NotContain("pending");
         _api.Replica.Apply(new ServiceChecked("web", Web.CheckChange, []));
         (Web.Pending, _api.State.Nodes["w"].ForwardedPort).Should().Be((null, 81));
     }
