@@ -34,7 +34,7 @@ internal static class ProgramCommandLine
         if (parsed.Errors.Count == 0 || parsed.Action is not (null or ParseErrorAction))
             return false;
         foreach (string message in parsed.Errors.Select(e => e.Message).Distinct(StringComparer.Ordinal))
-            report($"{command.Split(' ')[0]}: {message}");
+            report($"{command.Split(' ')[0]}: {message.Replace("\n\t", " ", StringComparison.Ordinal)}");
         report($"Try: {command} --help");
         return true;
     }

@@ -44,7 +44,8 @@ internal static class Galectl
         {
             // Print received data before the error message.
             int code = await FlushAsync(environment, failed);
-            WriteError(environment, LocalRead.Reword(e.Message, parsed.CommandResult.Command));
+            Command command = parsed.CommandResult.Command;
+            WriteError(environment, WriteOptions.Reword(LocalRead.Reword(e.Message, command), command));
             return code;
         }
         catch (OperationCanceledException)

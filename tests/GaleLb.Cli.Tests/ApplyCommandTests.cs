@@ -63,6 +63,8 @@ public sealed class ApplyCommandTests : IDisposable
     [InlineData("-f -", "\n", "*standard input: it is empty*")]
     [InlineData("--prune", Text, "*expected one file*")]
     [InlineData("other -f -", Text, "*expected one file*")]
+    [InlineData("-f - --dry-run=client", Text, "*client*no value after an option such as --dry-run*")]
+    [InlineData("-f - --require-checks --skip-checks", Text, "*contradicts*")]
     [InlineData("-f - -f other", Text, "*expects a single argument*")]
     [InlineData("-f - --group a --unstage", Text, "*not for --group*")]
     public async Task Apply_TheStandardInput_IsSentUnlessSomethingIsWrong(string options, string input, string error)

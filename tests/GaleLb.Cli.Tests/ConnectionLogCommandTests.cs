@@ -24,6 +24,19 @@ public sealed class ConnectionLogCommandTests
         run.Error.Should().ContainAll("older records that match too: 4", "lb-1 has lost records: 9");
     }
 
+    [Theory]
+    [InlineData("", "1 on the answering replica*replicas\n")]
+    [InlineData(""" "truncated":true,"note":"none of L3", """, "at least 1 (see --limit) *\nnone of L3\n")]
+    public async Task Connections_OpenOnes_AreATableThatSaysWhatItLacks(string fields, string remarks)
+    {
+        GalectlRun run = await GalectlRun.WithAnswerAsync("connections --open", "GET connections?state=open", $$"""
+            { {{fields}} "count":1,"connections":[{"client":"C","service_name":"web","node":"N","source":"S","state":"fin","age_ms":1500}]}
+            """);
+
+        run.Lines[1].Should().StartWith("C web N S fin 1.5s 0");
+        run.Error.Should().Match(remarks);
+    }
+
     [Fact]
     public async Task Connections_NoRecords_SaysWhy()
     {

@@ -12,7 +12,7 @@ public sealed class SpellingsTests
     [InlineData("node remove a", "nodes remove a", "node delete a", "delete node a", "nodes rm a")]
     [InlineData("node weight a 5 --force", "nodes weight a 5 --force", "nodes weight --force a 5")]
     [InlineData("services", "service", "services list", "service list", "get svc")]
-    [InlineData("services show web", "service show web", "get service web", "describe svc web")]
+    [InlineData("services show web", "service show web", "get service web", "describe svc web", "get svc/web", "service web")]
     [InlineData("services show web --local", "service show --local web")]
     [InlineData("services add web --port 80", "service add web --port 80", "create service web --port 80")]
     [InlineData("groups show shop", "group show shop", "get group shop")]

@@ -25,6 +25,7 @@ namespace GaleLb.Cli.Api;
 [JsonSerializable(typeof(RingDocument))]
 [JsonSerializable(typeof(EventsDocument))]
 [JsonSerializable(typeof(ServiceNodesDocument))]
+[JsonSerializable(typeof(ConnectionsDocument))]
 [JsonSerializable(typeof(TopConnectionsDocument))]
 [JsonSerializable(typeof(ConnectionLogDocument))]
 [JsonSerializable(typeof(EndedConnectionsDocument))]

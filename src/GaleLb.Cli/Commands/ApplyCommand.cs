@@ -20,7 +20,7 @@ internal static class ApplyCommand
     [
         (Overrides.IgnoreGuards, "Allow fewer nodes than min_routable, and the loss of a service's last node"),
         (Overrides.SkipChecks, "Use a changed check or port even if no node passes it"),
-        (Overrides.EndConnections, "End the connections of removed and moved nodes at once"),
+        (Overrides.EndConnections, "End the connections of nodes that this change removes or moves; later, use disconnect"),
         (Overrides.Unstage, "Withdraw a staged file"),
     ];
 
@@ -42,10 +42,13 @@ internal static class ApplyCommand
             file, named, group,
         };
         Array.ForEach(flags, command.Options.Add);
-        WriteOptions write = new(globals.Environment) { ForceHelp = $"All of {string.Join(", ", parts.Select(part => part.Name))}" };
+        WriteOptions write = new(globals.Environment);
         write.AddTo(command);
+        WriteOptions.DescribeForce(command, $"All of {string.Join(", ", parts.Select(part => part.Name))}");
         return globals.Handle(command, async (call, parsed, cancellation) =>
         {
+            if (parsed.GetValue(require) && parsed.GetValue<bool>(Overrides.SkipChecks.Option()))
+                throw new UsageException("--require-checks contradicts --skip-checks; expected only one of the two");
             string resource = parsed.GetValue(group) switch
             {
                 null => "config",
@@ -60,7 +63,9 @@ internal static class ApplyCommand
                 (null, "-") => ("standard input", ReadInput(globals.Environment)),
                 ({ } given, null) => (given, Read(given)),
                 (null, { } given) => (given, Read(given)),
-                _ => throw new UsageException("expected one file, as in: galectl apply -f lb.toml"),
+                (null, null) => throw new UsageException("expected one file: FILE before the options, or -f FILE"),
+                (var extra, _) => throw new UsageException(
+                    $"\"{extra}\" is no option of apply; expected one file, and no value after an option such as --dry-run"),
             };
             string query = QueryText.Of([.. flags.Select(one => (one.Name[2..].Replace('-', '_'), parsed.GetValue(one) ? "true" : null))]);
             ApiRequest request = new(HttpMethod.Put, resource + query)
@@ -77,12 +82,6 @@ internal static class ApplyCommand
             catch (ApiException e) when (e.Problem?.Detail is { } errors && errors.StartsWith(BodyName, StringComparison.Ordinal))
             {
                 throw new UsageException(string.Join('\n', errors.Split('\n').Select(error => Name(error, path))));
-            }
-            catch (ApiException e) when (e.Problem is { Field: "force", Detail: { } refusal })
-            {
-                foreach (Overrides one in OverrideNames.Parts.Append(Overrides.Force))
-                    refusal = refusal.Replace($"set {one.Parameter()}", $"use {one.Option()}", StringComparison.Ordinal);
-                throw new ApiException($"{e.Problem.Title}: {refusal}");
             }
         });
     }
@@ -110,6 +109,6 @@ internal static class ApplyCommand
     /// <summary>The replica checks the content: it knows the keys that the file leaves out.</summary>
     private static byte[] Read(string path) =>
         ConfigurationFile.LoadApplied(path, out byte[] content) is { } unreadable
-            ? throw new UsageException(unreadable.ToString())
+            ? throw new UsageException(unreadable.ToString().Replace(" (--config FILE)", "", StringComparison.Ordinal))
             : content;
 }

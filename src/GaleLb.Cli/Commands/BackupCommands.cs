@@ -54,8 +54,7 @@ internal static class BackupCommands
                 ContentType = Backup.MediaType,
             },
             isAboutMembers: true);
-        command.Options.Single(option => option.Name == "--force").Description = "Replace the state of a cluster that is in use";
-        return command;
+        return WriteOptions.DescribeForce(command, "Replace the state of a cluster that is in use");
     }
 
     private static byte[] ReadDirectory(string directory, ApiCall call, TimeProvider time)

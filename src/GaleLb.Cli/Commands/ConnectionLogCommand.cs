@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
+using GaleLb.Cli.Output;
 
 namespace GaleLb.Cli.Commands;
 
@@ -14,7 +15,11 @@ internal static class ConnectionLogCommand
     {
         Option<string?> client = new("--client") { Description = "Only connections of this client or network", HelpName = "IP|CIDR" };
         Option<string?> service = new("--service") { Description = "Only those of this service", HelpName = "NAME" };
-        Option<string?> node = new("--node") { Description = "Only those to this node or host; it can end with *", HelpName = "NAME" };
+        Option<string?> node = new("--node")
+        {
+            Description = "Only those to this node. Without --open, it can be a host, and end with *",
+            HelpName = "NAME",
+        };
         Option<int?> port = new("--source-port") { Description = "Only those that their node saw from this port", HelpName = "PORT" };
         Option<int?> limit = new("--limit") { Description = "Number to show (default: 100; with --open, 1000)", HelpName = "N" };
         Option<bool> follow = new("--follow", "-f") { Description = "Keep showing new records" };
@@ -37,8 +42,8 @@ internal static class ConnectionLogCommand
             {
                 if (parsed.GetValue(follow))
                     throw new UsageException("--follow shows connections as they end; use it without --open");
-                await call.ShowAsync("connections" + QueryOf(parsed.GetValue(limit), ("state", "open")), cancellation);
-                call.Error.WriteLine("only the answering replica was asked; galectl conntrack --top counts the connections of all");
+                string path = "connections" + QueryOf(parsed.GetValue(limit), ("state", "open"));
+                await call.ShowAsync(path, CliJson.Default.ConnectionsDocument, list => WriteOpen(list, call), cancellation);
                 return;
             }
 
@@ -64,6 +69,23 @@ internal static class ConnectionLogCommand
                 // Ctrl-C is the normal way to stop.
             }
         });
+    }
+
+    private static void WriteOpen(ConnectionsDocument list, ApiCall call)
+    {
+        TextTable table = new("CLIENT", "SERVICE", "NODE", "SOURCE", "STATE", "#AGE", "#IDLE");
+        foreach (ConnectionDocument one in list.Connections)
+        {
+            table.Add(
+                one.Client, one.ServiceName ?? one.Service, one.NodeName ?? one.Node, one.Source, one.State,
+                Quantity.Milliseconds(one.AgeMs), Quantity.Milliseconds(one.IdleMs));
+        }
+
+        table.Write(call.Output);
+        string count = list.Truncated ? $"at least {list.Count} (see --limit)" : $"{list.Count}";
+        call.Error.WriteLine($"{count} on the answering replica; galectl conntrack --top counts those of all replicas");
+        if (list.Note is { } note)
+            call.Error.WriteLine(note);
     }
 
     /// <summary>Shows new records and returns their cursor; null if no replica answers now.</summary>

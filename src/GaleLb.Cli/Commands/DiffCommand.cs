@@ -13,7 +13,7 @@ internal static class DiffCommand
         Argument<ulong> from = new("FROM") { Description = "First log index" };
         Argument<ulong> to = new("TO") { Description = "Second log index" };
         return globals.Handle(
-            new Command("diff", "Show the differences between the states at two log indexes") { from, to },
+            new Command("diff", "Compare the states at two log indexes; for a file, use apply --dry-run") { from, to },
             (call, parsed, cancellation) => call.ShowAsync(
                 $"diff?from={parsed.GetRequiredValue(from)}&to={parsed.GetRequiredValue(to)}", CliJson.Default.DifferencesDocument,
                 document => Write(document, call.Output), cancellation));

@@ -15,7 +15,7 @@ internal static class NodeCommand
     public static Command Create(GlobalOptions globals, Completions completions)
     {
         Command command = new("node", "Change one node");
-        command.Subcommands.Add(Add(globals));
+        command.Subcommands.Add(WriteOptions.DescribeForce(Add(globals), WriteOptions.ForcesChecks));
         command.Subcommands.Add(NodeDrainCommand.Create(globals, completions));
         command.Subcommands.Add(
             Simple(
@@ -29,7 +29,7 @@ internal static class NodeCommand
     private static Command Add(GlobalOptions globals)
     {
         Argument<string> name = new("NAME") { Description = "The node's name" };
-        Argument<string> address = new("ADDRESS") { Description = "The node's IP address" };
+        Argument<string> address = new("ADDRESS") { Description = "The node's IP address; a new one ends its connections, unlike apply" };
         Option<string?> second = new("--second-ip") { Description = "The node's address in the other IP version", HelpName = "IP" };
         KeyOptions<NodeParameters> keys = new(NodeKeys.Parameters.Keys);
         const string description = "Add or change a static node, which runs no gale-node; the replicas check its services";

@@ -80,6 +80,8 @@ internal static class Spellings
         ["drain" or "undrain"] or ["drain" or "undrain", _] => ["node", .. words],
         ["block", var verb] when IsReadVerb(verb) => ["blocks"],
         [var verb, var noun, .. var rest] when Verbs.Contains(verb) && Lists.Contains(NounOf(noun)) => Join(NounOf(noun), verb, rest),
+        [var verb, var item] when Verbs.Contains(verb) && item.Split('/') is [var noun, [_, ..] name] => Rewrite([verb, noun, name]),
+        ["service" or "svc", var name] when !Verbs.Contains(name) => ["services", "show", name],
         [var noun, var verb, .. var rest] => Join(NounOf(noun), verb, rest),
         [var noun] => [NounOf(noun)],
         _ => words,

@@ -4,18 +4,23 @@ using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
 using GaleLb.Configuration;
+using GaleLb.State.Commands;
+using Command = System.CommandLine.Command;
 
 namespace GaleLb.Cli.Commands;
 
 /// <summary>The options of all write commands. Sends the request and prints the result.</summary>
 internal sealed class WriteOptions
 {
+    /// <summary>The help of --force for commands that can change a check or port.</summary>
+    public const string ForcesChecks = "Use a changed check or port even if no node passes it, and also change what a group owns";
+
     /// <summary>What a replica may need to read a large file.</summary>
     private static readonly TimeSpan TimePerMiB = TimeSpan.FromSeconds(5);
 
     private readonly GalectlEnvironment _environment;
     private readonly bool _isAboutMembers;
-    private readonly Option<bool> _force = new("--force") { Description = "Override guards (min_routable, the last node of a service)" };
+    private readonly Option<bool> _force = new("--force") { Description = "Do it despite a refusal that names this option" };
 
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Show what would change without changing it" };
 
@@ -67,8 +72,20 @@ internal sealed class WriteOptions
         }
     }
 
-    /// <summary>The help of --force, for commands in which it has another effect than usual.</summary>
-    public string? ForceHelp { get => _force.Description; init => _force.Description = value; }
+    /// <summary>A replica names the REST parameter that overrides its refusal. Names the option instead, if the command has it.</summary>
+    public static string Reword(string error, Command command)
+    {
+        foreach (Overrides one in Enum.GetValues<Overrides>().Where(one => command.Options.Any(option => option.Name == one.Option())))
+            error = error.Replace($" set {one.Parameter()}", $" use {one.Option()}", StringComparison.Ordinal);
+        return error.Replace("Refused (force)", "Refused", StringComparison.Ordinal);
+    }
+
+    /// <summary>Describes --force for a command in which it has another effect than usual.</summary>
+    public static Command DescribeForce(Command command, string help)
+    {
+        command.Options.Single(option => option.Name == "--force").Description = help;
+        return command;
+    }
 
     public bool IsForced(ParseResult parsed) => parsed.GetValue(_force);
 
