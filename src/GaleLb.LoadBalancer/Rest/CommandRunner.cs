@@ -244,23 +244,23 @@ internal sealed class CommandRunner(
 
         State.ClusterState state = states.State;
         CommandPreview preview = CommandPreview.Of(state, envelope);
+        if (!preview.Answer.IsOk)
+            return Refused(preview.Answer, envelope.Command);
         ChangeReport? endings = envelope.Command is NodeCommand or ServiceCommand ? Endings : null;
         string[] forcing = options.Overrides.HasFlag(Overrides.SkipChecks) && MayChangeChecks(envelope.Command)
             ? pending.DescribeForcing(pending.Of(envelope.Command, preview.Answer.Index, preview.After))
             : [];
-        return preview.Answer.IsOk
-            ? Results.Json(
-                states.Describe(state, new DryRunDocument
-                {
-                    DryRun = true,
-                    Outcome = "would_commit",
-                    Detail = forcing.Length > 0 ? null : Text(preview.Answer),
-                    Services = [.. preview.Impacts.Select(Describe)],
-                    Report = WithNotes(
-                        report?.OfDryRun(preview.Answer, state, preview.After) ?? endings?.OfEnding(state, preview.After), forcing),
-                }),
-                RestJson.Answers.DryRunDocument)
-            : Refused(preview.Answer, envelope.Command);
+        ChangesDocument? changes = report?.OfDryRun(preview.Answer, state, preview.After) ?? endings?.OfEnding(state, preview.After);
+        return Results.Json(
+            states.Describe(state, new DryRunDocument
+            {
+                DryRun = true,
+                Outcome = "would_commit",
+                Detail = forcing.Length > 0 ? null : Text(preview.Answer),
+                Services = [.. preview.Impacts.Select(Describe)],
+                Report = WithNotes(changes, forcing),
+            }),
+            RestJson.Answers.DryRunDocument);
     }
 
     private Problem Refused(CommandAnswer answer, Command command) => command switch

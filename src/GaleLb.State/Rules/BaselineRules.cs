@@ -38,7 +38,8 @@ internal static class BaselineRules
             KeepFiles(t, command, old);
         if (changes)
             return t.Ok();
-        bool unstages = t.Overrides.HasFlag(Overrides.Unstage) && t.State.StateVersion >= StateVersions.SingleOverrides;
+        // A script that keeps forcing the present file must not withdraw a staged one, with which some replicas may run already.
+        bool unstages = t.Overrides.HasFlag(Overrides.Unstage) && t.Overrides != Overrides.Force;
         return unstages && t.State.Staged is not null ? ClusterRules.Apply(t, new UnstageSettings()) : t.Ok(TextCode.NothingToChange);
     });
 

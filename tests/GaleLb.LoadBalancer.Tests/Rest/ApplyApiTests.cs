@@ -229,7 +229,7 @@ public sealed class ApplyApiTests : IAsyncLifetime
 
     [Theory]
     [InlineData(9, "unstage", true)]
-    [InlineData(9, "force", true)]
+    [InlineData(9, "force", false)]
     [InlineData(9, "ignore_guards", false)]
     [InlineData(8, "force", false)]
     public async Task Put_ThePresentFileWhileAnotherIsStaged_WithdrawsThatOnRequest(uint version, string parameter, bool withdraws)
