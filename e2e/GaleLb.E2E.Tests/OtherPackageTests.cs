@@ -19,7 +19,9 @@ public sealed class OtherPackageTests(OtherPackageFixture packages) : IClassFixt
         foreach (var name in PackageTests.Names)
         {
             var package = Directory.GetFiles(packages.Directory, $"{name}-0*.rpm").Single();
-            var files = (await Command.SucceedAsync("rpm", "-qlp", package)).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            var listed = (await Command.SucceedAsync("rpm", "-qp", "--qf", @"[%{FILEMODES:perms} %{FILENAMES}\n]", package)).Split('\n');
+            listed.Should().Contain($"drwxr-xr-x /usr/share/doc/{name}/docs", "it must go with the package");
+            var files = listed.Where(line => line.StartsWith('-')).Select(line => line.Split(' ')[1]);
             var debian = (await Command.SucceedAsync("dpkg-deb", "-c", packages.Deb(name)))
                 .Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line[0] == '-')
                 .Select(line => line[(line.IndexOf("./", StringComparison.Ordinal) + 1)..]);
