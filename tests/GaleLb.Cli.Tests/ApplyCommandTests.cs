@@ -82,6 +82,13 @@ public sealed class ApplyCommandTests : IDisposable
         replica.Received.Select(request => request.Body).Should().Equal(error.Length == 0 ? [Text] : []);
     }
 
+    [Theory]
+    [InlineData("apply FILE", "PUT config", "--skip-checks")]
+    [InlineData("node add a 10.0.0.1", "PUT nodes/a", "--force")]
+    public async Task Change_ThatIsPending_NamesTheOptionThatHelps(string command, string request, string option) =>
+        (await GalectlRun.WithAnswerAsync(command.Replace("FILE", _file, StringComparison.Ordinal), request, """{"pending":["web"]}"""))
+        .Lines[^1].Should().StartWith($"{option} would use");
+
     [Fact]
     public async Task Nodes_WeightOfACommand_IsShownBesideThatOfTheFile()
     {

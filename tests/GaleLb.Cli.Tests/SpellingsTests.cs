@@ -9,6 +9,7 @@ public sealed class SpellingsTests
     [InlineData("nodes --state down", "node list --state down", "nodes list --state down", "nodes --state down list")]
     [InlineData("nodes -o json", "-o json get nodes", "get -ojson nodes", "node --output=json list")]
     [InlineData("node drain a --force", "nodes drain a --force", "nodes drain --force a", "drain a --force", "drain node a --force")]
+    [InlineData("node undrain a --force", "undrain node/a --force", "undrain node --force a", "undrain --force a")]
     [InlineData("node remove a", "nodes remove a", "node delete a", "delete node a", "nodes rm a")]
     [InlineData("node weight a 5 --force", "nodes weight a 5 --force", "nodes weight --force a 5")]
     [InlineData("services", "service", "services list", "service list", "get svc")]
@@ -23,6 +24,7 @@ public sealed class SpellingsTests
     [InlineData("blacklist", "bans", "blacklist list")]
     [InlineData("tokens revoke a", "token revoke a", "delete token a")]
     [InlineData("tokens create a node", "token add a node")]
+    [InlineData("conntrack --top", "conntrack --top --state open")]
     [InlineData("status", "endpoint status")]
     [InlineData("conntrack --node a --state open", "connections --open --node a", "connection list --open --node a")]
     public async Task Run_AnotherSpelling_SendsTheSameRequests(string usual, params string[] others)
@@ -43,6 +45,7 @@ public sealed class SpellingsTests
     [InlineData("get ban")]
     [InlineData("get services remove web")]
     [InlineData("get cluster hold")]
+    [InlineData("cluster status release")]
     [InlineData("config show unstage")]
     [InlineData("config show --local unstage")]
     [InlineData("tokens show revoke a")]

@@ -65,7 +65,7 @@ internal static class ApplyCommand
                 (null, { } given) => (given, Read(given)),
                 (null, null) => throw new UsageException("expected one file: FILE before the options, or -f FILE"),
                 (var extra, _) => throw new UsageException(
-                    $"\"{extra}\" is no option of apply; expected one file, and no value after an option such as --dry-run"),
+                    $"unexpected \"{extra}\"; expected one file, and no value after an option such as --dry-run"),
             };
             string query = QueryText.Of([.. flags.Select(one => (one.Name[2..].Replace('-', '_'), parsed.GetValue(one) ? "true" : null))]);
             ApiRequest request = new(HttpMethod.Put, resource + query)

@@ -43,9 +43,10 @@ internal static class ConntrackCommand
         };
         globals.Handle(command, (call, parsed, cancellation) =>
         {
+            bool isDefault = parsed.GetValue(top) && parsed.GetValue(state) == "open";
             string query = QueryText.Of(
                 ("client", parsed.GetValue(client)), ("service", parsed.GetValue(service)), ("node", parsed.GetValue(node)),
-                ("protocol", parsed.GetValue(protocol)), ("state", parsed.GetValue(state)),
+                ("protocol", parsed.GetValue(protocol)), ("state", isDefault ? null : parsed.GetValue(state)),
                 ("source_port", parsed.GetValue(port)?.ToString(CultureInfo.InvariantCulture)),
                 ("limit", parsed.GetValue(limit)?.ToString(CultureInfo.InvariantCulture)));
             return (parsed.GetValue(top), parsed.GetValue(each)) switch

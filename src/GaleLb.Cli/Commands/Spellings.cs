@@ -32,7 +32,7 @@ internal static class Spellings
             return parsed;
         ParseResult rewritten = root.Parse([.. usual, .. options]);
         // Without its verb, "config show unstage" would change something.
-        bool reads = words.Take(2).Any(IsReadVerb);
+        bool reads = words.Take(2).Any(word => word == "status" || IsReadVerb(word));
         return reads && !Lists.Append("show").Contains(rewritten.CommandResult.Command.Name) ? parsed : rewritten;
     }
 
@@ -77,10 +77,10 @@ internal static class Spellings
     {
         ["endpoint", "health" or "status", ..] => words[1..],
         ["snapshot", "save", .. var rest] => ["backup", .. rest],
-        ["drain" or "undrain"] or ["drain" or "undrain", _] => ["node", .. words],
+        [var verb, var item] when Verbs.Contains(verb) && item.Split('/') is [var noun, [_, ..] name] => Rewrite([verb, noun, name]),
+        ["drain" or "undrain"] or ["drain" or "undrain", not ("node" or "nodes")] => ["node", .. words],
         ["block", var verb] when IsReadVerb(verb) => ["blocks"],
         [var verb, var noun, .. var rest] when Verbs.Contains(verb) && Lists.Contains(NounOf(noun)) => Join(NounOf(noun), verb, rest),
-        [var verb, var item] when Verbs.Contains(verb) && item.Split('/') is [var noun, [_, ..] name] => Rewrite([verb, noun, name]),
         ["service" or "svc", var name] when !Verbs.Contains(name) => ["services", "show", name],
         [var noun, var verb, .. var rest] => Join(NounOf(noun), verb, rest),
         [var noun] => [NounOf(noun)],

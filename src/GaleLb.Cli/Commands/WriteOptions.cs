@@ -131,6 +131,9 @@ internal sealed class WriteOptions
         {
             Write(answer.Report, request, call);
             Write(answer, WriteSummary.Of(request), call.Output);
+            string option = parsed.CommandResult.Command.Name == "apply" ? Overrides.SkipChecks.Option() : _force.Name;
+            if (answer.Pending is [_, ..])
+                call.Output.WriteLine($"{option} would use the new check and port even if no node passes", Tone.Faint);
         }
 
         if (wait is not null && answer.Missing is null)
