@@ -95,7 +95,7 @@ public sealed record ApiParameter(string Name, string Description, ParameterType
     /// <summary>Options of all write requests.</summary>
     public static IReadOnlyList<ApiParameter> WriteTerms { get; } =
     [
-        new("force", "true: override refusals with this field, and use a check that no node passes.", ParameterType.Flag) { Default = "false" },
+        new("force", "true: override refusals, and use a check that no node passes.", ParameterType.Flag) { Default = "false" },
         new("dry_run", "true: show what would change, without changing it.", ParameterType.Flag) { Default = "false" },
         new("wait", "applied: respond once the kernels of all reachable replicas use the change. The response names the others.")
         {

@@ -239,7 +239,7 @@ public sealed class ApplyApiTests : IAsyncLifetime
         (await api.SendAsync("PUT", "config", Web + Node)).Being(200);
         api.Replica.Apply(new StageSettings(api.State.Baseline with { Nodes = [] })).IsOk.Should().BeTrue();
 
-        string report = (await api.SendAsync("PUT", $"config?{parameter}=true", Web + Node)).Being(200)["report"];
+        string report = (await api.SendAsync("PUT", $"config?{parameter}=true", Web + Node)).Being(200)["report"]!;
 
         (api.State.Staged is null, report.Contains("withdraws the file", StringComparison.Ordinal)).Should().Be((withdraws, withdraws));
     }
