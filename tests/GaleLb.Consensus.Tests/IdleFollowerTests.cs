@@ -37,7 +37,7 @@ public sealed class IdleFollowerTests
         {
             await cluster.WriteAsync("two");
             await cluster.SettleAsync();
-            await cluster.BeatAsync(2);
+            await cluster.BeatWithAllAsync(2);
         }
 
         cluster.Cut(0);
@@ -87,7 +87,7 @@ public sealed class IdleFollowerTests
         for (int beat = 0; beat < 20; beat++)
         {
             await Task.Delay(TestCluster.ElectionTimeout / 15);
-            await cluster.BeatAsync();
+            await cluster.BeatWithAllAsync();
             check?.Invoke();
         }
     }
@@ -113,7 +113,7 @@ public sealed class IdleFollowerTests
         await cluster.WriteAsync("one");
         await cluster.SettleAsync();
         // From now on, the followers answer each heartbeat themselves.
-        await cluster.BeatAsync(10);
+        await cluster.BeatWithAllAsync(10);
         _isLed = true;
         return cluster;
     }

@@ -91,6 +91,23 @@ internal sealed partial class TestCluster
         }
     }
 
+    /// <summary>Like <see cref="BeatAsync"/>, but the clock waits for all followers. A quorum can leave one far behind.</summary>
+    public async Task BeatWithAllAsync(int beats = 1)
+    {
+        DotNextReplica leader = (await LeaderAsync()).Engine;
+        for (int beat = 0; beat < beats; beat++)
+        {
+            await BeatAsync();
+            await UntilAsync("all followers have answered", () =>
+            {
+                lock (_cut)
+                    return _unanswered.Count == 0 && leader.Cluster.Members.Where(peer => peer.IsRemote).All(IsOnTime);
+            });
+        }
+
+        bool IsOnTime(ClusterPeer peer) => leader.Now - peer.ConfirmationOf(leader.Term)?.At <= 2 * Heartbeat.TotalMilliseconds;
+    }
+
     /// <summary>Waits until a quorum has answered one of the last two heartbeats, and the leader's disk has done its work.</summary>
     public Task LeaderIsOnTimeAsync() => UntilAsync("a quorum confirms the leader", () => Leader is not { Engine: var leader } node
         || ((!leader.IsMembershipInForce || leader.SinceConfirmed(leader.Term) <= 2 * Heartbeat)
