@@ -132,7 +132,8 @@ def observe(project: str, test_filter: str) -> Run:
     report = RESULTS / project
     report.touch()
     if not passes(project, test_filter, {"GALE_TEST_REPORTS": str(RESULTS), "GALE_MUTANT_HITS": str(report)}, 1800, project):
-        fail(f"{project} fails without a mutant; see {(RESULTS / project).relative_to(ROOT)}.log")
+        shown = report.relative_to(ROOT)
+        fail(f'{project} fails without a mutant; see {shown}.log, and the lines with "failed" in {shown}')
     return Run(project, time.monotonic() - began, read_hits(report))
 
 
