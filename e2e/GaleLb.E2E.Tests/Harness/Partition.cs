@@ -33,9 +33,13 @@ public static class Partition
     /// <summary>Drops the connections that a replica opens to a node, for clients or for itself. Heartbeats are not affected.</summary>
     public static async Task CutServicesAsync(int replica, int node)
     {
-        await DropAsync(Topology.Node(node), $"ip saddr {Topology.PrivateAddress(replica)} tcp flags syn / syn,ack");
-        await DropAsync(
-            Topology.Node(node), $"ip6 saddr {Topology.Address(2, replica, AddressFamily.InterNetworkV6)} tcp flags syn / syn,ack");
+        const int sourceOffset = 50;
+        const string syn = "tcp flags syn / syn,ack";
+        foreach (var host in (int[])[replica, sourceOffset + replica])
+        {
+            await DropAsync(Topology.Node(node), $"ip saddr {Topology.Address(2, host, AddressFamily.InterNetwork)} {syn}");
+            await DropAsync(Topology.Node(node), $"ip6 saddr {Topology.Address(2, host, AddressFamily.InterNetworkV6)} {syn}");
+        }
     }
 
     /// <summary>Makes a UDP port of a node look like that of a server that answers nothing.</summary>
