@@ -29,8 +29,9 @@ public sealed class DirectServerReturnPageTests
         await NextAsync(Node);
         await NextAsync(Node);
 
+        installed = installed.Replace("[security]\n", $"[security]\n{(mode == "l3" ? files[0] : "")}\n", StringComparison.Ordinal);
         var sections = installed.Split("\n\n").Select(one => one.StartsWith("[public_", StringComparison.Ordinal) ? files[2] : one);
-        await File.WriteAllLinesAsync(machines.Config(Replica, "gale-lb"), [.. sections, mode == "l3" ? files[0] : ""]);
+        await File.WriteAllLinesAsync(machines.Config(Replica, "gale-lb"), sections);
         (await NextAsync(Replica)).Should().NotContain("service default");
         await NextAsync(Replica);
         await NextAsync(Replica);
