@@ -38,7 +38,16 @@ internal sealed class ClusterMachine(LogClock clock, uint versionMax = ClusterSt
     public long LogTimeMs => clock.NowMs;
 
     /// <summary>The newest states by index. It begins with the log that is replayed at the start of this process.</summary>
-    public StateHistory History => _history;
+    /// <remarks>It has each <see cref="State"/> that the caller has seen, although the applying thread adds that a moment later.</remarks>
+    public StateHistory History
+    {
+        get
+        {
+            ClusterState state = State;
+            StateHistory history = _history;
+            return state.AppliedIndex > history.Newest ? history.With(state) : history;
+        }
+    }
 
     /// <summary>
     /// Registers a callback for each applied entry and each restore. It runs on the consensus thread and must not block. Call this

@@ -22,6 +22,25 @@ public sealed class ClusterMachineTests
     }
 
     [Fact]
+    [Trait("Category", "Search")]
+    public async Task History_WhileEntriesAreApplied_HasTheStateThatAReaderSaw()
+    {
+        ClusterMachine machine = Rehearsing();
+        Task applying = Task.Run(() =>
+        {
+            for (uint index = 1; index <= 20_000; index++)
+                machine.Apply(index, new UnstageSettings());
+        });
+
+        int missed = 0;
+        while (!applying.IsCompleted)
+            missed += machine.State.AppliedIndex > machine.History.Newest ? 1 : 0;
+
+        await applying;
+        missed.Should().Be(0);
+    }
+
+    [Fact]
     public void Apply_AVersionThatTheVariableWithholds_IsRefusedInItsName()
     {
         ClusterMachine machine = Rehearsing();
