@@ -118,6 +118,17 @@ public sealed class FindingBoardTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Round_OfAFollowerWithTheLeadersReport_KeepsTheFindingsAboutItself()
+    {
+        (_own, _api.Replica.Role) = ([new(FindingCode.CapacityLow, "own")], RaftRole.Follower);
+        Report(2, [], []).Fitness.Findings.Leads = true;
+
+        await RunAsync(3);
+
+        Board.View.Visible.Select(f => f.Key.Code).Should().Equal("capacity_low");
+    }
+
+    [Fact]
     public async Task Round_TooManyRisks_DisplaceNoOutage()
     {
         _own =

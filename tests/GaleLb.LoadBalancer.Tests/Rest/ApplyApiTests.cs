@@ -245,6 +245,22 @@ public sealed class ApplyApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Put_TheStagedFile_IsNotCalledAWithdrawal()
+    {
+        (await _api.SendAsync("PUT", "config", Web + Node)).Being(200);
+        _api.Replica.Apply(new StageSettings(_api.State.Baseline with { Nodes = [] })).IsOk.Should().BeTrue();
+
+        (await _api.SendAsync("PUT", "config", Web)).Being(200)["report"].Should().NotContain("withdraws");
+
+        _api.State.Staged.Should().BeNull();
+    }
+
+    [Fact]
+    public async Task DryRun_OfACommandWithNothingToReport_HasNoReport() =>
+        (await _api.SendAsync("POST", "blocks?dry_run=true", """{"cidr":"192.0.2.1"}""")).Being(200).Json.GetRawText()
+        .Should().NotContain("changes");
+
+    [Fact]
     public async Task Weight_OfACommand_IsShownUntilTheFileReplacesIt()
     {
         (await _api.SendAsync("PUT", "config", Web + Node)).Being(200);

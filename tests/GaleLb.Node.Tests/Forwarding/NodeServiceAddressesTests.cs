@@ -17,7 +17,7 @@ public sealed class NodeServiceAddressesTests
         new() { Name = "web", Forwarding = "l2", Addresses = { "203.0.113.10", "2001:db8::10" } },
         new() { Name = "mail", Forwarding = "l2", Addresses = { "203.0.113.20", "203.0.113.10" } },
         new() { Name = "far", Forwarding = "l3", Addresses = { "203.0.113.30" } },
-        new() { Name = "nat", Forwarding = "l4" },
+        new() { Name = "nat", Forwarding = "l4", Addresses = { "203.0.113.40" } },
     ];
 
     private readonly FakeHostNetwork _network = new();
