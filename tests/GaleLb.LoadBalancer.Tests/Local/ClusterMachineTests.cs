@@ -26,10 +26,11 @@ public sealed class ClusterMachineTests
     public async Task History_WhileEntriesAreApplied_HasTheStateThatAReaderSaw()
     {
         ClusterMachine machine = Rehearsing();
+        machine.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, new FileSettings(SampleOptions.Of()).Cluster));
         Task applying = Task.Run(() =>
         {
-            for (uint index = 1; index <= 20_000; index++)
-                machine.Apply(index, new UnstageSettings());
+            for (uint index = 2; index <= 20_000; index++)
+                machine.Apply(index, new Batch([]));
         });
 
         int missed = 0;
