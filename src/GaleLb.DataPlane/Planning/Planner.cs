@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Net.Sockets;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
 
