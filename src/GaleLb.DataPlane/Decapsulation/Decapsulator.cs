@@ -34,21 +34,23 @@ public sealed class Decapsulator : IDisposable
     private readonly BpfProgram _program;
     private readonly Dictionary<GaleAddress, GaleNodeRole> _held = [];
     private readonly HashSet<uint> _overtaken = [];
-    private IDisposable _hook;
 
     private Decapsulator(BpfMap addresses, BpfMap outcomes, BpfProgram program, IDisposable hook, XdpMode mode)
     {
         _addresses = addresses;
         _outcomes = outcomes;
         _program = program;
-        _hook = hook;
+        Hook = hook;
         Mode = mode;
     }
 
     public XdpMode Mode { get; }
 
     /// <summary>Whether no other program has detached it.</summary>
-    public bool IsAttached => _hook is XdpHook xdp ? xdp.IsAttached : ((BpfLink)_hook).ReadInfo().Ifindex != 0;
+    public bool IsAttached => Hook is XdpHook xdp ? xdp.IsAttached : ((BpfLink)Hook).ReadInfo().Ifindex != 0;
+
+    /// <summary>An <see cref="XdpHook"/>, or a <see cref="BpfLink"/> in TC.</summary>
+    internal IDisposable Hook { get; private set; }
 
     /// <param name="device">Where the packets come in.</param>
     /// <param name="wanted">Interfaces without Ethernet headers (WireGuard, TUN) always use TC.</param>
@@ -173,13 +175,14 @@ public sealed class Decapsulator : IDisposable
     /// <summary>Overtakes each program that has taken the first place in TC, but only once. Names those that stay ahead.</summary>
     public string[] KeepFirst()
     {
-        if (_hook is not BpfLink link)
+        if (Hook is not BpfLink link)
             return [];
         TcHook hook = new(link.ReadInfo().Ifindex, TcAttachPoint.Ingress);
         uint[] ahead = [.. Tcx.Query(hook).TakeWhile(id => id != _program.Info.Id)];
         if (_overtaken.IsSupersetOf(ahead))
             return [.. ahead.Select(BpfProgram.Describe)];
-        _hook = Tcx.Move(hook, link, _program);
+        Hook = Tcx.Move(hook, link, _program);
+        link.Detach();
         link.Dispose();
         _overtaken.UnionWith(ahead);
         return [];
@@ -202,7 +205,9 @@ public sealed class Decapsulator : IDisposable
 
     public void Dispose()
     {
-        _hook.Dispose();
+        // Closing is not enough: a process that is being started may hold a copy of the link.
+        (Hook as BpfLink)?.Detach();
+        Hook.Dispose();
         _program.Dispose();
         _addresses.Dispose();
         _outcomes.Dispose();

@@ -20,11 +20,12 @@ public sealed class BpfFd : SafeHandleMinusOneIsInvalid
     /// <exception cref="BpfException">The value is a negative errno.</exception>
     internal static BpfFd Own(int fdOrError, string what) => new(BpfException.ThrowIfNegative(fdOrError, what));
 
-    /// <summary>Duplicates a descriptor that belongs to another object, such as a bpf_object.</summary>
+    /// <summary>Duplicates a descriptor that belongs to another object, such as a bpf_object. Child processes do not inherit it.</summary>
     internal static BpfFd Duplicate(int fd, string what)
     {
+        const int DuplicateCloseOnExec = 1030; // F_DUPFD_CLOEXEC
         BpfException.ThrowIfNegative(fd, what);
-        int copy = LibC.dup(fd);
+        int copy = LibC.fcntl(fd, DuplicateCloseOnExec, 0);
         return copy < 0 ? throw BpfException.LastError($"{what}: dup") : new BpfFd(copy);
     }
 

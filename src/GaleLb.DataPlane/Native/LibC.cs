@@ -18,7 +18,7 @@ internal static unsafe partial class LibC
     public static partial byte* if_indextoname(uint ifindex, byte* name);
 
     [LibraryImport(Library, SetLastError = true)]
-    public static partial int dup(int fd);
+    public static partial int fcntl(int fd, int command, int argument);
 
     [LibraryImport(Library, SetLastError = true)]
     public static partial nint syscall(nint number, nint command, Span<uint> fields, nint size);

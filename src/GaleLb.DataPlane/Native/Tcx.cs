@@ -49,6 +49,7 @@ internal static unsafe class Tcx
         }
         catch
         {
+            moved.Detach();
             moved.Dispose();
             former.Update(program);
             throw;

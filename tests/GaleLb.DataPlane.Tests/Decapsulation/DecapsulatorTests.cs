@@ -32,6 +32,29 @@ public sealed class DecapsulatorTests
         XdpAttachment.Query(link.Ifindex).Any.Should().BeFalse();
     });
 
+    /// <summary>A process that is being started has copies of all descriptors until it executes its program.</summary>
+    [TcLinkFact]
+    public void Dispose_InTcWhileTheLinkIsOpenElsewhere_DetachesAtOnce() => InNode(link =>
+    {
+        TcHook hook = new(link.Ifindex, TcAttachPoint.Ingress);
+        Decapsulator program = Decapsulator.Attach(link, DecapsulationHook.Tc, []);
+        using BpfFd copy = BpfFd.Duplicate(((BpfLink)program.Hook).Fd.Number, "copy the link");
+        Tcx.Query(hook).Should().ContainSingle();
+
+        program.Dispose();
+
+        Tcx.Query(hook).Should().BeEmpty();
+    });
+
+    /// <summary>Scripts of checks and hooks could change the maps, and would keep their memory allocated.</summary>
+    [RootFact]
+    public void Attach_ThenAProcessStarts_ItInheritsNoMapOrProgram() => InNode(link =>
+    {
+        using Decapsulator program = Decapsulator.Attach(link, DecapsulationHook.Xdp, []);
+
+        Shell.Run("ls", "-l", "/proc/self/fd/").Should().Contain("pipe:").And.NotContain("anon_inode:bpf");
+    });
+
     [RootTheory]
     [InlineData(DecapsulationHook.PreferTc, XdpMode.Generic)]
     [InlineData(DecapsulationHook.Auto, XdpMode.Native)]
@@ -60,9 +83,11 @@ public sealed class DecapsulatorTests
         NetworkNamespace node = lab.Nodes[0];
         using Decapsulator program = node.Do(() => Decapsulator.Attach(FindDevice(), DecapsulationHook.Tc, []));
         Process plugin = TcxPlugin.Start(node, TcxPlugin.Accept, Device);
+        using BpfFd copy = BpfFd.Duplicate(((BpfLink)program.Hook).Fd.Number, "copy the link");
 
         TcxPlugin.MoveFirst(plugin);
         node.Do(program.KeepFirst).Should().BeEmpty();
+        node.Do(() => Tcx.Query(new TcHook(FindDevice().Ifindex, TcAttachPoint.Ingress))).Should().HaveCount(2);
         BpfProgram.Describe(node.Do(() => Tcx.Query(new TcHook(FindDevice().Ifindex, TcAttachPoint.Ingress)))[0])
             .Should().StartWith("galenode_tc");
         TcxPlugin.MoveFirst(plugin);
