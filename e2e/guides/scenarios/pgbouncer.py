@@ -133,7 +133,8 @@ def start_servers(lab: Lab) -> subprocess.Popen[bytes]:
 
 def add_service(gale: Gale, port: int, target: int, check: Check) -> None:
     body = json.dumps({"name": f"port-{port}", "port": port, "target_port": target, "check": {**LOGIN, **check}})
-    request = urllib.request.Request("http://127.0.0.1:5555/api/v1/services", body.encode(), {"Content-Type": "application/json"})
+    headers = {"Content-Type": "application/json", "Authorization": f"Bearer {gale.galectl('tokens', 'local').strip()}"}
+    request = urllib.request.Request("http://127.0.0.1:5555/api/v1/services", body.encode(), headers)
     with gale.lab.as_client(gale.machine(1)):
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30).close()
 
