@@ -62,6 +62,7 @@ NODE = """
 load_balancer.addresses = [{ ip = "10.98.2.1", port = 7070 }]
 node.name = "db-3"
 health_check = { interval = "2s", timeout = "10s" }
+security.node_token_file = "node.token"
 security.secrets_directory = "/etc/gale-lb/secrets"
 """
 
@@ -153,6 +154,7 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
     right = [*((target, check) for target in (DIRECT, POOLED) for check in RIGHT), (DIRECT, CERTIFICATE), (DIRECT, SLOW)]
     for port, (target, check) in enumerate(right, 5100):
         add_service(gale, port, target, check)
+    lab.install("node.token", gale.galectl("tokens", "create", "db", "node")).chmod(0o600)
     # It starts only now, because each new service would interrupt its checks, which a server may log.
     lab.start("node-3", "gale-node", ROOT / "bin/gale-node", "--config", lab.install("node.toml", NODE))
     for port in range(5100, 5100 + len(right)):
