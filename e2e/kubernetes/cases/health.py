@@ -101,6 +101,21 @@ def closed_health_port(run: Run) -> None:
         becomes("the numbers of nodes", lambda: count_nodes(tcp, udp), [4, 4], seconds=60)
 
 
+@case(41)
+def closed_node_port(run: Run) -> None:
+    """A worker whose kube-proxy is healthy but lacks a node port fails once, and returns when the port opens."""
+    run.expected_findings.add("node_failed")
+    service = run.service("web")
+    address = service.wait_until_served()
+    service.wait_for_workers(1, 2, 3, 4)
+    index = run.gale.last_index()
+    rule = f"tcp dport {service.definitions()['80-tcp']['target_port']} reject with tcp reset"
+    with network.firewall(run.prod.worker(2).machine, rule), clients.Requests(address):
+        service.wait_for_workers(1, 3, 4)
+        stays("the number of failures", lambda: len(run.gale.events(index, "node_down,node_blacklisted")), 1, seconds=8)
+    service.wait_for_workers(1, 2, 3, 4)
+
+
 @case(42)
 def distant_pod(run: Run) -> None:
     """A node on another segment changes a Local Service only when it gets a pod. The Service then keeps L4."""

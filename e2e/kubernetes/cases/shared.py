@@ -142,3 +142,5 @@ def shared_haproxy(run: Run) -> None:
         becomes("the holders", lambda: [n for n in REPLICAS if KEEPALIVED_ADDRESS in network.on(f"lb-{n}", "ip", "address")], [lost])
         lose_machine(run, dataclasses.replace(run.prod.api_at(KEEPALIVED_ADDRESS), port=8443), lost)
     wait_for_api_servers(run)
+    # They have had no API server, and would wait for up to a minute before they try again.
+    run.prod.restart_proxies()
