@@ -154,6 +154,15 @@ public sealed class FileReloaderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Reload_WhileAnotherFileIsStaged_NamesTheNarrowestOption()
+    {
+        _replica.Apply(new StageSettings(Settings(Db))).IsOk.Should().BeTrue();
+        await EditAsync(Web + Db);
+
+        (await ReloadAsync()).Lines.Should().ContainSingle().Which.Should().EndWith($"(galectl apply --unstage {_path})");
+    }
+
+    [Fact]
     public async Task Reload_OfPools_AddsChangesAndRemovesThemAndKeepsOneThatWasApplied()
     {
         Apply(Web + Pool("applied", "198.51.100.1"));

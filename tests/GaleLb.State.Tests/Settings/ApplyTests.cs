@@ -132,6 +132,10 @@ public sealed class ApplyTests
         Put(First).Field.Should().Be(overrides.HasFlag(Overrides.Unstage) ? "" : "unstage");
     }
 
+    [Fact]
+    public void Apply_UnchangedFileWithUnstageWhileNothingIsStaged_Succeeds() =>
+        _cluster.Apply(new ApplySettings(First, [], Prune: false, Overrides.Unstage)).IsOk.Should().BeTrue();
+
     [Theory]
     [MemberData(nameof(AllOverrides))]
     public void Encode_SomeOverrides_NeedsStateVersion9(Overrides overrides)
