@@ -130,7 +130,9 @@ public sealed partial class NodeHealthEvaluator
     private Command? DecideDown(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
     {
-        if (!silent && holder.IsServing)
+        // The replicas' first results may be from before the clients failed. The later ones would then count as a second failure.
+        bool mayBeOutdated = record is { IsDefined: true, DownReason: DownReason.Unanswered } && holder.Passes < 2;
+        if (!silent && holder.IsServing && !mayBeOutdated)
         {
             return record.Place is null || Describes(holder, record) is false
                 ? Claim(tracker, holder, record.LastChange, now)

@@ -216,6 +216,23 @@ public sealed class DefinedNodeHealthTests
         Db.Phase.Should().Be(NodePhase.Routable);
     }
 
+    [Fact]
+    public void Unanswered_EarlierPassesArriveBeforeTheFailures_CountsOneFailure()
+    {
+        _simulation.Add("other", "10.0.0.22");
+        Run(4);
+
+        _simulation.Check.Unanswered(["db"]);
+        Run(0.3);
+        Fail(3, new(Both));
+        Run(1);
+
+        (Db.Phase, Db.Fails).Should().Be((NodePhase.Down, 1));
+        Fail(3, new(None));
+        Run(0.3);
+        Db.Phase.Should().Be(NodePhase.Routable);
+    }
+
     private void Fail(int replicas, Vote vote)
     {
         for (int i = 0; i < replicas; i++)
