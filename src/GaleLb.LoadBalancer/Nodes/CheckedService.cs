@@ -48,6 +48,12 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>The connection that tries it; null once one was not refused, since some servers block clients that say nothing.</summary>
     public ProbeTarget? NewPortProbe { get; set; }
 
+    /// <summary>Set if that connection tries a port at which clients have failed. From then on, the check alone decides again.</summary>
+    public TimeSpan? PortProbeEndsAt { get; set; }
+
+    /// <summary>Whether a failure may be that of the clients' port, which says nothing about the port of the check.</summary>
+    public bool AwaitsClientPort => PortProbeEndsAt is not null && NewPortProbe is not null;
+
     /// <summary>Whether the server expects a PROXY protocol header.</summary>
     public bool ExpectsHeader { get; init; }
 
@@ -122,7 +128,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         };
         if (_inRow >= needed)
             (State, _isDecided) = (outcome, true);
-        if (!result.IsRefusal)
+        if (!result.IsRefusal && !AwaitsClientPort)
             Fallback?.Note(result, State);
     }
 

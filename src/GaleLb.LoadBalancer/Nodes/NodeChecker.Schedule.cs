@@ -90,6 +90,7 @@ internal sealed partial class NodeChecker
         ImmutableArray<CheckedService> services = isAtSecond ? node.AtSecond : node.Services;
         if (services.IsEmpty)
             return;
+        EndPortProbes(services, now);
         foreach (IGrouping<(ProbeTarget Check, ProbeTarget? NewPort), CheckedService> equal in
             services.Where(s => !s.IsRunning && s.NextAt <= now + SharingTolerance).GroupBy(s => (s.Probe, s.NewPortProbe)))
         {

@@ -302,7 +302,7 @@ internal sealed partial class NodeChecker(
             ServiceRecord[] own = [.. state.ServicesOf(record)];
             List<CheckedService> services = FollowServices(record, own, known, ref started);
             if (record is { Phase: NodePhase.Down, DownReason: DownReason.Unanswered } && known?.Record.DownReason != DownReason.Unanswered)
-                services.ForEach(service => service.Fail());
+                FailUnanswered(record, services, own);
             if (known is null)
                 _nodes[record.Name] = known = new CheckedNode();
             (known.Record, known.Services, known.Served) = (record, [.. services], [.. own.Select(s => s.Name)]);
@@ -371,6 +371,8 @@ internal sealed partial class NodeChecker(
             bool gainsWeight = known is not null && weight > one.Weight;
             if (gainsWeight && check.DrainStatus != 0 && one.State != CheckOutcome.Passed)
                 (one.StartsUntil, one.NextAt) = (now + StartingTime, one.Last is null ? one.NextAt : now);
+            if (one.AwaitsClientPort && one.NewPortProbe != PlanPortProbe(record, defined, one))
+                one.NewPortProbe = null;
             one.Weight = weight;
             one.IsTcp = defined.Protocol == Protocol.Tcp;
             one.IsTrial = planned.IsTrial;

@@ -17,7 +17,9 @@ internal sealed class LifeDiagnosis(Func<ForwardingTable> table, Func<ClusterSta
     /// <summary>When a second attempt begins, so that it follows an interruption of one second.</summary>
     private static readonly TimeSpan Repetition = TimeSpan.FromMilliseconds(1100);
 
-    private const int EndpointsMax = 8;
+    /// <summary>A node with more services is alive if it refuses connections.</summary>
+    public const int EndpointsMax = 8;
+
     private const int NeighboursMax = 3;
 
     /// <summary>Returns the nodes that answer, and those of which this replica cannot tell.</summary>

@@ -9,6 +9,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 
@@ -17,6 +18,11 @@ public sealed class CheckScheduleTests : IAsyncDisposable
 {
     private static readonly NodeDefinition Db = new("db", IPAddress.Parse("127.0.0.21"), 0, 100, []);
     private static readonly CheckResult Refused = new(CheckOutcome.Failed, "refused");
+    private static readonly ServiceDefinition Mail = new(
+        "mail", [IPAddress.Parse("203.0.113.25")], 25, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 25)
+    {
+        HealthCheck = new ServiceCheck { Port = 9000 },
+    };
 
     private readonly NodeSide _side = new();
     private readonly List<int> _ports = [];
@@ -128,6 +134,63 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         Failing().Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 4)]
+    public async Task Node_RefusesClientsButPassesAtAnotherPort_FailsUntilThePortOpensOrForHalfTheGrace(bool opens, int rounds)
+    {
+        await RefuseClientsAsync(Mail);
+        await RunAsync(3);
+        Failing().Should().Equal("mail");
+
+        if (opens)
+            _result = _ => Task.FromResult(CheckResult.Passed);
+        await RunAsync(rounds);
+        Failing().Should().BeEmpty();
+
+        _ports.Clear();
+        await RunAsync(1);
+        _ports.Should().BeEquivalentTo([8080, 9000]);
+    }
+
+    [Fact]
+    public async Task Node_RefusesClientsAndTheServiceStopsUsingThatPort_ReturnsByItsCheck()
+    {
+        await RefuseClientsAsync(Mail);
+        await RunAsync(1);
+
+        _side.Apply(new ReplaceService(Mail with { Forwarding = ForwardingMode.L2 }));
+        await RunAsync(2);
+
+        Failing().Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Node_RefusesClientsAndThenOnlyItsCheck_ReturnsByTheFallback()
+    {
+        await RefuseClientsAsync(Mail with { HealthCheck = new ServiceCheck { Port = 9000, FallbackPort = 25 } });
+        await RunAsync(2);
+        Failing().Should().Equal("mail");
+
+        _result = port => Task.FromResult(port == 9000 ? Refused with { IsRefusal = true } : CheckResult.Passed);
+        await RunAsync(2);
+
+        Failing().Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(Protocol.Udp, ForwardingMode.L4, true)]
+    [InlineData(Protocol.Tcp, ForwardingMode.L2, true)]
+    [InlineData(Protocol.Tcp, ForwardingMode.L4, false)]
+    public async Task Node_RefusesAtAPortThatIsNotForReplicas_ReturnsByItsCheck(Protocol protocol, ForwardingMode forwarding, bool probes)
+    {
+        await RefuseClientsAsync(Mail with { Protocol = protocol, Forwarding = forwarding, Probes = probes });
+        await RunAsync(2);
+
+        Failing().Should().BeEmpty();
+        _ports.Should().Contain(9000).And.NotContain(25);
+    }
+
     [Fact]
     public async Task RoutableNode_FailsItsFirstCheckOnThisReplica_StillServes()
     {
@@ -236,6 +299,19 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         _result = _ => Task.FromResult(Refused with { Detail = "reset" });
         await RunAsync(1);
         _side.Observations.TakeUnsent(1).Single().Heartbeat.Detail.Should().Be("reset");
+    }
+
+    private async Task RefuseClientsAsync(ServiceDefinition service)
+    {
+        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        _side.Apply(new AddService(service));
+        _side.Apply(new NodeRegister("other", LogIndex.Zero, NodeSide.Heartbeat("other", "127.0.0.22").Description, Serving: true));
+        _side.Route("other");
+        _side.Route("db");
+        await RunAsync(3);
+        _result = port => Task.FromResult(port == service.Port ? Refused : CheckResult.Passed);
+        _side.Apply(new NodeDown("db", _side.Node("db").LastChange, DownReason.Unanswered));
+        _side.Node("db").Phase.Should().Be(NodePhase.Down);
     }
 
     private string[] Failing() => [.. _side.Observations.TakeUnsent(1).Single().Heartbeat.NotServing];
