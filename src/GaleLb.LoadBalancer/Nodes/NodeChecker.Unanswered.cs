@@ -20,7 +20,8 @@ internal sealed partial class NodeChecker
     /// </summary>
     private void FailUnanswered(NodeRecord node, List<CheckedService> services, ServiceRecord[] own)
     {
-        List<CheckedService> used = services.FindAll(service => service is { Last.Outcome: CheckOutcome.Passed, IsTrial: false, Weight: > 0 });
+        List<CheckedService> used =
+            services.FindAll(service => service is { Last.Outcome: CheckOutcome.Passed, IsTrial: false, Weight: > 0 });
         services.ForEach(service => service.Fail());
         if (used.Count > LifeDiagnosis.EndpointsMax)
             return;
