@@ -22,7 +22,7 @@ internal sealed class CounterSlots(KernelMaps maps)
 
     /// <summary>Adds missing counters, and clears those that get a new owner. Call it before a table is applied.</summary>
     /// <param name="before">The previous table. Null for the first table of this process, which continues the counters in the maps.</param>
-    public void Prepare(ForwardingTable? before, ForwardingTable next, MapImage image)
+    public void Prepare(ForwardingTable? before, ForwardingTable next, MapImage image, ImmutableArray<MapOperation> plan)
     {
         HashSet<ushort> held = [.. image.Services.Values.Select(s => s.ServiceId)];
         Dictionary<ServiceId, string> holders = Holders(before);
@@ -43,9 +43,11 @@ internal sealed class CounterSlots(KernelMaps maps)
         }
 
         maps.Traffic.Provide(CountersOf(next));
+        IEnumerable<BlockIndex> added = plan.OfType<WriteBlock>().Select(block => block.Index);
+        maps.Blocked.Provide(CountersOf(image.Blocks.Values.Concat(added)));
     }
 
-    /// <summary>Called after a table is applied. Removes the counts of what is gone, and gives new blocks their counters.</summary>
+    /// <summary>Called after a table is applied. Removes the counts of what is gone.</summary>
     public void Settle(ForwardingTable? before, ForwardingTable next, MapImage image)
     {
         Dictionary<ServiceId, string> holders = Holders(next);
@@ -58,10 +60,10 @@ internal sealed class CounterSlots(KernelMaps maps)
         HashSet<string> names = [.. holders.Values];
         _former = _former.RemoveRange(_former.Keys.Where(name => !names.Contains(name)));
         maps.Traffic.ReleaseOthers(CountersOf(next));
-        uint[] blocks = [.. image.Blocks.Values.Select(index => (uint)index.Value)];
-        maps.Blocked.Provide(blocks);
-        maps.Blocked.ReleaseOthers(blocks);
+        maps.Blocked.ReleaseOthers(CountersOf(image.Blocks.Values));
     }
+
+    private static IEnumerable<uint> CountersOf(IEnumerable<BlockIndex> blocks) => blocks.Select(index => (uint)index.Value);
 
     private static IEnumerable<uint> CountersOf(ForwardingTable table) =>
         table.Nodes.Select(node => (uint)node.Index.Value).Concat(table.Services.Select(service => Of(service.Id)));

@@ -59,7 +59,7 @@ public sealed partial class KernelDataPlane
             if (plan.Any(step => step is RemoveServiceEntry or RemoveRange))
                 LookForRemoved();
             _mayHaveUnserved |= UnservedFlows.MayFollow(plan, _image);
-            _counterSlots.Prepare(_table, next, _image);
+            _counterSlots.Prepare(_table, next, _image, plan);
             int limits = WriteLimits(next);
             int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
             UpdateReplicas(next);

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
@@ -49,6 +50,22 @@ public sealed class CounterPagesTests
         Pages(lab).Should().Contain("block_pages-1");
         lab.Balancer.Do(() => plane.Apply(Highest));
         Pages(lab).Should().NotContainMatch("block*");
+    }
+
+    /// <summary>The frozen map stops the change at the moment in which the block would begin to drop packets.</summary>
+    [RootFact]
+    public void Block_BeforeItTakesEffect_HasItsCounter()
+    {
+        const int MapFreeze = 22;
+        nint bpf = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 280 : 321;
+        using Lab lab = new() { SharesPrograms = false };
+        using KernelDataPlane plane = Start(lab, Highest);
+        using BpfMap blocks = BpfMap.OpenPinned($"{lab.PinDirectory}/blocks");
+        ((int)LibC.syscall(bpf, MapFreeze, [(uint)blocks.Fd.Number], sizeof(uint))).Should().Be(0);
+
+        lab.Balancer.Do(() => Assert.Throws<DataPlaneException>(() => plane.Apply(Highest with { Blocks = [Client] })));
+
+        Pages(lab).Should().Contain("block_pages-0");
     }
 
     [RootFact]
