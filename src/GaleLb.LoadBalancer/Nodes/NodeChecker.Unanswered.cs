@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using System.Net;
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.Paths;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
@@ -11,8 +9,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 // Checks a node that is down because clients could not connect.
 internal sealed partial class NodeChecker
 {
-    /// <summary>A firewall may refuse only the replicas' own addresses. Such a node must be back before its connections end.</summary>
-    private TimeSpan PortProbeTime => TimeSpan.FromMilliseconds(Math.Min(machine.State.NodeHealth.FlowGraceMs / 2, 60_000));
+    private const long PortProbeMsMax = 60_000;
 
     /// <summary>
     /// Lets the checks pass from the start. One at another port also needs the clients' port to be open. Otherwise the node would return
@@ -27,19 +24,21 @@ internal sealed partial class NodeChecker
             return;
         foreach (CheckedService service in used.Where(service => service.NewPort is null))
         {
-            service.NewPortProbe = PlanPortProbe(node, own.First(record => record.Name == service.Service).Forwarded, service);
-            service.PortProbeEndsAt = Now + PortProbeTime;
+            ServiceDefinition defined = own.First(record => record.Name == service.Service).Forwarded;
+            service.NewPortProbe = PlannedCheck.FindClientProbe(defined, node, service.Target);
+            service.PortProbeEndsAt = Now + PortProbeTime(service.Check, defined);
         }
     }
 
-    /// <summary>Returns null if the check uses the clients' port, or if a refusal there says nothing.</summary>
-    private static ProbeTarget? PlanPortProbe(NodeRecord node, ServiceDefinition defined, CheckedService service)
+    /// <summary>A firewall may refuse only the replicas' own addresses. Such a node must be back before its connections end.</summary>
+    private TimeSpan PortProbeTime(ServiceCheck check, ServiceDefinition defined)
     {
-        IPEndPoint port = new(service.Target.Address, defined.PortOn(node.ForwardedPort));
-        bool mustAccept = defined is { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4, IsRange: false, Probes: true };
-        return mustAccept && !port.Equals(service.Target)
-            ? new ProbeTarget(ServiceCheck.Default, port) { ExpectsHeader = defined.ProxyProtocol }
-            : null;
+        long graceMs = machine.State.NodeHealth.FlowGraceMs;
+        // A service without grace has no connections left.
+        if (defined.FlowGraceMs is > 0 and long ownMs)
+            graceMs = Math.Min(graceMs, ownMs);
+        long returnMs = Math.Max(graceMs / 2, 2 * check.Rise * check.PeriodMsMax);
+        return TimeSpan.FromMilliseconds(Math.Clamp(graceMs - returnMs, 0, PortProbeMsMax));
     }
 
     private static void EndPortProbes(ImmutableArray<CheckedService> services, TimeSpan now)

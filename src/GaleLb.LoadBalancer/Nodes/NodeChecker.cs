@@ -355,9 +355,7 @@ internal sealed partial class NodeChecker(
                     ReplacesCheck = isAwaited && service.Pending is { IsNew: false },
                     ExpectsHeader = planned.ExpectsHeader,
                     NewPort = planned.NewPort,
-                    NewPortProbe = planned.NewPort is { } port
-                        ? new ProbeTarget(ServiceCheck.Default, port) { ExpectsHeader = defined.ProxyProtocol }
-                        : null,
+                    NewPortProbe = planned.NewPort is { } port ? PlannedCheck.ProbeOf(defined, port) : null,
                     NextAt = now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs),
                 };
                 // Services that share the port of their check need not wait for a node that is known to work, or to be dead.
@@ -371,7 +369,7 @@ internal sealed partial class NodeChecker(
             bool gainsWeight = known is not null && weight > one.Weight;
             if (gainsWeight && check.DrainStatus != 0 && one.State != CheckOutcome.Passed)
                 (one.StartsUntil, one.NextAt) = (now + StartingTime, one.Last is null ? one.NextAt : now);
-            if (one.AwaitsClientPort && one.NewPortProbe != PlanPortProbe(record, defined, one))
+            if (one.AwaitsClientPort && one.NewPortProbe != PlannedCheck.FindClientProbe(defined, record, one.Target))
                 one.NewPortProbe = null;
             one.Weight = weight;
             one.IsTcp = defined.Protocol == Protocol.Tcp;

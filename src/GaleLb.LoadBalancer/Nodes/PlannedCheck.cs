@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Checks;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
@@ -58,10 +59,23 @@ internal sealed record PlannedCheck(
             && (this with { Check = other.Check }).Continues(other);
     }
 
+    /// <summary>A connection that only asks whether a port of the service is open.</summary>
+    public static ProbeTarget ProbeOf(ServiceDefinition service, IPEndPoint port) =>
+        new(ServiceCheck.Default, port) { ExpectsHeader = service.ProxyProtocol };
+
+    /// <summary>The same for the clients' port. It is null if the check uses that port, or if a refusal there says nothing.</summary>
+    public static ProbeTarget? FindClientProbe(ServiceDefinition service, NodeRecord node, IPEndPoint checkedPort)
+    {
+        IPEndPoint port = new(checkedPort.Address, service.PortOn(node.ForwardedPort));
+        return HasOneTcpPort(service) && service.Probes && !port.Equals(checkedPort) ? ProbeOf(service, port) : null;
+    }
+
+    private static bool HasOneTcpPort(ServiceDefinition service) =>
+        service is { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4, IsRange: false };
+
     private static IPEndPoint? FindNewPort(ServiceRecord service, NodeRecord node, IPEndPoint checkedPort)
     {
-        bool hasOneTcpPort = service.Definition is { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4, IsRange: false };
-        if (!hasOneTcpPort || service.Pending?.Former is null)
+        if (!HasOneTcpPort(service.Definition) || service.Pending?.Former is null)
             return null;
         ushort port = service.Definition.PortOn(node.Port);
         return port == checkedPort.Port || port == service.Forwarded.PortOn(node.ForwardedPort) ? null : new(checkedPort.Address, port);

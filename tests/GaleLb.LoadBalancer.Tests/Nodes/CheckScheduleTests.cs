@@ -153,6 +153,56 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         _ports.Should().BeEquivalentTo([8080, 9000]);
     }
 
+    [Theory]
+    [InlineData(10_000, 2_000, 3)]
+    [InlineData(30_000, 7_500, 2)]
+    [InlineData(0, 2_000, 7)]
+    [InlineData(ServiceDefinition.Forever, 2_000, 7)]
+    public async Task Node_RefusesOnlyTheReplicas_PassesBeforeItsConnectionsEnd(long graceMs, long timeoutMs, int rounds)
+    {
+        await RefuseClientsAsync(Mail with { FlowGraceMs = graceMs, HealthCheck = new() { Port = 9000, TimeoutMs = timeoutMs } });
+        await RunAsync(rounds - 1);
+        Failing().Should().Contain("mail");
+
+        await RunAsync(1);
+        Failing().Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Node_RefusesClientsWhileAnotherKeyChanges_StillFails()
+    {
+        await RefuseClientsAsync(Mail);
+        await RunAsync(1);
+
+        _side.Apply(new ReplaceService(Mail with { FlowGraceMs = 40_000 }));
+        await RunAsync(3);
+
+        Failing().Should().Equal("mail");
+    }
+
+    [Theory]
+    [InlineData(8, true)]
+    [InlineData(9, false)]
+    public async Task Node_RefusesClients_IsTriedAtTheirPortOnlyWithFewServices(int services, bool isTried)
+    {
+        for (ushort port = 3; port <= services; port++)
+            _side.Apply(new AddService(Mail with { Name = $"mail{port}", Port = port }));
+        await RefuseClientsAsync(Mail);
+        await RunAsync(1);
+
+        _ports.Contains(25).Should().Be(isTried);
+    }
+
+    [Fact]
+    public async Task Node_RefusedClientsAtThePortOfItsCheck_GetsNoSecondConnection()
+    {
+        await RefuseClientsAsync(Mail);
+        _ports.Clear();
+        await RunAsync(1);
+
+        _ports.Should().BeEquivalentTo([8080, 9000, 25]);
+    }
+
     [Fact]
     public async Task Node_RefusesClientsAndTheServiceStopsUsingThatPort_ReturnsByItsCheck()
     {
