@@ -100,7 +100,7 @@ public sealed partial class NodeHealthEvaluator
             return AwaitsWriter(record, holder, now) ? null : new NodeSuspectCleared(record.Name, record.LastChange);
         if (Describes(holder, record) is false)
             return Claim(tracker, holder, record.LastChange, now);
-        if ((DecideServices(record, holder) ?? DecideSecond(record, holder.Last)) is { } health)
+        if (DecideBothAddresses(record, holder, holder.Last) is { } health)
             return health;
         if (record.Phase == NodePhase.Probing)
             return holder.Passes >= Settings.ChecksBeforeRouting ? new NodeRoutable(record.Name, record.LastChange) : null;

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
+using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.Health;
 
@@ -74,6 +75,38 @@ public sealed class SecondAddressHealthTests
 
         nodes.Simulation.Record("n1").SecondNotServing.Contains("web").Should().Be(isOut);
         nodes.Simulation.Ring("web").Should().Equal("n1");
+    }
+
+    [Fact]
+    public void Decide_ServiceReturnsAtBothAddresses_BeginsWithTheSecond()
+    {
+        HealthSimulation cluster = WithTwoServices();
+        cluster["n1"].NotServing = ["web"];
+        cluster.Run(2).Proposed.Clear();
+
+        (cluster["n1"].NotServing, cluster["n1"].Second) = ([], new(Six, []));
+
+        cluster.Run(2).ProposedFor("n1").Select(c => c.GetType()).Should().Equal(typeof(NodeSecondAddress), typeof(NodeServiceHealth));
+    }
+
+    [Fact]
+    public void Decide_ServiceFailsWhileOnlyASecondAddressReturns_BeginsWithTheFailure()
+    {
+        HealthSimulation cluster = WithTwoServices();
+
+        (cluster["n1"].NotServing, cluster["n1"].Second) = (["other"], new(Six, []));
+
+        cluster.Run(2).ProposedFor("n1").Select(c => c.GetType()).Should().Equal(typeof(NodeServiceHealth), typeof(NodeSecondAddress));
+    }
+
+    /// <summary>"web" fails at the second address of n1, and one passed check is enough.</summary>
+    private static HealthSimulation WithTwoServices()
+    {
+        HealthSimulation cluster = new(
+            new NodeHealthSettings { ChecksBeforeRouting = 1 }, Cluster.Web, Cluster.Web with { Name = "other", Port = 81 });
+        cluster.AddRoutable(3)["n1"].Second = new(Six, ["web"]);
+        cluster.Run(2).Proposed.Clear();
+        return cluster;
     }
 
     private NodeRecord Report(params string[] failing)
