@@ -12,6 +12,9 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <summary>Requests that take a replica out of service and back.</summary>
 internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, Func<FitnessView> fitness, TimeProvider time)
 {
+    /// <summary>A ready replica is a successor only after its first round of probes, which takes seconds if some get no answer.</summary>
+    private static readonly TimeSpan FirstProbesTime = TimeSpan.FromSeconds(10);
+
     private bool IsRouted => parts.File.Started.PublicInterface.Failover == AddressFailover.Bgp;
 
     private bool IsLeased => parts.File.Started.PublicInterface.Failover == AddressFailover.Arp;
@@ -27,6 +30,8 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
         RequestOptions options = ClusterApi.ReadOptions(request);
+        if (isDrained && options is { Force: false, Wait: { } whole })
+            options = options with { Wait = whole - await WaitForSuccessorAsync(id, whole / 2, request.HttpContext.RequestAborted) };
         // The guard must know of a drain that another replica has just answered.
         await runner.CatchUpAsync(request);
         await runner.RequireVersionAsync(StateVersions.MemberDrains, request);
@@ -53,7 +58,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
     private Problem? FindObstacle(Member member, RequestOptions options)
     {
-        if (member.Id == parts.Replica.Self ? parts.Identity.IsWitness : parts.Network.Directory.IsWitness(member.Id))
+        if (IsWitness(member.Id))
             return Problem.Invalid("id", $"a replica that serves clients expected; {member.Id} at {member.Address} is a witness");
         if (options.Force || parts.Machine.State.DrainedMembers.Contains(member.Id))
             return null;
@@ -67,10 +72,37 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
         if (HasSuccessor(member.Id))
             return null;
+        string advice = FindStarting(member.Id) is { } starting
+            ? $"try again if {starting.Address} has just started, repair it"
+            : "start, repair or undrain one";
         return new Problem(
             StatusCodes.Status409Conflict, "Refused",
-            $"no other replica can serve the clients of {member.Address}; start, repair or undrain one, or set force to do it anyway",
-            "force");
+            $"no other replica can serve the clients of {member.Address}; {advice}, or set force to do it anyway", "force");
+    }
+
+    private bool IsWitness(MemberId member) =>
+        member == parts.Replica.Self ? parts.Identity.IsWitness : parts.Network.Directory.IsWitness(member);
+
+    /// <summary>Returns another replica that follows the leader, but has not reported yet which nodes it reaches.</summary>
+    private Member? FindStarting(MemberId leaving) => parts.Replica.Status.Membership.Members
+        .Where(other => other.Id != leaving && !IsWitness(other.Id) && !parts.Machine.State.DrainedMembers.Contains(other.Id))
+        .FirstOrDefault(other => fitness().Reported(other.Id) is { TakesAddresses: false, IsCurrent: true, Services.IsEmpty: true });
+
+    /// <summary>Returns how much of the limit it has used.</summary>
+    private async Task<TimeSpan> WaitForSuccessorAsync(string id, TimeSpan limit, CancellationToken aborted)
+    {
+        if (AddressApi.FindMember(parts.Replica.Status.Membership, id) is not { } member)
+            return TimeSpan.Zero;
+        long started = time.GetTimestamp();
+        TimeSpan longest = limit < FirstProbesTime ? limit : FirstProbesTime;
+        for (TimeSpan used = TimeSpan.Zero; used < longest; used = time.GetElapsedTime(started))
+        {
+            if (HasSuccessor(member.Id) || FindStarting(member.Id) is null)
+                return used;
+            await Task.Delay(FailoverTime.Default.Interval, time, aborted);
+        }
+
+        return longest;
     }
 
     private bool WouldStay(FloatingDefinition floating, MemberId member)

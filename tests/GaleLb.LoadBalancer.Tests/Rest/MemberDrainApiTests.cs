@@ -19,6 +19,8 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
     private static readonly ReplicaFitness Good =
         new(true, true, false, ReplicaFitness.Unknown.Services.Add("a", new(1, 1, false)), default);
 
+    private static readonly ReplicaFitness Starting = ReplicaFitness.Unknown with { IsCurrent = true };
+
     private ApiHarness _api = null!;
 
     public Task InitializeAsync() => StartAsync(AddressFailover.None);
@@ -60,6 +62,42 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
         Report(Good with { Services = Good.Services.SetItem("a", new(1, 0, true)) });
         (await _api.SendAsync("POST", $"{Own}/drain")).Being(409);
         (await _api.SendAsync("POST", $"{Second}/drain")).Being(200);
+    }
+
+    [Theory]
+    [InlineData("1m", 1, true)]
+    [InlineData("1m", 10, false)]
+    [InlineData("2s", 1, false)]
+    public async Task Wait_TheOtherHasJustStarted_GivesItTimeForItsFirstProbes(string timeout, int seconds, bool reports)
+    {
+        Report(Starting);
+        Task<ApiAnswer> answer = _api.SendAsync("POST", $"{Own}/drain?wait=applied&timeout={timeout}");
+        (await Task.WhenAny(answer, _api.Time.UntilDueAsync(FailoverTime.Default.Interval))).Should().NotBeSameAs(answer);
+        _api.State.DrainedMembers.Should().BeEmpty();
+
+        Report(reports ? Good : Starting);
+        _api.Time.Advance(TimeSpan.FromSeconds(seconds));
+
+        (await answer).Being(reports ? 200 : 409);
+    }
+
+    [Fact]
+    public async Task Drain_TheOtherHasJustStarted_NamesItUnlessItIsDrained()
+    {
+        Report(Starting);
+        (await _api.SendAsync("POST", $"{Own}/drain")).Being(409)["detail"].Should().Contain("if 127.0.0.2:9090 has just started");
+
+        (await _api.SendAsync("POST", $"{Second}/drain?wait=applied")).Being(200);
+        (await _api.SendAsync("POST", $"{Own}/drain?wait=applied")).Being(409)["detail"].Should().Contain("undrain one");
+    }
+
+    [Fact]
+    public async Task Wait_TheOtherIsAWitness_IsRefusedAtOnce()
+    {
+        _api.Meet(new Rpc.V1.Introduction { MemberId = Two.Value, Address = "127.0.0.2:9090", Witness = true });
+        _api.Fitness = new(SoleReplica.Id, Starting, FitnessView.Empty.Others.Add(Two, Starting));
+
+        (await _api.SendAsync("POST", $"{Own}/drain?wait=applied")).Being(409)["detail"].Should().Contain("undrain one");
     }
 
     [Theory]
