@@ -95,11 +95,13 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
             return TimeSpan.Zero;
         long started = time.GetTimestamp();
         TimeSpan longest = limit < FirstProbesTime ? limit : FirstProbesTime;
-        for (TimeSpan used = TimeSpan.Zero; used < longest; used = time.GetElapsedTime(started))
+        Task? over = null;
+        for (TimeSpan used = TimeSpan.Zero; used < longest && over?.IsCompleted != true; used = time.GetElapsedTime(started))
         {
             if (HasSuccessor(member.Id) || FindStarting(member.Id) is null)
                 return used;
-            await Task.Delay(FailoverTime.Default.Interval, time, aborted);
+            over ??= Task.Delay(longest, time, aborted);
+            await await Task.WhenAny(over, Task.Delay(FailoverTime.Default.Interval, time, aborted));
         }
 
         return longest;

@@ -92,6 +92,15 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Wait_ForcedOrForAnUndrain_NeedsNoSuccessor()
+    {
+        Report(Starting);
+
+        (await _api.SendAsync("POST", $"{Own}/drain?wait=applied&force=true")).Being(200);
+        (await _api.SendAsync("POST", $"{Own}/undrain?wait=applied")).Being(200);
+    }
+
+    [Fact]
     public async Task Wait_TheOtherIsAWitness_IsRefusedAtOnce()
     {
         _api.Meet(new Rpc.V1.Introduction { MemberId = Two.Value, Address = "127.0.0.2:9090", Witness = true });
