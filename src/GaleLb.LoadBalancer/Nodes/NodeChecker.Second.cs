@@ -11,6 +11,21 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <content>Repeats the checks at the second addresses of nodes. The results decide only about the clients of that IP version.</content>
 internal sealed partial class NodeChecker
 {
+    private static readonly TimeSpan SecondResultTime = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Whether these services have only begun to pass, and may do so at the second address in a moment.</summary>
+    private static bool AwaitSecond(CheckedNode node, CheckedService[] changed) =>
+        Array.TrueForAll(changed, service => service.State == CheckOutcome.Passed)
+        && changed.Any(first => node.AtSecond.Any(s => s is { IsRunning: true, State: CheckOutcome.Failed } && s.Service == first.Service));
+
+    /// <summary>Also a periodic report waits. Any other change is reported at once, and takes this one along.</summary>
+    private void PostponeReport(CheckedNode node)
+    {
+        bool hasOtherChange = node.ReportAt == TimeSpan.Zero;
+        node.ReportAt = hasOtherChange ? TimeSpan.Zero : Now + SecondResultTime;
+        VisitBy(node, node.ReportAt);
+    }
+
     /// <summary>A service without a result stays as the cluster has it.</summary>
     private static SecondReport? ReportOfSecond(CheckedNode node)
     {

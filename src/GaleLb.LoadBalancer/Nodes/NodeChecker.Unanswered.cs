@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes;
@@ -10,6 +11,9 @@ namespace GaleLb.LoadBalancer.Nodes;
 internal sealed partial class NodeChecker
 {
     private const long PortProbeMsMax = 60_000;
+
+    /// <summary>The time from passed checks to the node's return in the log.</summary>
+    private const long ReturnMs = 3_000;
 
     /// <summary>
     /// Lets the checks pass from the start. One at another port also needs the clients' port to be open. Otherwise the node would return
@@ -33,12 +37,13 @@ internal sealed partial class NodeChecker
     /// <summary>A firewall may refuse only the replicas' own addresses. Such a node must be back before its connections end.</summary>
     private TimeSpan PortProbeTime(ServiceCheck check, ServiceDefinition defined)
     {
-        long graceMs = machine.State.NodeHealth.FlowGraceMs;
-        // A service without grace has no connections left.
-        if (defined.FlowGraceMs is > 0 and long ownMs)
-            graceMs = Math.Min(graceMs, ownMs);
-        long returnMs = Math.Max(graceMs / 2, 2 * check.Rise * check.PeriodMsMax);
-        return TimeSpan.FromMilliseconds(Math.Clamp(graceMs - returnMs, 0, PortProbeMsMax));
+        long clusterMs = machine.State.NodeHealth.FlowGraceMs;
+        long waitMs = Math.Min(clusterMs / 2, PortProbeMsMax);
+        long spareMs = (defined.FlowGraceMs ?? clusterMs) - (check.Rise * check.PeriodMsMax);
+        // A shorter wait saves no connections that end before the checks can pass.
+        if (spareMs > 0 && defined.Scheduler != Scheduler.First)
+            waitMs = Math.Clamp(spareMs - ReturnMs, 0, waitMs);
+        return TimeSpan.FromMilliseconds(waitMs);
     }
 
     private static void EndPortProbes(ImmutableArray<CheckedService> services, TimeSpan now)

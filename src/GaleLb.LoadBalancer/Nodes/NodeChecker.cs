@@ -136,7 +136,9 @@ internal sealed partial class NodeChecker(
                 LogChange(node.Record.Name, [.. equal], equal.First().Last!.Value);
             if (node.Record.IsSuspect && Array.Exists(changed, service => service.State == CheckOutcome.Passed))
                 DiscardSilence(node);
-            if (changed.Length > 0)
+            if (AwaitSecond(node, changed))
+                PostponeReport(node);
+            else if (changed.Length > 0)
                 ReportChange(node);
             else if (!Array.TrueForAll(services, IsSettled))
                 ReportBy(node, Now + ReportInterval);

@@ -83,6 +83,27 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Node_PassesWhileItsSecondAddressIsStillChecked_IsReportedAMomentLater()
+    {
+        IPAddress second = IPAddress.Parse("fd00::21");
+        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        _side.Apply(new AddService(Mail with { Addresses = [IPAddress.Parse("2001:db8::25")], HealthCheck = new() { Rise = 1 } }));
+        _side.Apply(new DefineNode(Db with { SecondAddress = second }));
+        _result = port => Task.FromResult(port == 25 ? Refused : CheckResult.Passed);
+        await RunAsync(3);
+
+        _side.Checker.Probe = (target, _) => target.EndPoint.Equals(new IPEndPoint(second, 25))
+            ? new TaskCompletionSource<CheckResult>().Task
+            : Task.FromResult(CheckResult.Passed);
+        await _side.Checker.RunOnceAsync(CancellationToken.None);
+        Failing().Should().Equal("mail");
+
+        _side.Time.Advance(TimeSpan.FromMilliseconds(200));
+        await RunAsync(1);
+        Failing().Should().BeEmpty();
+    }
+
+    [Fact]
     public async Task Node_IsRemoved_IsNoLongerChecked()
     {
         await RunAsync(1);
@@ -155,10 +176,11 @@ public sealed class CheckScheduleTests : IAsyncDisposable
 
     [Theory]
     [InlineData(10_000, 2_000, 3)]
-    [InlineData(30_000, 7_500, 2)]
+    [InlineData(30_000, 10_000, 5)]
+    [InlineData(4_000, 2_000, 7)]
     [InlineData(0, 2_000, 7)]
-    [InlineData(ServiceDefinition.Forever, 2_000, 7)]
-    public async Task Node_RefusesOnlyTheReplicas_PassesBeforeItsConnectionsEnd(long graceMs, long timeoutMs, int rounds)
+    [InlineData(ServiceDefinition.Forever, 10_000, 7)]
+    public async Task Node_RefusesOnlyTheReplicas_WaitsLessIfThatSavesConnections(long graceMs, long timeoutMs, int rounds)
     {
         await RefuseClientsAsync(Mail with { FlowGraceMs = graceMs, HealthCheck = new() { Port = 9000, TimeoutMs = timeoutMs } });
         await RunAsync(rounds - 1);
