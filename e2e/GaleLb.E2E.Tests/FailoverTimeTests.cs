@@ -80,8 +80,9 @@ public sealed class FailoverTimeStallTests(FailoverTimeFixture fixture)
             replicas.ForEach(replica => replica.Pause());
             try
             {
-                // The probe asks every 50 ms, and the kernels answer only under a lease.
-                await ProbeAsync(times: 40);
+                // The kernels answer only under a lease, and nothing renews it meanwhile.
+                await Task.Delay(TimeSpan.FromSeconds(2));
+                await ProbeAsync(times: 2);
             }
             finally
             {
