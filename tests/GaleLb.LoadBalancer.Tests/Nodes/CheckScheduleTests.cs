@@ -103,6 +103,29 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         Failing().Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Node_GetsTheResultThatItsSecondAddressHas_IsReportedAtOnce(bool passes)
+    {
+        IPEndPoint first = new(Db.Address, 25), second = new(IPAddress.Parse("fd00::21"), 25);
+        ServiceCheck check = new() { Rise = 1, Fall = 1 };
+        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        _side.Apply(new AddService(Mail with { Addresses = [IPAddress.Parse("2001:db8::25")], HealthCheck = check }));
+        _side.Apply(new DefineNode(Db with { SecondAddress = second.Address }));
+        _side.Checker.Probe = (target, _) =>
+            Task.FromResult(target.EndPoint.Equals(passes ? first : second) ? Refused : CheckResult.Passed);
+        await RunAsync(3);
+        Failing().Contains("mail").Should().Be(passes);
+
+        _result = port => Task.FromResult(passes || port != 25 ? CheckResult.Passed : Refused);
+        _side.Checker.Probe = (target, _) =>
+            target.EndPoint.Equals(second) ? new TaskCompletionSource<CheckResult>().Task : _result(target.EndPoint.Port);
+        await RunAsync(1);
+
+        Failing().Contains("mail").Should().Be(!passes);
+    }
+
     [Fact]
     public async Task Node_IsRemoved_IsNoLongerChecked()
     {
