@@ -222,7 +222,7 @@ internal sealed class PeerLink : IAsyncDisposable
                     // The message may be for an earlier member at this address.
                     if (message.To != peer || !_network.IsAdmitted(Address))
                         continue;
-                    await call.RequestStream.SendAsync(_network.Pack(message));
+                    await call.SendAsync(_network.Pack(message));
                 }
             }
         }

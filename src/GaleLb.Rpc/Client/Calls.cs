@@ -59,6 +59,20 @@ public static class Calls
         }
     }
 
+    /// <summary>Sends a message, and waits no longer than the call lasts.</summary>
+    /// <exception cref="RpcException">The call has ended or is ending.</exception>
+    public static async Task SendAsync<T, TAnswer>(this AsyncClientStreamingCall<T, TAnswer> call, T message)
+    {
+        Task write = call.RequestStream.SendAsync(message);
+        if (await Task.WhenAny(write, call.ResponseAsync) != write)
+            throw new RpcException(new Status(StatusCode.Unavailable, "the call has ended during a write"));
+        await write;
+    }
+
+    /// <remarks>
+    /// The caller must limit its wait. If the server ends the call between two frames of a message, .NET's Http2Stream can wait
+    /// for flow control forever, and no cancellation reaches it.
+    /// </remarks>
     /// <exception cref="RpcException">The call has ended or is ending, for example because the connection broke during this
     /// write.</exception>
     public static async Task SendAsync<T>(this IClientStreamWriter<T> requests, T message)

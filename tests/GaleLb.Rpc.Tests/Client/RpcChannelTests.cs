@@ -4,6 +4,7 @@ using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Server;
 using GaleLb.Rpc.Tests.Support;
 using GaleLb.Rpc.V1;
+using Google.Protobuf;
 using Grpc.Core;
 using static GaleLb.Rpc.Tests.Support.Failures;
 
@@ -192,7 +193,7 @@ public sealed class RpcChannelTests : IDisposable
         TaskCompletionSource release = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using RpcServer server = await new Replica
         {
-            Observed = async (_, _, context) =>
+            Exchanged = async context =>
             {
                 await context.WriteResponseHeadersAsync([]);
                 await release.Task;
@@ -201,21 +202,35 @@ public sealed class RpcChannelTests : IDisposable
             },
         }.StartAsync();
         using RpcChannel channel = Replica.ChannelTo(server);
-        using AsyncDuplexStreamingCall<ObservationBatch, ObservationAnswers> call = Replica.Open(channel);
+        using AsyncClientStreamingCall<RaftFrame, ExchangeSummary> call = new PeerService.PeerServiceClient(channel).Exchange();
         // Larger than the server's flow-control window, so that it cannot be sent completely.
-        ObservationBatch large = new() { Heartbeats = { new HeartbeatObservation { Detail = new string('x', 3_000_000) } } };
-        Task send = call.RequestStream.SendAsync(large);
+        RaftFrame large = new() { Message = ByteString.CopyFrom(new byte[3_000_000]) };
+        Task send = call.SendAsync(large);
         await call.ResponseHeadersAsync.WaitAsync(Watchdog);
         send.IsCompleted.Should().BeFalse();
 
         release.SetResult();
-        Task<bool> read = call.ResponseStream.MoveNext();
+        Task<ExchangeSummary> read = call.ResponseAsync;
 
         if (ending == StatusCode.OK)
-            (await read.WaitAsync(Watchdog)).Should().BeFalse();
+            (await read.WaitAsync(Watchdog)).Should().Be(new ExchangeSummary());
         else
             (await FailureOf(read)).Status.Describe().Should().Be("Unavailable: stopping");
         await FailureOf(send);
+    }
+
+    [Fact]
+    public async Task Send_WriteNeverEnds_EndsWithTheCall()
+    {
+        TaskCompletionSource<ExchangeSummary> answer = new();
+        using AsyncClientStreamingCall<RaftFrame, ExchangeSummary> call = new(
+            new StuckWriter(), answer.Task, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess, () => Metadata.Empty, () => { });
+        Task send = call.SendAsync(new RaftFrame());
+        send.IsCompleted.Should().BeFalse();
+
+        answer.SetResult(new ExchangeSummary());
+
+        (await FailureOf(send)).Status.Describe().Should().Be("Unavailable: the call has ended during a write");
     }
 
     [Fact]

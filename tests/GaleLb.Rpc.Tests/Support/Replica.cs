@@ -8,7 +8,7 @@ using Grpc.Core;
 
 namespace GaleLb.Rpc.Tests.Support;
 
-/// <summary>A service with a unary method and a bidirectional stream. By default, both respond to what they receive.</summary>
+/// <summary>A service with a unary method and two kinds of streams. By default, they respond.</summary>
 internal sealed class Replica : PeerService.PeerServiceBase
 {
     public static readonly IPEndPoint AnyPort = new(IPAddress.Loopback, 0);
@@ -21,6 +21,14 @@ internal sealed class Replica : PeerService.PeerServiceBase
         get;
         init;
     } = AnswerAllAsync;
+
+    public Func<ServerCallContext, Task> Exchanged { get; init; } = _ => Task.CompletedTask;
+
+    public override async Task<ExchangeSummary> Exchange(IAsyncStreamReader<RaftFrame> frames, ServerCallContext context)
+    {
+        await Exchanged(context);
+        return new ExchangeSummary();
+    }
 
     public override Task<ProposeResponse> Propose(ProposeRequest request, ServerCallContext context) => Proposed(request, context);
 
