@@ -37,7 +37,8 @@ internal readonly record struct ClientPath(string Service, IPAddress? Address, s
     public static IEnumerable<ClientPath> Probed(ClusterState state, string service, string node) =>
         state.FindService(service) is { } serviceRecord && state.FindNode(node) is { } nodeRecord ? Probed(serviceRecord, nodeRecord) : [];
 
-    public bool IsProbed(ClusterState state) => Probed(state, Service, Node).Contains(this);
+    public bool AllowsProbes(ClusterState state) =>
+        Probed(state, Service, Node).Contains(this) && state.Services[Service].Definition.Probes;
 
     /// <summary>The paths of the clients for which this probed path stands.</summary>
     public IEnumerable<ClientPath> OfClients(ClusterState state)

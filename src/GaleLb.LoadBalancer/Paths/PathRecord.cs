@@ -82,7 +82,7 @@ internal sealed record PathRecord
             (PathHealth.Refuted, _) when outcome.Code == Outcome.Code && !clientsFail => PathHealth.Refuted,
             _ => lasts ? PathHealth.Broken : PathHealth.Suspect,
         };
-        bool fails = outcome.StopsAll || outcome.ReachesNode == false;
+        bool fails = outcome.Fails;
         bool tells = health != PathHealth.Refuted && (fails || outcome.ReachesNode == true);
         TimeSpan runSince = Run is { } run && run.Fails == fails ? run.Since : now;
         return (waits ? this : this with { Outcome = outcome, Since = since }) with

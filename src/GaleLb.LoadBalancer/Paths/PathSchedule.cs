@@ -49,16 +49,13 @@ internal sealed class PathSchedule
         IEnumerable<ClientPath> urgent = needed.Union(due).Union(doubts).Union(Retry(isOld[true], table, now));
         List<ClientPath> chosen =
         [
-            .. urgent.Where(path => Allows(state, path) && (sent[path.Node] = sent.GetValueOrDefault(path.Node) + 1) <= UrgentPerNodeMax)
-                .Take(UrgentMax),
+            .. urgent.Where(path => path.AllowsProbes(state) && !table.Running.ContainsKey(path))
+                .Where(path => (sent[path.Node] = sent.GetValueOrDefault(path.Node) + 1) <= UrgentPerNodeMax).Take(UrgentMax),
         ];
         foreach (ClientPath path in chosen.Where(doubts.Contains))
             _doubtedAt[path] = now;
         return [.. chosen.Union(InTurn(state, table, isConfirmed, now))];
     }
-
-    private static bool Allows(ClusterState state, ClientPath path) =>
-        path.IsProbed(state) && state.Services[path.Service].Definition.Probes;
 
     /// <summary>A failure is repeated after 2, 4, 8 and 12 s, and then after half of its age.</summary>
     private static TimeSpan PauseAfter(PathRecord path)
@@ -120,7 +117,8 @@ internal sealed class PathSchedule
         IEnumerable<ClientPath> PathsTo(NodeRecord node) =>
             state.Services.Values.Where(service => service.Definition.Probes).SelectMany(service => ClientPath.Probed(service, node));
 
-        bool IsDue(ClientPath path) => table[path] is { IsTroubled: false } known
-            && !(now - known.ProbedAt < ConfirmedPeriod && isConfirmed(path));
+        bool IsDue(ClientPath path) => !table[path].IsTroubled && !table.Running.ContainsKey(path) && !CanWait(path);
+
+        bool CanWait(ClientPath path) => now - table[path].ProbedAt < ConfirmedPeriod && isConfirmed(path);
     }
 }

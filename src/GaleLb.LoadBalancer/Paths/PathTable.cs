@@ -14,6 +14,9 @@ internal sealed class PathTable
     /// <summary>The paths to the nodes that their services bypass.</summary>
     public IReadOnlyList<ClientPath> Bypassed { get; private set; } = [];
 
+    /// <summary>The probes whose results are not recorded yet.</summary>
+    public Dictionary<ClientPath, (Task<ProbeOutcome> Outcome, TimeSpan SentAt)> Running { get; } = [];
+
     public PathRecord this[ClientPath path]
     {
         get => _all.GetValueOrDefault(path, PathRecord.None);
@@ -33,10 +36,11 @@ internal sealed class PathTable
         if (_followed == (state.Services, state.Nodes))
             return;
         _followed = (state.Services, state.Nodes);
-        foreach (ClientPath gone in _all.Keys.Where(path => !path.IsProbed(state) || !state.Services[path.Service].Definition.Probes))
+        foreach (ClientPath gone in _all.Keys.Concat(Running.Keys).Where(path => !path.AllowsProbes(state)))
         {
             _all.Remove(gone);
             _unusual.Remove(gone);
+            Running.Remove(gone);
         }
 
         Bypassed =

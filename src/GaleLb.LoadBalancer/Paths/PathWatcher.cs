@@ -25,6 +25,9 @@ internal sealed class PathWatcher(
     /// <summary>A node may raise its MSS, so each of so many probes is as large as possible again.</summary>
     private const int ProbesPerMss = 32;
 
+    /// <summary>Enough for one silent probe. A path that needs several must not slow down the rounds for all others.</summary>
+    private static readonly TimeSpan ResultsTime = TimeSpan.FromSeconds(1.7);
+
     private readonly long _startedAt = time.GetTimestamp();
     private readonly PathTable _table = new();
     private readonly PathSchedule _schedule = new();
@@ -91,12 +94,12 @@ internal sealed class PathWatcher(
         ILookup<string, ServiceRow> rows = table.Services.ToLookup(row => row.Name, StringComparer.Ordinal);
         ILookup<(string, string), NodeFault> unprepared =
             round.Faults.Where(fault => fault.Kind == NodeFaultKind.Unprepared).ToLookup(fault => (fault.Service, fault.Node));
-        foreach ((ClientPath path, ProbeOutcome outcome) in due.Zip(await Task.WhenAll(due.Select(RunAsync))))
-        {
-            foreach (ClientPath repaired in outcome.HasPassed && _table[path].IsFaulty ? path.OfClients(state) : [])
-                _traffic.ForgetFailures(repaired, round.Now);
-            _table[path] = _table[path].After(outcome, _traffic.FindFailing(path, state) is not null, round.Now);
-        }
+        foreach (ClientPath path in due)
+            _table.Running[path] = (RunAsync(path), round.Now);
+        // A replica takes addresses after its first round, so that one must be complete.
+        Task all = Task.WhenAll(_table.Running.Values.Select(probe => probe.Outcome));
+        await Task.WhenAny(_sampled is null ? all : all.WaitAsync(ResultsTime, Time));
+        await TakeResultsAsync(state);
 
         async Task<ProbeOutcome> RunAsync(ClientPath path)
         {
@@ -113,6 +116,33 @@ internal sealed class PathWatcher(
                 ? outcome with { Code = FindingCode.NodeUnprepared, Message = $"gale-node reports: {fault.Detail}" }
                 : outcome;
         }
+    }
+
+    /// <summary>Records the probes that have ended. A later round takes the others.</summary>
+    private async Task TakeResultsAsync(ClusterState state)
+    {
+        var isEnded = _table.Running.ToLookup(probe => probe.Value.Outcome.IsCompleted);
+        TimeSpan? oldestOpen = isEnded[false].Min(probe => (TimeSpan?)probe.Value.SentAt);
+        foreach ((ClientPath path, (Task<ProbeOutcome> probe, TimeSpan sentAt)) in isEnded[true])
+        {
+            if (!probe.IsCompletedSuccessfully)
+            {
+                _table.Running.Remove(path);
+                continue;
+            }
+
+            // Passes are quicker than failures. Alone, they could draw an address to a replica that serves only some of its services.
+            ProbeOutcome outcome = await probe;
+            if (!outcome.Fails && sentAt >= oldestOpen)
+                continue;
+            _table.Running.Remove(path);
+            foreach (ClientPath repaired in outcome.HasPassed && _table[path].IsFaulty ? path.OfClients(state) : [])
+                _traffic.ForgetFailures(repaired, sentAt);
+            _table[path] = _table[path].After(outcome, _traffic.FindFailing(path, state) is not null, sentAt);
+        }
+
+        // Throws the error of a probe, after the results of the others are recorded.
+        await Task.WhenAll(isEnded[true].Select(probe => probe.Value.Outcome));
     }
 
     private static ushort? PaddingFor(PathRecord known)

@@ -10,6 +10,9 @@ internal sealed record ProbeOutcome(string? Code, string Message = "")
 
     public static ProbeOutcome Passed { get; } = new(Code: null) { HasPassed = true, ReachesNode = true };
 
+    /// <summary>Whether it shows that this replica cannot use the node.</summary>
+    public bool Fails => StopsAll || ReachesNode == false;
+
     public bool HasPassed { get; private init; }
 
     /// <summary>Whether the node answers on the clients' path, or at least on that of checks; null if that is unknown.</summary>

@@ -81,7 +81,7 @@ public sealed class ProbeFindingTests
         await using WatchedPaths paths = new(nodes: 20);
         TaskCompletionSource allSent = new();
         HashSet<string?> threads = [];
-        paths.BeforeAnswer = () =>
+        paths.BeforeAnswer = _ =>
         {
             threads.Add(Thread.CurrentThread.Name);
             if (paths.Sent.Count == 20)

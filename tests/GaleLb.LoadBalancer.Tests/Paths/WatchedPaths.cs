@@ -78,7 +78,7 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
 
     public Func<NodeProbe, ProbeAnswer> Answers { get; set; } = _ => ProbeAnswer.Accepted;
 
-    public Func<Task> BeforeAnswer { get; set; } = () => Task.CompletedTask;
+    public Func<NodeProbe, Task> BeforeAnswer { get; set; } = _ => Task.CompletedTask;
 
     public ImmutableArray<IPAddress?> Sources { get; set; } = [Source];
 
@@ -144,6 +144,14 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
         return seen;
     }
 
+    /// <summary>Begins a round, and lets its interval pass.</summary>
+    public Task RunWhileTimePassesAsync()
+    {
+        Task round = Monitor.RunOnceAsync(CancellationToken.None).AsTask();
+        _time.Advance(PathWatcher.Interval);
+        return round;
+    }
+
     /// <summary>Waits for the next such probe, which must come within the longest pause after a failure.</summary>
     public async Task RunUntilAsync(Func<NodeProbe, bool> isWanted)
     {
@@ -171,7 +179,7 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
     public async Task<ProbeResult> ProbeAsync(NodeProbe probe)
     {
         Sent.Enqueue(probe);
-        await BeforeAnswer();
+        await BeforeAnswer(probe);
         return new ProbeResult(Answers(probe), Mss: 1460, Length: 1500);
     }
 
