@@ -39,7 +39,9 @@ internal sealed partial class NodeChecker
     {
         long clusterMs = machine.State.NodeHealth.FlowGraceMs;
         long waitMs = Math.Min(clusterMs / 2, PortProbeMsMax);
-        long spareMs = (defined.FlowGraceMs ?? clusterMs) - (check.Rise * check.PeriodMsMax);
+        long graceMs = defined.FlowGraceMs ?? clusterMs;
+        bool fitsSlowChecks = graceMs > check.Rise * check.PeriodMsMax;
+        long spareMs = graceMs - (check.Rise * (fitsSlowChecks ? check.PeriodMsMax : check.IntervalMs));
         // A shorter wait saves no connections that end before the checks can pass.
         if (spareMs > 0 && defined.Scheduler != Scheduler.First)
             waitMs = Math.Clamp(spareMs - ReturnMs, 0, waitMs);

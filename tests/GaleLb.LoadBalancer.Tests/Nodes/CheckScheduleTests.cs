@@ -9,6 +9,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
@@ -200,12 +201,16 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     [Theory]
     [InlineData(10_000, 2_000, 3)]
     [InlineData(30_000, 10_000, 5)]
+    [InlineData(10_000, 5_000, 3)]
+    [InlineData(10_000, 2_000, 7, Scheduler.First)]
     [InlineData(4_000, 2_000, 7)]
     [InlineData(0, 2_000, 7)]
     [InlineData(ServiceDefinition.Forever, 10_000, 7)]
-    public async Task Node_RefusesOnlyTheReplicas_WaitsLessIfThatSavesConnections(long graceMs, long timeoutMs, int rounds)
+    public async Task Node_RefusesOnlyTheReplicas_WaitsLessIfThatSavesConnections(
+        long graceMs, long timeoutMs, int rounds, Scheduler scheduler = default)
     {
-        await RefuseClientsAsync(Mail with { FlowGraceMs = graceMs, HealthCheck = new() { Port = 9000, TimeoutMs = timeoutMs } });
+        ServiceCheck check = new() { Port = 9000, TimeoutMs = timeoutMs };
+        await RefuseClientsAsync(Mail with { FlowGraceMs = graceMs, HealthCheck = check, Scheduler = scheduler });
         await RunAsync(rounds - 1);
         Failing().Should().Contain("mail");
 
