@@ -64,6 +64,9 @@ internal sealed class PathTraffic(bool isUdp)
 
     public bool IsIdle => _rounds.Count == 0;
 
+    /// <summary>Whether the node has lately refused clients, and served none. Such clients repeat no SYN.</summary>
+    public bool RefusesAll(TimeSpan now) => Failed.Refused >= ClientsMin && !(now - SucceededAt < Lasting);
+
     public long Successes(Handshakes counts) => isUdp ? counts.Answered : counts.Completed;
 
     /// <summary>Called in every round, also without handshakes.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Probes;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 
@@ -40,6 +41,15 @@ internal sealed class TrafficRecord
     public FailingPath? FindFailing(ClientPath probed, ClusterState state) => _failing.Count == 0
         ? null
         : probed.OfClients(state).Select(_failing.GetValueOrDefault).OfType<FailingPath>().MaxBy(path => path.OthersSucceed);
+
+    /// <summary>Whether the clients of a probed path fail, or are refused as its probes are.</summary>
+    public bool Supports(ProbeOutcome outcome, ClientPath probed, ClusterState state, TimeSpan now)
+    {
+        PathTraffic[] used = outcome.Code == FindingCode.PortClosed
+            ? [.. probed.OfClients(state).Select(_nodes.GetValueOrDefault).OfType<PathTraffic>()]
+            : [];
+        return FindFailing(probed, state) is not null || (used.Length > 0 && used.All(traffic => traffic.RefusesAll(now)));
+    }
 
     public void Add(ImmutableArray<PathHandshakes> round, ClusterState state, ForwardingTable table, TimeSpan now)
     {

@@ -132,6 +132,24 @@ public sealed class ProbeFindingTests
         (await paths.RunAsync()).Should().Equal("service_address_silent n1");
     }
 
+    /// <summary>As with a server that runs for a moment between two probes.</summary>
+    [Theory]
+    [InlineData(true, 3, "Fails n1")]
+    [InlineData(true, 2, "Refuted n1")]
+    [InlineData(false, 3, "Refuted n1")]
+    public async Task Round_ClientsAreRefusedAsProbesAre_EndsTheRefutation(bool refusesProbes, int clients, string verdict)
+    {
+        await using WatchedPaths paths = new(nodes: 1) { Clients = _ => Succeeding, Answers = _ => refusesProbes ? Refused : Silent };
+        await paths.RunAsync();
+
+        paths.Clients = _ => new(Begun: clients, Refused: clients);
+        (await paths.RunAsync(2)).Should().BeEmpty("the server may be restarting");
+        paths.Clients = _ => default;
+        await paths.RunAsync(24);
+
+        paths.Verdicts.Should().Equal(verdict);
+    }
+
     [Theory]
     [InlineData(L4, "source_blocked n1")]
     [InlineData(L2, "mtu_too_small n1")]
