@@ -8,7 +8,7 @@ Arguments options = new(
     "cluster", args[3..], ["--quick"], ["--json", "--nodes", "--seconds", "--idle", "--elections", "--checks", "--services", "--defined"]);
 bool isQuick = options.Has("--quick");
 Site site = new(args[0], args[1], args[2]);
-int count = options.Count("--nodes", isQuick ? 30 : 10_000);
+int count = options.Count("--nodes", isQuick ? 30 : Math.Min(10_000, 2_500 * Environment.ProcessorCount));
 TimeSpan seconds = options.Seconds("--seconds", isQuick ? 1 : 20);
 TimeSpan idle = options.Seconds("--idle", seconds.TotalSeconds);
 int elections = options.Count("--elections", 0);

@@ -3,7 +3,8 @@
 # - a cluster with many nodes.
 #
 # Three replicas with their programs in the kernel, in the network namespaces of e2e/topology.sh, and in one more a process that is
-# N nodes (10,000), each with a stream of its own and a heartbeat a second. Needs root. ./build.sh bench cluster.
+# N nodes, each with a stream of its own and a heartbeat a second. The default is 2,500 for each core, and at most 10,000.
+# Needs root. ./build.sh bench cluster.
 # --elections N: instead of all that, N elections while other processes take most of the processors.
 # --checks N: instead of all that, N nodes without gale-node, which each replica checks every second by TCP, and then by HTTP;
 #   N / 10 by HTTPS, at most 50.
