@@ -49,6 +49,9 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
                 Status = ServingStatus.Serving,
             });
             await call.ResponseStream.MoveNext();
+            // The server takes many resets on one connection for an attack, so the call must end in order.
+            await call.RequestStream.CompleteAsync();
+            await call.ResponseStream.MoveNext();
         }
     }
 
