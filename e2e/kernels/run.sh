@@ -4,7 +4,7 @@
 #
 # Each VERSION (6.1, 6.12.107; newest is the newest to be had) is a cloud kernel of Debian, fetched by this machine's apt from its own
 # mirror, booted by QEMU without hardware virtualization, with this machine's files below it: init mounts them, guest.sh checks. Fetched packages stay
-# in .build/kernels/cache; consoles are in .build/kernels/VERSION.
+# in .build/kernels/cache; consoles are in .build/kernels/VERSION. Kernels run side by side, each on one core and in 3 GB.
 #
 # With --interfaces it is interfaces.sh, which sends bulk traffic over interfaces of every kind. Its default VERSION is 6.12.
 # PUBLIC:PRIVATE are the interfaces of the checks to run (topology.sh -d), where * stands
@@ -15,7 +15,7 @@
 #
 # With --arm64 it is arm64.sh, which boots ARM64 kernels beside replicas of this machine. A VERSION such as 6.12-16k has pages of 16 KB.
 #
-#   GALE_KERNELS_SECONDS (2700, with an option 5400)  a kernel that is not done by then has failed
+#   GALE_KERNELS_SECONDS (5400)  a kernel that is not done by then has failed
 #   GALE_KERNELS_MIRROR          a Debian mirror, where this machine's apt has none
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -26,28 +26,27 @@ readonly suites=(bullseye bookworm trixie trixie-backports)
 readonly modules=(virtio virtio_ring virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci fuse virtiofs overlay llc stp bridge veth sch_ingress cls_bpf
 	garp mrp 8021q tls bonding macvlan failover net_failover virtio_net)
 readonly compilers=(18 19 20 21 22)
-guest=guest.sh seconds=2700 network=() pairs='' versions=(5.10 6.1 6.12 newest)
+guest=guest.sh network=() pairs='' versions=(5.10 6.1 6.12 newest)
 if [[ ${1:-} == --compilers ]]; then
 	shift
-	guest=compilers.sh seconds=5400 versions=(5.10 6.1)
+	guest=compilers.sh versions=(5.10 6.1)
 elif [[ ${1:-} == --arm64 ]]; then
 	shift
-	guest=arm64.sh seconds=5400 versions=(6.1 6.12-16k) cache=$build/cache-arm64 architecture=arm64
+	guest=arm64.sh versions=(6.1 6.12-16k) cache=$build/cache-arm64 architecture=arm64
 elif [[ ${1:-} == --interfaces || ${1:-} == --interfaces=?* ]]; then
 	if [[ $1 == *=* ]]; then pairs=${1#*=}; fi
 	shift
-	guest=interfaces.sh seconds=5400 versions=(6.12)
+	guest=interfaces.sh versions=(6.12)
 	# Pairs of network cards, each connected by a hub: eth0 and eth1, eth2 and eth3, and so on. A bond of 802.3ad uses no card without a speed.
 	for card in {0..7}; do
 		network+=(-netdev "hubport,id=card$card,hubid=$((card / 2))")
 		network+=(-device "virtio-net-pci,netdev=card$card,mac=52:54:00:00:00:0$card,speed=1000,duplex=full,romfile=")
 	done
 fi
-readonly seconds=${GALE_KERNELS_SECONDS:-$seconds}
+readonly seconds=${GALE_KERNELS_SECONDS:-5400}
 export PATH=$PATH:/usr/sbin:/sbin
 source "$root/configs/build/totals.sh"
 source "$root/configs/build/debian.sh"
-running=()
 
 die() {
 	echo "kernels: $*" >&2
@@ -55,8 +54,7 @@ die() {
 }
 end() { # what was started here, by process id
 	local pid
-	for pid in "${running[@]}"; do kill "$pid" 2>/dev/null || true; done
-	running=()
+	for pid in $(jobs -pr); do kill "$pid" 2>/dev/null || true; done
 }
 trap end EXIT
 trap 'exit 130' INT
@@ -169,7 +167,6 @@ boot() { # RELEASE DIRECTORY
 	local socket=$2/host.sock kernel _
 	kernel=$(find "$cache/$1" -name 'vmlinuz*' -print -quit)
 	"$(find_virtiofsd)" --socket-path="$socket" -o source=/ -o cache=always -o sandbox=chroot >"$2/virtiofsd.log" 2>&1 &
-	running+=($!)
 	for _ in {1..50}; do
 		[[ ! -S $socket ]] || break
 		sleep 0.1
@@ -184,13 +181,12 @@ boot() { # RELEASE DIRECTORY
 		"${network[@]}" -kernel "$kernel" -initrd "$2/initramfs" \
 		-append "console=ttyS0 quiet panic=-1 no_timer_check nowatchdog clearcpuid=141 rdinit=/init guest=$here/$guest pairs=$pairs" >"$2/qemu.log" 2>&1 </dev/null &
 	machine=$!
-	running+=("$machine")
 }
 
 show() { printf '  %-10s %s\n' "$label" "$*"; }
 
-judge() { # DIRECTORY VERSION : shows and counts what the kernel reports, while it runs
-	local good bad left name is_done=false start=$SECONDS
+judge() { # DIRECTORY VERSION PROCESS : shows and counts what the kernel reports, while it runs
+	local good bad left name is_done=false
 	label=$2
 	while read -r good bad left name; do
 		case $good in
@@ -210,20 +206,16 @@ judge() { # DIRECTORY VERSION : shows and counts what the kernel reports, while 
 		else
 			show "$name"
 		fi
-	done < <(tail -f -s 0.5 -n +1 --pid="$machine" "$1/results" 2>/dev/null | stdbuf -oL tr -d '\r')
-	end
+	done < <(tail -f -s 0.5 -n +1 --pid="$3" "$1/results" 2>/dev/null | stdbuf -oL tr -d '\r')
 	$is_done || {
 		failed=$((failed + 1))
 		show "FAILED: it ended early, or not within $seconds s; its console says last: $(tail -n 1 "$1/console.log" | tr -d '\r')"
 	}
-	show "$((SECONDS - start)) s; all it said is in ${1#"$root"/}/console.log"
+	show "$(($(date -r "$1/results" +%s) - $(date -r "$1/started" +%s))) s; all it said is in ${1#"$root"/}/console.log"
 }
 
-need_tools
-update_lists
-(($#)) || set -- "${versions[@]}"
-if [[ $guest == compilers.sh ]]; then compile_with_each; fi
-for version; do
+start() { # VERSION : sets directory and machine
+	local version=$1 release
 	release=$(release_of "$version")
 	[[ -n $release ]] || die "no kernel $version in ${suites[*]}; there are: $(private_apt apt-cache pkgnames linux-image- |
 		sed -nE 's/^linux-image-([0-9]+\.[0-9]+).*-cloud-a..64$/\1/p' | sort -Vu | paste -sd' ')"
@@ -232,15 +224,36 @@ for version; do
 	[[ $architecture == amd64 ]] || directory+=-$architecture
 	rm -rf "$directory"
 	mkdir -p "$directory"
+	touch "$directory"/{started,results,console.log}
 	if [[ $architecture == arm64 ]]; then
-		touch "$directory"/{results,console.log}
 		timeout "$seconds" "$here/$guest" "$cache/$release" "$directory" >>"$directory/results" </dev/null &
 		machine=$!
-		running+=("$machine")
 	else
 		make_initramfs "$release" "$directory/initramfs"
 		boot "$release" "$directory"
 	fi
-	judge "$directory" "$version"
+}
+
+count_places() { # the kernels that can run side by side. Those of ARM64 share their namespaces.
+	local places
+	places=$(awk '$1 == "MemAvailable:" { print int($2 / 3000000) }' /proc/meminfo)
+	((places <= $(nproc))) || places=$(nproc)
+	[[ $architecture == amd64 && $places != 0 ]] || places=1
+	echo "$places"
+}
+
+need_tools
+update_lists
+(($# == 0)) || mapfile -t versions < <(printf '%s\n' "$@" | awk '!seen[$0]++')
+if [[ $guest == compilers.sh ]]; then compile_with_each; fi
+places=$(count_places)
+for ((first = 0; first < ${#versions[@]}; first += places)); do
+	batch=("${versions[@]:first:places}") directories=() machines=()
+	for version in "${batch[@]}"; do
+		start "$version"
+		directories+=("$directory") machines+=("$machine")
+	done
+	for n in "${!batch[@]}"; do judge "${directories[n]}" "${batch[n]}" "${machines[n]}"; done
+	end
 done
 totals
