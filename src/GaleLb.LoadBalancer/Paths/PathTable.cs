@@ -6,6 +6,7 @@ namespace GaleLb.LoadBalancer.Paths;
 internal sealed class PathTable
 {
     private readonly Dictionary<ClientPath, PathRecord> _all = [], _unusual = [];
+    private readonly HashSet<Task> _abandoned = [];
     private (object Services, object Nodes)? _followed;
 
     /// <summary>The paths that are troubled or refuted. A round looks at no others, unless it probes them.</summary>
@@ -30,6 +31,14 @@ internal sealed class PathTable
         }
     }
 
+    /// <summary>The probes of forgotten paths that have ended since the last call. Only their errors count.</summary>
+    public Task[] TakeAbandoned()
+    {
+        Task[] ended = [.. _abandoned.Where(probe => probe.IsCompleted)];
+        _abandoned.ExceptWith(ended);
+        return ended;
+    }
+
     /// <summary>Forgets the paths that no longer exist, or whose nodes no longer look healthy.</summary>
     public void Follow(ClusterState state)
     {
@@ -40,7 +49,8 @@ internal sealed class PathTable
         {
             _all.Remove(gone);
             _unusual.Remove(gone);
-            Running.Remove(gone);
+            if (Running.Remove(gone, out var probe))
+                _abandoned.Add(probe.Outcome);
         }
 
         Bypassed =

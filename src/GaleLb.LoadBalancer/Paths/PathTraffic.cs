@@ -64,8 +64,8 @@ internal sealed class PathTraffic(bool isUdp)
 
     public bool IsIdle => _rounds.Count == 0;
 
-    /// <summary>Whether the node has lately refused clients, and served none. Such clients repeat no SYN.</summary>
-    public bool RefusesAll(TimeSpan now) => Failed.Refused >= ClientsMin && !(now - SucceededAt < Lasting);
+    /// <summary>Whether the node keeps refusing clients, and serves none. Such clients repeat no SYN.</summary>
+    public bool RefusesAll { get; private set; }
 
     public long Successes(Handshakes counts) => isUdp ? counts.Answered : counts.Completed;
 
@@ -82,7 +82,7 @@ internal sealed class PathTraffic(bool isUdp)
         while (_rounds.Count > 0 && now - _rounds.Peek().At > Window)
             _rounds.Dequeue();
         (Recent, Failed) = (default, default);
-        List<TimeSpan> troubles = [];
+        List<TimeSpan> troubles = [], refusals = [];
         HashSet<IPAddress?> failing = [];
         foreach ((TimeSpan at, Handshakes round, IPAddress? last) in _rounds)
         {
@@ -90,6 +90,8 @@ internal sealed class PathTraffic(bool isUdp)
             if (at <= SucceededAt || at <= _forgottenUntil)
                 continue;
             Failed = Failed.Plus(round);
+            if (round.Refused > 0)
+                refusals.Add(at);
             if ((isUdp ? round.Begun : round.Repeated) > 0)
             {
                 troubles.Add(at);
@@ -104,7 +106,8 @@ internal sealed class PathTraffic(bool isUdp)
         bool isRecent = troubles.Count > 0 && now - troubles[^1] < Afterwards;
         bool hasSucceeded = now - SucceededAt < WithoutSuccess;
         HasFailed = isRecent && !hasSucceeded && AreClients(Failed);
-        IsFailing = HasFailed && troubles.Count >= RoundsMin && troubles[^1] - troubles[0] >= Lasting;
+        IsFailing = HasFailed && AreLasting(troubles);
+        RefusesAll = AreLasting(refusals) && now - refusals[^1] < Lasting;
         if ((long?)packets - Total.Begun - Total.Repeated is { } others)
         {
             _otherPackets = _otherPackets is { } was && Math.Abs(others - was.Count) <= Skew
@@ -117,7 +120,9 @@ internal sealed class PathTraffic(bool isUdp)
 
     /// <summary>Lets the failures so far count no longer, because their cause is gone.</summary>
     public void ForgetFailures(TimeSpan now) =>
-        (_forgottenUntil, _otherPackets, Failed, HasFailed, IsFailing) = (now, null, default, false, false);
+        (_forgottenUntil, _otherPackets, Failed, HasFailed, IsFailing, RefusesAll) = (now, null, default, false, false, false);
+
+    private static bool AreLasting(List<TimeSpan> rounds) => rounds.Count >= RoundsMin && rounds[^1] - rounds[0] >= Lasting;
 
     /// <summary>Clients repeat no SYN if they give up early, or if a firewall drops only their acknowledgements.</summary>
     private bool GetsOnlySyns(TimeSpan now)

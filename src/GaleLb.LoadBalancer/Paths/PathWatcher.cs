@@ -138,11 +138,11 @@ internal sealed class PathWatcher(
             _table.Running.Remove(path);
             foreach (ClientPath repaired in outcome.HasPassed && _table[path].IsFaulty ? path.OfClients(state) : [])
                 _traffic.ForgetFailures(repaired, sentAt);
-            _table[path] = _table[path].After(outcome, _traffic.Supports(outcome, path, state, sentAt), sentAt);
+            _table[path] = _table[path].After(outcome, _traffic.Supports(outcome, path, state), sentAt);
         }
 
         // Throws the error of a probe, after the results of the others are recorded.
-        await Task.WhenAll(isEnded[true].Select(probe => probe.Value.Outcome));
+        await Task.WhenAll(isEnded[true].Select(probe => probe.Value.Outcome).Concat(_table.TakeAbandoned()));
     }
 
     private static ushort? PaddingFor(PathRecord known)

@@ -134,16 +134,17 @@ public sealed class ProbeFindingTests
 
     /// <summary>As with a server that runs for a moment between two probes.</summary>
     [Theory]
-    [InlineData(true, 3, "Fails n1")]
-    [InlineData(true, 2, "Refuted n1")]
-    [InlineData(false, 3, "Refuted n1")]
-    public async Task Round_ClientsAreRefusedAsProbesAre_EndsTheRefutation(bool refusesProbes, int clients, string verdict)
+    [InlineData(true, 14, "Fails n1")]
+    [InlineData(true, 8, "Refuted n1")]
+    [InlineData(false, 14, "Refuted n1")]
+    public async Task Round_ClientsAreRefusedAsProbesAre_EndsTheRefutation(bool refusesProbes, int furtherSeconds, string verdict)
     {
         await using WatchedPaths paths = new(nodes: 1) { Clients = _ => Succeeding, Answers = _ => refusesProbes ? Refused : Silent };
         await paths.RunAsync();
 
-        paths.Clients = _ => new(Begun: clients, Refused: clients);
+        paths.Clients = _ => new(Begun: 3, Refused: 3);
         (await paths.RunAsync(2)).Should().BeEmpty("the server may be restarting");
+        await paths.RunAsync(furtherSeconds);
         paths.Clients = _ => default;
         await paths.RunAsync(24);
 

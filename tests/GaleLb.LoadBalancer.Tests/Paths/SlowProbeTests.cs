@@ -53,6 +53,19 @@ public sealed class SlowProbeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Probe_ThrowsAfterItsNodeHasGoneDown_FailsOneRound()
+    {
+        await FailBothAsync();
+        _paths.ChangeFirst(node => node with { Phase = NodePhase.Down });
+        await _paths.RunAsync(2).WaitAsync(Watchdog);
+
+        _answer.SetException(new IOException("no socket"));
+
+        await _paths.Awaiting(paths => paths.RunAsync(2)).Should().ThrowAsync<IOException>();
+        await _paths.Awaiting(paths => paths.RunAsync(2)).Should().NotThrowAsync();
+    }
+
+    [Fact]
     public async Task Probe_PassesBesideOneThatStillRuns_CountsTogetherWithIt()
     {
         await _paths.RunAsync(10);
