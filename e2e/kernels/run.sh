@@ -4,7 +4,7 @@
 #
 # Each VERSION (6.1, 6.12.107; newest is the newest to be had) is a cloud kernel of Debian, fetched by this machine's apt from its own
 # mirror, booted by QEMU without hardware virtualization, with this machine's files below it: init mounts them, guest.sh checks. Fetched packages stay
-# in .build/kernels/cache; consoles are in .build/kernels/VERSION. Kernels run side by side, each on one core and in 3 GB.
+# in .build/kernels/cache; consoles are in .build/kernels/VERSION. Those for x86-64 run side by side.
 #
 # With --interfaces it is interfaces.sh, which sends bulk traffic over interfaces of every kind. Its default VERSION is 6.12.
 # PUBLIC:PRIVATE are the interfaces of the checks to run (topology.sh -d), where * stands
@@ -16,6 +16,7 @@
 # With --arm64 it is arm64.sh, which boots ARM64 kernels beside replicas of this machine. A VERSION such as 6.12-16k has pages of 16 KB.
 #
 #   GALE_KERNELS_SECONDS (5400)  a kernel that is not done by then has failed
+#   GALE_KERNELS_AT_ONCE         how many run side by side; by default one for each core and 3 GB of free memory
 #   GALE_KERNELS_MIRROR          a Debian mirror, where this machine's apt has none
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -94,11 +95,11 @@ release_of() { # VERSION : the release of the newest kernel of that version
 			index($0, version "-") == 1' | tail -n 1
 }
 
-unpack() { # RELEASE : from its one package, or its two since 7.2
+unpack() { # RELEASE : from its one package, or its several since 7.2
 	local package deb
 	[[ ! -d $cache/$1 ]] || return 0
 	rm -rf "$cache/$1.new"
-	for package in "linux-image-$1" "linux-binary-$1" "linux-modules-$1"; do
+	for package in linux-{image,base,binary,modules}-"$1"; do
 		private_apt apt-cache pkgnames "$package" | grep -Fx "$package" >/dev/null || continue
 		(cd "$cache/debs" && private_apt apt-get download "$package") >"$cache/download.log" 2>&1 || die "cannot download $package: $(tail -n 1 "$cache/download.log")"
 		deb=$(find "$cache/debs" -name "${package}_*.deb" -print -quit)
@@ -186,7 +187,7 @@ boot() { # RELEASE DIRECTORY
 show() { printf '  %-10s %s\n' "$label" "$*"; }
 
 judge() { # DIRECTORY VERSION PROCESS : shows and counts what the kernel reports, while it runs
-	local good bad left name is_done=false
+	local good bad left name is_done=false fault="it ended early"
 	label=$2
 	while read -r good bad left name; do
 		case $good in
@@ -209,9 +210,10 @@ judge() { # DIRECTORY VERSION PROCESS : shows and counts what the kernel reports
 	done < <(tail -f -s 0.5 -n +1 --pid="$3" "$1/results" 2>/dev/null | stdbuf -oL tr -d '\r')
 	$is_done || {
 		failed=$((failed + 1))
-		show "FAILED: it ended early, or not within $seconds s; its console says last: $(tail -n 1 "$1/console.log" | tr -d '\r')"
+		wait "$3" || (($? != 124)) || fault="it was not done within $seconds s"
+		show "FAILED: $fault; its console says last: $(tail -n 1 "$1/console.log" | tr -d '\r')"
 	}
-	show "$(($(date -r "$1/results" +%s) - $(date -r "$1/started" +%s))) s; all it said is in ${1#"$root"/}/console.log"
+	show "last result after $(($(date -r "$1/results" +%s) - $(date -r "$1/started" +%s))) s; all it said is in ${1#"$root"/}/console.log"
 }
 
 start() { # VERSION : sets directory and machine
@@ -234,19 +236,20 @@ start() { # VERSION : sets directory and machine
 	fi
 }
 
-count_places() { # the kernels that can run side by side. Those of ARM64 share their namespaces.
+count_places() { # the kernels that can run side by side
 	local places
 	places=$(awk '$1 == "MemAvailable:" { print int($2 / 3000000) }' /proc/meminfo)
 	((places <= $(nproc))) || places=$(nproc)
-	[[ $architecture == amd64 && $places != 0 ]] || places=1
-	echo "$places"
+	echo $((places > 0 ? places : 1))
 }
 
+places=${GALE_KERNELS_AT_ONCE:-$(count_places)}
+[[ $places =~ ^[1-9][0-9]?[0-9]?$ ]] || die "GALE_KERNELS_AT_ONCE is $places; a number from 1 to 999 is expected"
+[[ $architecture == amd64 ]] || places=1 # The guests would share their namespaces.
 need_tools
 update_lists
 (($# == 0)) || mapfile -t versions < <(printf '%s\n' "$@" | awk '!seen[$0]++')
 if [[ $guest == compilers.sh ]]; then compile_with_each; fi
-places=$(count_places)
 for ((first = 0; first < ${#versions[@]}; first += places)); do
 	batch=("${versions[@]:first:places}") directories=() machines=()
 	for version in "${batch[@]}"; do
