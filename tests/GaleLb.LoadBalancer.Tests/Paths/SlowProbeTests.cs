@@ -61,8 +61,19 @@ public sealed class SlowProbeTests : IAsyncLifetime
 
         _answer.SetException(new IOException("no socket"));
 
-        await _paths.Awaiting(paths => paths.RunAsync(2)).Should().ThrowAsync<IOException>();
+        await FluentActions.Awaiting(RunRoundsAsync).Should().ThrowAsync<IOException>();
         await _paths.Awaiting(paths => paths.RunAsync(2)).Should().NotThrowAsync();
+
+        // No round waits for this probe, so any of them may be the first to see its end.
+        async Task RunRoundsAsync()
+        {
+            using CancellationTokenSource watchdog = new(Watchdog);
+            while (!watchdog.IsCancellationRequested)
+            {
+                await _paths.RunAsync(2);
+                await Task.Yield();
+            }
+        }
     }
 
     [Fact]
