@@ -283,8 +283,10 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		return 0;
 	}
 	if (packet->tcp_flags & TCP_SYN) {
-		if (flow_is_stale(flow, now_ms))
-			flow_change(FLOW_ADVANCE, flow->state | flow->node_progress << 8, now_ms);
+		__u32 progress = flow->state == GALE_FLOW_SYN_RECEIVED ? SYN_AGAIN : flow->node_progress;
+
+		if (progress != flow->node_progress || flow_is_stale(flow, now_ms))
+			flow_change(FLOW_ADVANCE, flow->state | progress << 8, now_ms);
 		return 0;
 	}
 	/* A node ignores a reset without an acknowledgement. A forged packet could block a port for hours. */

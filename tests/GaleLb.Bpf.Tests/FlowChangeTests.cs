@@ -56,6 +56,44 @@ public sealed class FlowChangeTests
         TakeMarked(rig).Should().Equal(GaleFlowState.Established);
     }
 
+    /// <summary>A node answers a repeated SYN with its SYN/ACK, and one with another sequence number with an empty segment.</summary>
+    [RootTheory]
+    [InlineData(Ack, Ack, 0, GaleFlowState.SynReceived)]
+    [InlineData(Ack, Ack, 0, GaleFlowState.Established, 2_500u)]
+    [InlineData(Ack, Ack, 1, GaleFlowState.Established)]
+    [InlineData(Ack, FinAck, 0, GaleFlowState.Fin)]
+    [InlineData(SynAck, Ack, 0, GaleFlowState.Established)]
+    internal void Handshake_AnotherSyn_IsNotConfirmedByItsRejection(
+        byte answer, byte next, int bytes, GaleFlowState expected, uint laterMs = 0)
+    {
+        using PacketRig rig = PacketRig.LoadCopying(PublicHook.Xdp);
+        World.SetUp(rig, 1, _ => 0);
+        Dialogue talk = new(rig);
+        ParsedFrame atNode = talk.Begin(0);
+        talk.FromNode(atNode, SynAck);
+        talk.Begin(0);
+
+        (talk.FromNode(atNode, answer, [])?.Destination).Should().Be(Dialogue.Client(0));
+        rig.Age(laterMs);
+        talk.FromNode(atNode, next, new byte[bytes]);
+
+        TakeMarked(rig).Should().Equal(expected);
+    }
+
+    [RootFact]
+    public void Handshake_ClientConfirmsAfterAnotherSyn_NeedsBothFinsToEnd()
+    {
+        using PacketRig rig = PacketRig.LoadCopying(PublicHook.Xdp);
+        World.SetUp(rig, 1, _ => 0);
+        Dialogue talk = new(rig);
+        talk.FromNode(talk.Begin(0), SynAck);
+        talk.Begin(0);
+
+        talk.FromClient(0, FinAck);
+
+        TakeMarked(rig).Should().Equal(GaleFlowState.Fin);
+    }
+
     [RootFact]
     public void Connection_ResetAndContinued_IsMarkedEachTime()
     {

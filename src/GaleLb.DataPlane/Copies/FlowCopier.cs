@@ -263,7 +263,8 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         {
             if (ageMs > 0)
                 return age > HandshakeMs;
-            flow = flow with { State = GaleFlowState.Established };
+            // A handshake uses the byte of the node's FIN for SYN_AGAIN.
+            flow = flow with { State = GaleFlowState.Established, FinNode = 0 };
         }
 
         if (FlowTable.IsHalfOpen(flow.State))

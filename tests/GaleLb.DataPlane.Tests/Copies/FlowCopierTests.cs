@@ -179,7 +179,8 @@ public sealed class FlowCopierTests : IDisposable
         FlowRecord flow = All(plane).Single();
         using FlowTable table = Table();
         table.Remove(flow.Key).Should().BeTrue();
-        GaleFlow open = flow.Flow with { State = GaleFlowState.SynReceived };
+        const byte SynAgain = 16;
+        GaleFlow open = flow.Flow with { State = GaleFlowState.SynReceived, FinNode = SynAgain };
         // However slow this machine is, the handshake has not ended without success.
         table.Put(flow.Key, open with { CreatedMs = plane.Copier!.NowMs + 60_000 });
         using BpfMap map = BpfMap.OpenPinned($"{_lab.PinDirectory}/{FlowCopier.Changes}");
@@ -189,7 +190,8 @@ public sealed class FlowCopierTests : IDisposable
         All(plane).Should().BeEmpty("the client may never confirm it");
         Changed(plane, ageMs: 50).Should().BeEmpty();
         table.Put(flow.Key, open);
-        Changed(plane).Should().ContainSingle().Which.Flow.State.Should().Be(GaleFlowState.Established);
+        GaleFlow copy = Changed(plane).Should().ContainSingle().Which.Flow;
+        (copy.State, copy.FinNode).Should().Be((GaleFlowState.Established, 0));
     }
 
     /// <summary>Both replicas may forward packets of a connection, and then each sees one side close it.</summary>
