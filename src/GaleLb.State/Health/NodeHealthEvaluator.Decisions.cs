@@ -2,11 +2,15 @@ using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 
 namespace GaleLb.State.Health;
 
 public sealed partial class NodeHealthEvaluator
 {
+    /// <summary>The default interval of the checks of gale-node, whose heartbeats repeat the last result meanwhile.</summary>
+    private const long NodeCheckIntervalMs = 2_000;
+
     /// <summary>Decides about one node and sets its next deadline.</summary>
     private Command? DecideNode(NodeHealthTracker tracker, LogTime logTimeNow, TimeSpan now)
     {
@@ -130,9 +134,7 @@ public sealed partial class NodeHealthEvaluator
     private Command? DecideDown(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
     {
-        // The replicas' first results may be from before the clients failed. The later ones would then count as a second failure.
-        bool mayBeOutdated = record is { IsDefined: true, DownReason: DownReason.Unanswered } && holder.Passes < 2;
-        if (!silent && holder.IsServing && !mayBeOutdated)
+        if (!silent && holder.IsServing && !MayBeOutdated(record, holder, logTimeNow))
         {
             return record.Place is null || Describes(holder, record) is false
                 ? Claim(tracker, holder, record.LastChange, now)
@@ -146,6 +148,36 @@ public sealed partial class NodeHealthEvaluator
             return null;
         bool isDownForLong = logTimeNow.Since(record.PhaseSince) >= Settings.ForgetAfterMs;
         return isDownForLong && IsSilentForLong(record, holder, now) ? new NodeForget(record.Name, record.LastChange) : null;
+    }
+
+    /// <summary>
+    /// Whether a passed check may be from before the clients failed. The node would then return, and its next check would count as a second
+    /// failure.
+    /// </summary>
+    private bool MayBeOutdated(NodeRecord record, NodeInstance holder, LogTime logTimeNow)
+    {
+        if (record.DownReason != DownReason.Unanswered)
+            return false;
+        if (record.IsDefined)
+            return holder.Passes < 2;
+        bool awaitsCheck = holder.IsDoubted && logTimeNow.Since(record.PhaseSince) < NextCheckWaitMs(record);
+        return awaitsCheck && _state.Services.Values.All(service => !service.Includes(record) || HasOtherNode(service, record));
+    }
+
+    /// <summary>
+    /// How long an unanswered gale-node gets to check its service again. The wait is no longer than three heartbeats take, which a healthy
+    /// node needs by default anyway. It takes at most half of each flow_grace that can still end connections.
+    /// </summary>
+    private long NextCheckWaitMs(NodeRecord record)
+    {
+        long graceMs = Settings.FlowGraceMs;
+        foreach (ServiceRecord service in _state.Services.Values)
+        {
+            if (service.Definition.FlowGraceMs is > 0 and long ownMs && service.Includes(record))
+                graceMs = Math.Min(graceMs, ownMs);
+        }
+
+        return Math.Min(NodeCheckIntervalMs, Math.Min(2 * (long)Interval.TotalMilliseconds, graceMs / 2));
     }
 
     /// <summary>
@@ -229,6 +261,8 @@ public sealed partial class NodeHealthEvaluator
                 EarlierInLog(suspect.Plus(Settings.ChecksTimeoutMs), orAfter: Settings.ChecksTimeoutMs);
             if (record.Phase is NodePhase.Down or NodePhase.Blacklisted && !record.FlowsRefused)
                 EarlierInLog(record.PhaseSince.Plus(Settings.FlowGraceMs), orAfter: Settings.ChecksTimeoutMs);
+            if (record is { Phase: NodePhase.Down, DownReason: DownReason.Unanswered })
+                EarlierInLog(record.PhaseSince.Plus(NextCheckWaitMs(record)), orAfter: Settings.ChecksTimeoutMs);
             if (record.Phase == NodePhase.Down)
                 EarlierInLog(record.PhaseSince.Plus(Settings.ForgetAfterMs), orAfter: Settings.ChecksTimeoutMs);
             if (record is { Phase: NodePhase.Routable, Fails: > 0 })

@@ -3,6 +3,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
 namespace GaleLb.State.Health;
@@ -246,9 +247,11 @@ public sealed partial class NodeHealthEvaluator
 
     /// <summary>Whether a service has only this node and others to which no replica can connect.</summary>
     private bool IsIndispensable(NodeRecord record) =>
-        _state.Services.Values.Any(service => service.HasInRing(record) && !_state.Nodes.Values.Any(
-            other => other.Name != record.Name && service.CanServe(other)
-            && _trackers.GetValueOrDefault(other.Name)?.Find(other.Instance) is not { IsUnanswered: true }));
+        _state.Services.Values.Any(service => service.HasInRing(record) && !HasOtherNode(service, record));
+
+    private bool HasOtherNode(ServiceRecord service, NodeRecord record) =>
+        _state.Nodes.Values.Any(other => other.Name != record.Name && service.CanServe(other)
+            && _trackers.GetValueOrDefault(other.Name)?.Find(other.Instance) is not { IsUnanswered: true });
 
     /// <summary>Makes the leader evaluate further heartbeats by a newer state. <see cref="Decide"/> does that too.</summary>
     public void NoteChanges(ClusterState state, TimeSpan now)

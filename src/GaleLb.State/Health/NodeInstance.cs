@@ -9,11 +9,6 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     /// <summary>A heartbeat may come half an interval early and still count, so that jitter does not cost a pass.</summary>
     private static TimeSpan Early(TimeSpan interval) => TimeSpan.FromTicks(interval.Ticks / 2);
 
-    /// <summary>
-    /// Whether clients could not connect, although the replicas' checks had passed. A pass then counts once per interval, as for other
-    /// nodes.
-    /// </summary>
-    private bool _isDoubted;
     private TimeSpan? _nextPassAt;
     private TimeSpan _lastAt;
 
@@ -49,6 +44,12 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     /// </summary>
     public bool IsUnanswered { get; private set; }
 
+    /// <summary>
+    /// Whether clients could not connect, and its status has been SERVING ever since. A pass of the replicas' checks then counts once per
+    /// interval, as a heartbeat does.
+    /// </summary>
+    public bool IsDoubted { get; private set; }
+
     /// <summary>The replicas' checks, if the node is a defined one.</summary>
     public CheckVotes Votes { get; } = new();
 
@@ -65,7 +66,7 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     public void NoteUnanswered()
     {
         IsUnanswered = true;
-        _isDoubted = true;
+        IsDoubted = true;
         RestartPasses();
     }
 
@@ -90,8 +91,8 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
         if (!heartbeat.NotServing.AsSpan().SequenceEqual(NotServing.AsSpan()))
             PassesSinceNotServingChanged = 0;
         Last = heartbeat;
-        _isDoubted &= heartbeat.Status == ServingStatus.Serving;
-        if (heartbeat.IsCombined && heartbeat.Status == ServingStatus.Serving && !_isDoubted)
+        IsDoubted &= heartbeat.Status == ServingStatus.Serving;
+        if (heartbeat.IsCombined && heartbeat.Status == ServingStatus.Serving && !IsDoubted)
             Passes = PassesSinceNotServingChanged = PassesMax;
         else if (heartbeat.Status == ServingStatus.Serving)
             CountPass(order, interval);

@@ -1,5 +1,7 @@
+using GaleLb.State.Commands;
 using GaleLb.State.Health;
 using GaleLb.State.Nodes;
+using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.Health;
 
@@ -16,10 +18,65 @@ public sealed class UnansweredNodeTests
 
         simulation.Record("n1").Should().Match<NodeRecord>(
             n => n.Phase == NodePhase.Down && n.DownReason == DownReason.Unanswered && n.Fails == 1);
-        simulation.Run(1.5);
+        simulation.Run(2.1);
         simulation.Record("n1").Phase.Should().Be(NodePhase.Probing, "its earlier passes do not count");
-        simulation.Run(3);
+        simulation.Run(0.9);
         simulation.Record("n1").Phase.Should().Be(NodePhase.Routable);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Unanswered_HeartbeatRepeatsAnOlderCheck_StaysDownAndFailsOnce(int checksBeforeRouting)
+    {
+        HealthSimulation simulation = GoneDown(new() { ChecksBeforeRouting = checksBeforeRouting }).Run(0.9);
+
+        simulation["n1"].Status = ServingStatus.NotServing;
+        simulation.Run(10);
+
+        simulation.Record("n1").Fails.Should().Be(1);
+        simulation.ProposedFor("n1").Should().NotContain(command => command is NodeReturned);
+    }
+
+    [Fact]
+    public void Unanswered_AllOtherNodesStop_ReturnsWithItsNextHeartbeat()
+    {
+        HealthSimulation simulation = GoneDown(new() { ChecksBeforeRouting = 1 });
+
+        simulation["n2"].Status = simulation["n3"].Status = ServingStatus.Leaving;
+        simulation.Run(1.8);
+
+        simulation.Record("n1").Phase.Should().Be(NodePhase.Routable);
+    }
+
+    [Fact]
+    public void Unanswered_CheckFailsAndPassesAgain_ReturnsAtOnce()
+    {
+        HealthSimulation simulation = GoneDown(new());
+
+        simulation.Check.Observe(simulation["n1"].Heartbeat() with { Status = ServingStatus.NotServing }, simulation.Now);
+        simulation.Check.Observe(simulation["n1"].Heartbeat(), simulation.Now);
+
+        simulation.Run(0.1).Record("n1").Phase.Should().Be(NodePhase.Probing);
+    }
+
+    [Theory]
+    [InlineData(20_000, 30_000, null, 2.0)]
+    [InlineData(2_500, 30_000, null, 1.0)]
+    [InlineData(5_000, 1_000, null, 0.5)]
+    [InlineData(5_000, 30_000, 2_000L, 1.0)]
+    [InlineData(5_000, 30_000, 0L, 2.0)]
+    public void Unanswered_CheckNeverFails_ReturnsBeforeAnyFlowGraceEnds(long timeoutMs, long graceMs, long? serviceGraceMs, double seconds)
+    {
+        HealthSimulation simulation = GoneDown(
+            new() { ChecksTimeoutMs = timeoutMs, FlowGraceMs = graceMs, ChecksBeforeRouting = 1 }, serviceGraceMs);
+
+        simulation.Check.Observe(simulation["n1"].Heartbeat(), simulation.Now);
+        simulation["n1"].Silent = true;
+
+        simulation.Run(seconds - 0.2).Record("n1").Phase.Should().Be(NodePhase.Down);
+        simulation.Run(0.4).Record("n1").Phase.Should().BeOneOf(NodePhase.Probing, NodePhase.Routable);
+        simulation.ProposedFor("n1").Should().NotContain(command => command is NodeFlowsRefused);
     }
 
     [Fact]
@@ -81,5 +138,16 @@ public sealed class UnansweredNodeTests
 
         simulation.State.Nodes.Values.Count(n => n.Phase == NodePhase.Down).Should().Be(2);
         simulation.State.Tally.Suspect.Should().Be(1);
+    }
+
+    private static HealthSimulation GoneDown(NodeHealthSettings health, long? serviceGraceMs = null)
+    {
+        HealthSimulation simulation = new HealthSimulation(health).AddRoutable(3);
+        simulation.Apply(new ReplaceService(Cluster.Web with { FlowGraceMs = serviceGraceMs })).IsOk.Should().BeTrue();
+        simulation.Run(0.5);
+        simulation.Check.Unanswered(["n1"]).Should().Equal("n1");
+        simulation.Run(0.1);
+        simulation.Check.NoteChanges(simulation.State, simulation.Now);
+        return simulation;
     }
 }
