@@ -405,6 +405,9 @@ __attribute__((noinline)) int flow_open_global(void)
 			break;
 		open_at(opening, other & (OTHER_DOUBTFUL - 1), 1);
 	}
+	/* A dead machine does not answer ARP either. Without this, only the checks would remove it. */
+	if (unlikely(result == GALE_DROP_UNRESOLVED) && opening->packet.key.protocol == IPPROTO_TCP)
+		silence_note_syn_global(opening->flow.node_index);
 	if (result)
 		count_refused(opening->service.service_id);
 	else

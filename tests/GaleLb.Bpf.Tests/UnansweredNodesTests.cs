@@ -32,6 +32,21 @@ public sealed class UnansweredNodesTests(PacketRig rig) : IClassFixture<PacketRi
     }
 
     [RootFact]
+    public void Read_OnlyNodeHasNoNextHop_NamesTheNode()
+    {
+        World.SetUp(rig, 1, _ => 0);
+        rig.Map("next_hops").Update(0u, default(GaleNextHop));
+        rig.IgnoreWaits();
+
+        (uint verdict, _) = rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(Client, World.VipFour, PacketBuilder.Tcp, PacketBuilder.Syn));
+        _now = rig.Silence(0).AskedMs;
+        rig.Age(200);
+
+        Verdict.Name(GaleObject.XdpPublic, verdict).Should().NotBe(Verdict.Redirect);
+        Read().Should().Equal("node-0");
+    }
+
+    [RootFact]
     public void Read_SynAnswered_NamesNone()
     {
         Answer(Send(), PacketBuilder.Syn | PacketBuilder.Ack);
