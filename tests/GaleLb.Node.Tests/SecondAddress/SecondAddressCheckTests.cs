@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using GaleLb.Configuration.Options;
 using GaleLb.Node.SecondAddress;
 using GaleLb.Node.Tests.Support;
@@ -68,13 +67,12 @@ public sealed class SecondAddressCheckTests
     [Fact]
     public async Task RunAsync_TcpServerStartsAndStops_FailsAtOnceAndThenAfterFall()
     {
-        using Socket server = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        server.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        GetConfigResponse config = Config("tcp", ((IPEndPoint)server.LocalEndPoint!).Port, "192.0.2.50");
+        using LocalPort server = new();
+        GetConfigResponse config = Config("tcp", server.Number, "192.0.2.50");
         SecondAddressCheck check = Create("::1 127.0.0.1");
 
         (await FailsAsync()).Should().BeTrue();
-        server.Listen();
+        server.Open();
         (await FailsAsync()).Should().BeFalse();
         server.Close();
         (await FailsAsync(), await FailsAsync()).Should().Be((false, true));
