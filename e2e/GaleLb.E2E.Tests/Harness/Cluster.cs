@@ -255,7 +255,7 @@ public sealed class Cluster : IAsyncDisposable
 
     /// <summary>Asserts that no node has gone down after a log index.</summary>
     public async Task ShouldHaveLostNoNodeAsync(long after, int asked) =>
-        (await Api(asked).EventsAsync(after)).Should().NotContain(e => e.Kind == "node_down" || e.Kind == "node_suspect");
+        string.Join("; ", (await Api(asked).EventsAsync(after)).Where(e => e.Kind is "node_down" or "node_suspect")).Should().BeEmpty();
 
     /// <summary>Returns the lines by which replicas have logged findings, also before a restart.</summary>
     public IEnumerable<string> LoggedFindings() =>
