@@ -50,6 +50,17 @@ public sealed class UnansweredNodeTests
     }
 
     [Fact]
+    public void Unanswered_EmptyServiceThatDoesNotUseTheNode_DoesNotShortenTheWait()
+    {
+        HealthSimulation simulation = GoneDown(new());
+
+        simulation.Apply(new AddService(Cluster.Service("db", 5432) with { Nodes = new([new("db-*")]), FlowGraceMs = 1_000 }))
+            .IsOk.Should().BeTrue();
+
+        simulation.Run(1.8).Record("n1").Phase.Should().Be(NodePhase.Down);
+    }
+
+    [Fact]
     public void Unanswered_CheckFailsAndPassesAgain_ReturnsAtOnce()
     {
         HealthSimulation simulation = GoneDown(new());
