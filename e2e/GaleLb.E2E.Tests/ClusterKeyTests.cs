@@ -110,13 +110,14 @@ public sealed class ClusterKeyTests(UnsecuredClusterFixture fixture) : ClusterTe
         Cluster.NodeSecurity = section;
         foreach (var node in Cluster.Shape.Nodes)
         {
-            // As with systemctl restart, the node does not announce that it leaves.
-            Cluster.Node(node).Kill();
+            // The restart must fit into checks_timeout on a busy machine, so the node gets the priority of the replicas. Most of its start
+            // would be spent on the system's root certificates, which .NET reads even if it trusts none of them.
             var logged = Cluster.Node(node).Log.Length;
-            await Cluster.StartNodeAsync(node);
-            await Eventually.HoldsAsync(
-                $"node-{node} is back",
-                () => Task.FromResult(Cluster.Node(node).Log[logged..].Contains("connected to", StringComparison.Ordinal)));
+            await Cluster.RestartNodeAsync(
+                node, "nice", "-n", "-10", "env", $"SSL_CERT_FILE={PathOf("no-roots")}", $"SSL_CERT_DIR={PathOf("no-roots")}");
+            await Eventually.HoldsAsync($"node-{node} is back", () => Task.FromResult(
+                Cluster.Node(node).Log[logged..].Split(" starting; ") is [_, var since]
+                && since.Contains("connected to", StringComparison.Ordinal)));
         }
     }
 

@@ -180,12 +180,19 @@ public sealed class Cluster : IAsyncDisposable
 
         if (!_nodes.TryGetValue(node, out var running) || !running.IsRunning)
         {
-            running?.Dispose();
-            await WriteAsync($"node-{node}/node.toml",
-                await Topology.NodeConfigAsync(node, Shape.NodeSettings(node)) + (_credentials?.OfNode(node) ?? NodeSecurity(node)));
-            _nodes[node] = Daemon.Start(
-                Topology.Node(node), PathOf($"node-{node}/log"), Binary("gale-node"), "--config", PathOf($"node-{node}/node.toml"));
+            await RestartNodeAsync(node);
         }
+    }
+
+    /// <summary>Writes the file of gale-node and starts it. As with systemctl restart, a running one does not announce its end.</summary>
+    /// <param name="launcher">The start of the command, such as env or nice.</param>
+    public async Task RestartNodeAsync(int node, params string[] launcher)
+    {
+        await WriteAsync($"node-{node}/node.toml",
+            await Topology.NodeConfigAsync(node, Shape.NodeSettings(node)) + (_credentials?.OfNode(node) ?? NodeSecurity(node)));
+        string[] command = [.. launcher, Binary("gale-node"), "--config", PathOf($"node-{node}/node.toml")];
+        _nodes.GetValueOrDefault(node)?.Dispose();
+        _nodes[node] = Daemon.Start(Topology.Node(node), PathOf($"node-{node}/log"), command[0], command[1..]);
     }
 
     /// <summary>Waits until a server on the machine of a node accepts connections.</summary>
