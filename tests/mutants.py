@@ -2,7 +2,7 @@
 """Plants a random sample of small faults in a copy of src, and lists those that no unit test notices. ./build.sh mutants calls it.
 
 The copy is built once with all mutants, each behind a switch. One run of the tests shows for which classes of tests a mutant would change
-a value. Only these then run with the mutant. The same sources and seed give the same mutants.
+a value. These run first with the mutant, and then the rest of their projects. The same sources and seed give the same mutants.
 """
 
 import argparse
@@ -105,7 +105,7 @@ def passes(project: str, test_filter: str, variables: dict[str, str], seconds_ma
 
 
 def read_hits(report: pathlib.Path) -> dict[int, set[str]]:
-    """Returns the classes whose tests ran at a hit. The report is a little late, so the next test that starts counts too."""
+    """Returns the classes whose tests ran at a hit. The report is late, so the next test that starts counts too."""
     hits = sorted((int(path.name.split(".")[-1]), int(path.name.split(".")[-2])) for path in RESULTS.glob(f"{report.name}.*.*[0-9]"))
     classes: dict[int, set[str]] = collections.defaultdict(set)
     running: dict[str, str] = {}
@@ -137,6 +137,16 @@ def observe(project: str, test_filter: str) -> Run:
     return Run(project, time.monotonic() - began, read_hits(report))
 
 
+def fails_in_other_classes(mutant: Mutant, run: Run, test_filter: str) -> bool:
+    """Runs the classes without a hit, because a late report can give their hit to another class.
+
+    Most of these tests never reach the mutant. So they get more time, and a failure counts only if it is repeated.
+    """
+    wanted = "&".join([*(f"FullyQualifiedName!~{each}." for each in sorted(run.classes[mutant.number])), test_filter])
+    variables = {"GALE_MUTANT": str(mutant.number)}
+    return not any(passes(run.project, wanted, variables, 30 + 3 * run.seconds, f"mutant-{mutant.number}") for _ in range(2))
+
+
 def judge(mutant: Mutant, runs: list[Run], test_filter: str) -> str:
     """A test that hangs counts as one that fails."""
     path = pathlib.PurePath(mutant.file)
@@ -150,6 +160,8 @@ def judge(mutant: Mutant, runs: list[Run], test_filter: str) -> str:
             variables = {"GALE_MUTANT": str(mutant.number)}
             if classes and not passes(run.project, wanted, variables, 30 + 1.5 * run.seconds, f"mutant-{mutant.number}"):
                 return "caught"
+    if any(fails_in_other_classes(mutant, run, test_filter) for run in reaching):
+        return "caught"
     return "survived" if reaching else "never decides"
 
 
