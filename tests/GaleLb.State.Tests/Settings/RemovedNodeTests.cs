@@ -133,6 +133,20 @@ public sealed class RemovedNodeTests
         edited.Ending().Should().Equal("web a", "web b", "web c");
     }
 
+    [Fact]
+    public void Ending_OfAnotherOwnersServiceAtTheSamePort_NamesNoRemovedNodeOfAGroup()
+    {
+        ServiceDefinition other = Cluster.Service("other", Web.Port, "192.0.2.2") with { Forwarding = ForwardingMode.L3 };
+        EditedCluster edited = new([Web with { Forwarding = ForwardingMode.L3 }], "group");
+        edited.Do(new AddService(other));
+        edited.Edit([B, C]);
+        edited.State.Lingering.Should().ContainSingle();
+
+        edited.Do(new ReplaceService(other with { Hash = HashPolicy.Source }));
+
+        edited.Ending().Should().BeEmpty();
+    }
+
     [Theory]
     [InlineData(ForwardingMode.L4, "allow", 3)]
     [InlineData(ForwardingMode.L4, "mode", 3)]
