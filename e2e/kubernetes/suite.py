@@ -1,6 +1,7 @@
 """Registers cases and runs them."""
 
 import collections
+import contextlib
 import dataclasses
 import itertools
 import json
@@ -9,6 +10,7 @@ import time
 import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
+import network
 from checks import Failed, becomes
 from clients import Requests
 from cluster import Cluster
@@ -63,6 +65,11 @@ class Run:
         default = (worker.pod() for worker in service.cluster.workers[:2])
         service.create(service_manifest(name, spec, annotations), default if pods is None else pods)
         return service
+
+    def replica_unplugged(self, n: int) -> contextlib.AbstractContextManager[None]:
+        """After about ten seconds, this replica reports its silent link. The others must not."""
+        self.expected_findings.add(rf"public_side_silent, pub, replica [\d.]+\.{n}:\d+")
+        return network.unplugged(f"lb-{n}")
 
     def figure(self, label: str, value: str) -> None:
         self.figures.append(f"{label}: {value}")

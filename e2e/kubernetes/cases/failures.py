@@ -6,7 +6,6 @@ import signal
 import time
 
 import clients
-import network
 from checks import becomes, expect, require, stays
 from cluster import API_SERVICE_ADDRESS, ROLE
 from lab import API_SERVERS
@@ -35,7 +34,7 @@ def replica_lost(run: Run) -> None:
         held = {name: stack.enter_context(clients.Connections(address)) for name, address in addresses.items()}
         stream = stack.enter_context(clients.Requests(services[0].addresses()[0]))
         time.sleep(COPIED_AFTER)
-        repair.enter_context(network.unplugged(f"lb-{leader}"))
+        repair.enter_context(run.replica_unplugged(leader))
         for address in addresses.values():
             wait_for_new_holder(run, address, leader)
         run.service("new").wait_until_served()
@@ -176,7 +175,7 @@ def api_servers(run: Run) -> None:
     with api.open("GET", f"{path}?watch=1&resourceVersion={version}") as watch:
         time.sleep(COPIED_AFTER)
         holder = run.gale.holder(API_SERVICE_ADDRESS) or 0
-        with network.unplugged(f"lb-{holder}"):
+        with run.replica_unplugged(holder):
             wait_for_new_holder(run, API_SERVICE_ADDRESS, holder)
             api.send("POST", path, {"metadata": {"name": "after-the-loss"}})
             expect("what the open watch sees", json.loads(watch.readline())["object"]["metadata"]["name"], "after-the-loss")

@@ -73,7 +73,7 @@ def lose_machine(run: Run, api: Api, lost: int) -> list[str]:
         watches = [stack.enter_context(watcher.open("GET", f"{path}/configmaps?watch=1")) for _ in range(WATCHES)]
         writers = [stack.enter_context(Writer(api, machine, path)) for machine in ("client", *(f"lb-{n}" for n in REPLICAS if n != lost))]
         time.sleep(1)
-        with network.unplugged(f"lb-{lost}"):
+        with run.replica_unplugged(lost):
             time.sleep(10)
             becomes("20 writes in a row by each client", lambda: [writer.in_a_row >= 20 for writer in writers], [True] * 3, seconds=60)
             for writer in writers:
@@ -106,7 +106,7 @@ def shared_workers(run: Run) -> None:
     for address in (API_SERVICE_ADDRESS, *addresses):
         run.gale.move(address, 3)
     wait_for_pods(1, 2, 3)
-    with network.unplugged("lb-3"):
+    with run.replica_unplugged(3):
         for service in services:
             becomes("the removal of the lost pod", lambda: service.set_pods(*pods[:2]), None, seconds=60)
         wait_for_pods(1, 2)
@@ -116,8 +116,6 @@ def shared_workers(run: Run) -> None:
 @case(28, SHARED)
 def shared_api(run: Run) -> None:
     """The machine with the address of the API servers and the leader of etcd is lost."""
-    # The unplugged replica says so if the case takes more than ten seconds.
-    run.expected_findings.add("public_side_silent")
     wait_for_api_servers(run)
     lost = etcd_leader(run)
     run.gale.move(API_SERVICE_ADDRESS, lost)
