@@ -61,6 +61,29 @@ public sealed class UnansweredNodeTests
     }
 
     [Fact]
+    public void Unanswered_EmptyServiceThatDoesNotUseTheNode_DoesNotKeepIt()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
+        simulation.Apply(new AddService(Cluster.Service("db", 5432) with { Nodes = new([new("db-*")]) })).IsOk.Should().BeTrue();
+
+        simulation.Run(0.5).Check.Unanswered(["n1"]).Should().Equal("n1");
+
+        simulation.Run(0.1).Record("n1").Phase.Should().Be(NodePhase.Down);
+    }
+
+    [Fact]
+    public void Unanswered_LaterDownForSilence_ReturnsWithItsNextHeartbeat()
+    {
+        HealthSimulation simulation = GoneDown(new() { ChecksTimeoutMs = 5_000 }).Run(10);
+        simulation["n1"].Silent = true;
+        simulation.Run(5.5).Record("n1").Phase.Should().Be(NodePhase.Down);
+
+        simulation.Check.Observe(simulation["n1"].Heartbeat(), simulation.Now);
+
+        simulation.Run(0.1).Record("n1").Phase.Should().Be(NodePhase.Probing);
+    }
+
+    [Fact]
     public void Unanswered_CheckFailsAndPassesAgain_ReturnsAtOnce()
     {
         HealthSimulation simulation = GoneDown(new());
