@@ -36,6 +36,9 @@ def many_services(run: Run) -> None:
     """With 200 Services on 20 nodes, changes of pods take a second, and idling writes nothing."""
     # The kube-proxies with the lowest priority get their rules late. Until then, their nodes refuse node ports.
     run.expected_findings.add("port_closed")
+    # One update can take them more than 16 s, and with L2 they drop packets for a new address meanwhile.
+    late = "|".join(worker.name for worker in run.prod.workers if worker.low_priority)
+    run.expected_findings.add(rf"service_address_silent, service \S+, node prod\.ipv4\.({late})")
     pods = [worker.pod() for worker in run.prod.workers]
     began = time.monotonic()
     # Every second Service is Local. Each has pods on two nodes.
