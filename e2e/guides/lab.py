@@ -66,12 +66,12 @@ def etcd_options(own: str, members: Iterable[str]) -> list[str]:
 
 
 def logged_findings(log: pathlib.Path, expected: Iterable[str], offset: int = 0) -> list[str]:
-    """Returns the lines of a replica's log in which another finding begins.
+    """Returns the lines of a replica's log in which an unexpected finding begins.
 
     An expected finding is a code, or a regular expression for the code and the subjects after it.
     """
     lines = log.read_bytes()[offset:].decode(errors="replace").splitlines()
-    patterns = [re.compile(rf"Finding {finding}\b") for finding in expected]
+    patterns = [re.compile(rf"Finding (?:{finding})\b") for finding in expected]
     found = [line for line in lines if re.search(r"Finding [a-z]+_\w+", line)]
     return [f"{log.name}: {line}" for line in found if not any(pattern.search(line) for pattern in patterns)]
 

@@ -185,7 +185,7 @@ class Replicas(Program):
         return [(finding["code"], finding.get("subject")) for finding in self.api(n).get("/api/v1/status")["findings"]]
 
     def new_findings(self, expected: set[str]) -> list[str]:
-        """Returns the other findings that have begun since the last call."""
+        """Returns the unexpected findings that have begun since the last call."""
         offsets, self.log_offsets = self.log_offsets, {n: self.log(n).stat().st_size for n in REPLICAS}
         return [line for n in REPLICAS for line in logged_findings(self.log(n), expected, offsets[n])]
 

@@ -111,7 +111,7 @@ class Release(Replicas):
         return super().services(prefix.replace(self.cluster.name, "kubernetes", 1))
 
     def new_findings(self, expected: set[str]) -> list[str]:
-        """Returns those that exist now."""
+        """Returns the unexpected findings that exist now. Only codes can be expected here."""
         try:
             return [f"the status: {code} {subject}" for code, subject in self.findings(1) if code not in expected]
         except OSError as error:

@@ -36,6 +36,7 @@ class Run:
         self.figures: list[str] = []
         self.failures: list[str] = []
         self.expected_findings: set[str] = set()
+        self.unplugged_replicas: set[int] = set()
 
     def pod(self, worker: int, n: int = 1) -> Pod:
         return self.prod.worker(worker).pod(n)
@@ -67,7 +68,8 @@ class Run:
         return service
 
     def replica_unplugged(self, n: int) -> contextlib.AbstractContextManager[None]:
-        """After about ten seconds, this replica reports its silent link. The others must not."""
+        """Unplugs a replica. Only this replica may report public_side_silent, and that must end after the case."""
+        self.unplugged_replicas.add(n)
         self.expected_findings.add(rf"public_side_silent, pub, replica [\d.]+\.{n}:\d+")
         return network.unplugged(f"lb-{n}")
 
@@ -85,6 +87,10 @@ class Run:
         self.figure(label, f"{len(stream.failures)} of {len(stream.failures) + len(stream.answered)} requests failed")
         if stream.failures or not stream.answered:
             self.failures.append(f"{label}: {'; '.join(stream.failures[:5]) or 'there was no request'}")
+
+    def reject_unexpected_findings(self) -> None:
+        """An unexpected finding since the last call fails the case, but the case goes on."""
+        self.failures += [f"unexpected finding in {line}" for line in self.gale.new_findings(self.expected_findings)]
 
     def remove_services(self, cluster: Cluster) -> None:
         for namespace in self.namespaces[cluster]:
@@ -138,12 +144,14 @@ def run_case(lab: Lab, selected: Case) -> tuple[bool, bool]:
         lab.save_state(selected.name)
     try:
         lab.gale.wait_until_ready()
+        for n in run.unplugged_replicas:
+            becomes(f"public_side_silent on lb-{n}", lambda: any(code == "public_side_silent" for code, _ in lab.gale.findings(n)), False)
         lab.controllers.require_running()
         run.remove_services(lab.prod)
     except PROBLEMS as problem:
         run.failures.append(describe(problem))
         fit = False
-    run.failures += [f"unexpected finding in {line}" for line in lab.gale.new_findings(run.expected_findings)]
+    run.reject_unexpected_findings()
     print(f"{'FAILED' if run.failures else 'passed'} {selected} ({time.monotonic() - began:.0f} s)")
     for line in run.figures + run.failures:
         print(f"           {line}")

@@ -36,7 +36,7 @@ def many_services(run: Run) -> None:
     """With 200 Services on 20 nodes, changes of pods take a second, and idling writes nothing."""
     # The kube-proxies with the lowest priority get their rules late. Until then, their nodes refuse node ports.
     run.expected_findings.add("port_closed")
-    # One update can take them more than 16 s, and with L2 they drop packets for a new address meanwhile.
+    # These kube-proxies can take over 16 s per update. Meanwhile, their nodes drop L2 packets for a new address.
     late = "|".join(worker.name for worker in run.prod.workers if worker.low_priority)
     run.expected_findings.add(rf"service_address_silent, service \S+, node prod\.ipv4\.({late})")
     pods = [worker.pod() for worker in run.prod.workers]
@@ -66,6 +66,8 @@ def many_services(run: Run) -> None:
     # The end of a finding is an entry too.
     becomes("the findings", lambda: [found for n in REPLICAS for found in run.gale.findings(n)], [], seconds=120, pause=1)
     becomes("the log entries in 5 s, once all kube-proxies have caught up", count_new_entries, 0, seconds=90)
+    run.reject_unexpected_findings()
+    run.expected_findings = {"port_closed"}
     # A node gets connections only after its kube-proxy has answered, which would not compete with three replicas on a real machine.
     prompt = [worker.proxy for worker in run.prod.workers if worker.proxy and not worker.low_priority]
     for process in (*run.gale.processes.values(), *run.controllers.processes.values(), *prompt):

@@ -61,7 +61,7 @@ public sealed class UnansweredNodeTests
     }
 
     [Fact]
-    public void Unanswered_EmptyServiceThatDoesNotUseTheNode_DoesNotKeepIt()
+    public void Unanswered_EmptyServiceThatDoesNotUseTheNode_DoesNotKeepTheNodeRoutable()
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
         simulation.Apply(new AddService(Cluster.Service("db", 5432) with { Nodes = new([new("db-*")]) })).IsOk.Should().BeTrue();
@@ -75,8 +75,10 @@ public sealed class UnansweredNodeTests
     public void Unanswered_LaterDownForSilence_ReturnsWithItsNextHeartbeat()
     {
         HealthSimulation simulation = GoneDown(new() { ChecksTimeoutMs = 5_000 }).Run(10);
+        simulation.Record("n1").Phase.Should().Be(NodePhase.Routable);
         simulation["n1"].Silent = true;
-        simulation.Run(5.5).Record("n1").Phase.Should().Be(NodePhase.Down);
+        simulation.Run(5.5);
+        simulation.Record("n1").Should().Match<NodeRecord>(n => n.Phase == NodePhase.Down && n.DownReason != DownReason.Unanswered);
 
         simulation.Check.Observe(simulation["n1"].Heartbeat(), simulation.Now);
 
