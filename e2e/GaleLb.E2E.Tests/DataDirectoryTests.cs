@@ -29,7 +29,11 @@ public sealed class DataDirectoryTests : BareReplicaTests
             (await Replicas.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/nodes/node-1/drain?force=true")).GetProperty("index").GetUInt64());
         await Replicas.AgreeAsync([.. Cluster.AllReplicas]);
 
+        // The replica can write during the copy. As the manual says, "durable" must not be newer than the log.
+        var durable = await File.ReadAllBytesAsync(Path.Combine(Replicas.DataDirectory(2), "durable"));
+        await Replicas.Api(2).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.4" });
         var copy = await CopyAsync(2);
+        await File.WriteAllBytesAsync(Path.Combine(copy, "durable"), durable);
 
         foreach (var index in indexes)
         {
