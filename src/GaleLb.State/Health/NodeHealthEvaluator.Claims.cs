@@ -45,7 +45,7 @@ public sealed partial class NodeHealthEvaluator
                 continue;
             bool samePlace = record.Place is not null && description.Address.Equals(record.Place.Address);
             TimeSpan silence = now - holder.HeardAt;
-            bool hasRestarted = samePlace && silence >= Interval + TimeSpan.FromTicks(Interval.Ticks / 2);
+            bool hasRestarted = samePlace && HasMissedHeartbeat(holder, now);
             bool isHolderGone = holder.IsLeaving || silence >= Timeout || hasRestarted;
             if (record.IsDefined || !isHolderGone)
                 RefuseName(tracker, rival, holder, now);
@@ -88,7 +88,7 @@ public sealed partial class NodeHealthEvaluator
         if (holder.IsDefined || silence < Timeout)
         {
             process.Refusal = $"address {description.Address} is held by node '{holder.Name}'";
-            Notify(holderTracker, $"node '{tracker.Name}' claims this node's address {description.Address} and is refused", now);
+            Notify(holderTracker, process, $"node '{tracker.Name}' claims this node's address {description.Address} and is refused", now);
             return null;
         }
 
@@ -103,17 +103,24 @@ public sealed partial class NodeHealthEvaluator
     }
 
     // The text contains no times: a node logs each new text, which would be every heartbeat.
-    private static void RefuseName(NodeHealthTracker tracker, NodeInstance rival, NodeInstance holder, TimeSpan now)
+    private void RefuseName(NodeHealthTracker tracker, NodeInstance rival, NodeInstance holder, TimeSpan now)
     {
         rival.Refusal =
             $"the name '{tracker.Name}' is held by another process at "
             + $"{holder.Description?.Address.ToString() ?? "an address not heard yet"}";
-        Notify(tracker, $"another process, at {rival.Description?.Address}, claims the name '{tracker.Name}' and is refused", now);
+        // After a restart, the rival is the process that has ended.
+        if (HasMissedHeartbeat(rival, now))
+            return;
+        Notify(tracker, rival, $"another process, at {rival.Description?.Address}, claims the name '{tracker.Name}' and is refused", now);
     }
 
-    private static void Notify(NodeHealthTracker tracker, string notice, TimeSpan now)
+    private bool HasMissedHeartbeat(NodeInstance process, TimeSpan now) =>
+        now - process.HeardAt >= Interval + TimeSpan.FromTicks(Interval.Ticks / 2);
+
+    private static void Notify(NodeHealthTracker tracker, NodeInstance rival, string notice, TimeSpan now)
     {
         tracker.Notice = notice;
         tracker.NoticeAt = now;
+        tracker.NoticeAbout = rival;
     }
 }

@@ -215,7 +215,7 @@ public sealed partial class NodeHealthEvaluator
             refusal = $"heartbeats arrive from {TrackersMax} node names, which is the maximum";
         else if (tracker is not null && process is null && tracker.IsFull)
             refusal = "too many processes claim this name";
-        string? notice = tracker?.Notice is not null && now - tracker.NoticeAt < Timeout ? tracker.Notice : null;
+        string? notice = tracker is not null && tracker.NoticeAbout != process && now - tracker.NoticeAt < Timeout ? tracker.Notice : null;
         int passes = refusal is null ? Math.Min(process?.Passes ?? 0, Settings.ChecksBeforeRouting) : 0;
         return new HeartbeatVerdict(passes, refusal, notice);
     }

@@ -30,6 +30,9 @@ internal sealed class NodeHealthTracker(string name)
     /// <summary>A message for the node's log, set at <see cref="NoticeAt"/>.</summary>
     public string? Notice { get; set; }
     public TimeSpan NoticeAt { get; set; }
+
+    /// <summary>The process that <see cref="Notice"/> names. It does not get the notice when it takes the name.</summary>
+    public NodeInstance? NoticeAbout { get; set; }
     public IReadOnlyList<NodeInstance> Processes => _processes;
     public bool IsFull => _processes.Count >= ProcessesMax;
 

@@ -224,6 +224,21 @@ public sealed class NodeHealthEvaluatorClaimsTests
     }
 
     [Fact]
+    public void Answer_RestartAfterACrash_NamesNoRival()
+    {
+        HealthSimulation simulation = new();
+        SimulatedNode crashed = simulation.Add("n1", "10.0.0.1", instance: 1);
+        simulation.Run(10);
+        crashed.Silent = true;
+        simulation.Add("n1#restarted", "10.0.0.1", instance: 2);
+
+        for (int step = 0; step < 100; step++)
+            simulation.Run(0.1).Answer("n1#restarted").Reason.Should().NotContain("claims the name");
+
+        simulation.Record("n1").Instance.Should().Be(2);
+    }
+
+    [Fact]
     public void Answer_RivalHasGoneForATimeout_DropsTheNotice()
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
