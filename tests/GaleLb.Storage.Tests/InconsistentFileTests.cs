@@ -29,7 +29,7 @@ public sealed class InconsistentFileTests
     [InlineData(16)]
     public void Open_WatermarkOfAnotherKindOrMember_IsIgnored(int offset)
     {
-        Refuses(_log.Append([1]).ChangeHeader("durable", 24, 9), "*everything up to segment 9*");
+        Refuses(_log.Append([1]).ChangeHeader("durable", 24, 9), "*everything up to segment 9*copy of a running replica*");
 
         _log.ChangeHeader("durable", offset, 9).Open().Recovery.Entries.Should().ContainSingle();
     }
