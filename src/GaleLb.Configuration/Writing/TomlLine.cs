@@ -8,6 +8,8 @@ public static class TomlLine
 {
     public static string Text(string value)
     {
+        if (!value.AsSpan().ContainsAnyExceptInRange(' ', '~') && !value.AsSpan().ContainsAny('"', '\\'))
+            return $"\"{value}\"";
         StringBuilder text = new("\"");
         foreach (Rune rune in value.EnumerateRunes())
         {

@@ -58,10 +58,10 @@ public static class SettingsDigest
     /// <summary>Returns the SHA-256 digest of the lines "key=value\n", as 64 hexadecimal digits.</summary>
     public static string Of(ImmutableArray<Setting> settings)
     {
-        StringBuilder text = new();
+        using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (Setting setting in settings)
-            text.Append(setting.Key).Append('=').Append(setting.Value).Append('\n');
-        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString())));
+            hash.AppendData(Encoding.UTF8.GetBytes($"{setting.Key}={setting.Value}\n"));
+        return Convert.ToHexStringLower(hash.GetHashAndReset());
     }
 
     public static string Of(ClusterSettings settings) => Of(List(settings));

@@ -118,6 +118,12 @@ public sealed class SettingsTests
         cluster.Apply(new SwitchSettings(first)).Outcome.Should().Be(CommandOutcome.PreconditionFailed);
     }
 
+    /// <summary>Replicas of different releases compare it. The value is from sha256sum.</summary>
+    [Fact]
+    public void Digest_OfTwoSettings_IsTheHashOfTheirLines() =>
+        SettingsDigest.Of([new Setting("a", "1"), new Setting("b", "é")])
+            .Should().Be("8eb1d74daa164efc068def0e6c2ab6bf07be0935575234e0fb4085e48552c3da");
+
     [Fact]
     public void Unstage_Staged_Withdraws()
     {
