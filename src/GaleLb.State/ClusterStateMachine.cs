@@ -23,6 +23,9 @@ public sealed class ClusterStateMachine(uint versionMax = ClusterState.StateVers
 
     public LogIndex AppliedIndex => Current.AppliedIndex;
 
+    /// <summary>Gets each state on the applying thread, before other threads can read it.</summary>
+    public Action<ClusterState> Prepare { get; init; } = static _ => { };
+
     /// <summary>Applies the next entry. Returns the encoded <see cref="CommandAnswer"/>; empty if the entry is not a command.</summary>
     /// <exception cref="UnsupportedStateVersionException">
     /// The entry raises the state version above the highest one that this program supports. Nothing has changed.
@@ -69,6 +72,7 @@ public sealed class ClusterStateMachine(uint versionMax = ClusterState.StateVers
     {
         if (next.StateVersion > versionMax)
             throw new UnsupportedStateVersionException(next.StateVersion, versionMax);
+        Prepare(next);
         Volatile.Write(ref _current, next);
     }
 }

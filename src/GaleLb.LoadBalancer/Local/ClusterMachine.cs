@@ -18,7 +18,7 @@ internal sealed class ClusterMachine(LogClock clock, uint versionMax = ClusterSt
     /// </summary>
     public const string RehearsalVariable = "GALE_STATE_VERSION_MAX";
 
-    private readonly ClusterStateMachine _machine = new(versionMax);
+    private readonly ClusterStateMachine _machine = new(versionMax) { Prepare = ListedSettings.Prepare };
     private volatile StateHistory _history = StateHistory.Empty;
     private Action _changed = static () => { };
 

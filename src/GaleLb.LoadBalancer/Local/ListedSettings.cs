@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using GaleLb.State;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Local;
@@ -24,4 +25,17 @@ internal sealed class ListedSettings
 
     /// <summary>Computes them once for each object of the state.</summary>
     public static ListedSettings Of(ClusterSettings settings) => Known.GetValue(settings, static of => new ListedSettings(of));
+
+    /// <summary>
+    /// Computes them for all settings of a state. Otherwise, the next handshake with each replica would do that in the thread pool, where
+    /// the heartbeats that renew leases would wait for it.
+    /// </summary>
+    public static void Prepare(ClusterState state)
+    {
+        Of(state.Baseline);
+        if (state.Staged is { } staged)
+            Of(staged.Settings);
+        foreach ((_, MemberFile file) in state.MemberFiles)
+            Of(file.Taken);
+    }
 }

@@ -31,6 +31,33 @@ public sealed class PeerHandshakeTests
         ours.Check(Of(Two, AddressTwo, SampleOptions.Of(enforce: true)).Own()).Refusal.Should().BeNull();
     }
 
+    /// <summary>Handshakes run in the thread pool. Two that list large settings at once would keep Raft from renewing leases.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Agreed_LargeSettingsHaveArrived_DoesNotListThem(bool inSnapshot)
+    {
+        const int Count = 1000;
+        string nodes = string.Concat(
+            Enumerable.Range(0, Count).Select(i => $"[[nodes]]\nname = 'n-{i}'\nip = '10.60.{i / 250}.{1 + (i % 250)}'\n"));
+        FileSettings File(string timeout) => new(SampleOptions.Of(checksTimeout: timeout, services: nodes));
+        ClusterMachine machine = Bootstrapped("5s");
+        machine.Apply(2, new RaiseStateVersion(ClusterState.StateVersionMax));
+        machine.Apply(3, new ApplySettings(File("6s").Cluster, [], Prune: false, Overrides.Force));
+        machine.Apply(4, new ApplySettings(File("7s").Cluster, [new MemberDigest(One, "")], Prune: false, Overrides.Force));
+        machine.Apply(5, new StageSettings(File("8s").Cluster));
+        if (inSnapshot)
+            machine.Restore(new SnapshotMetadata(machine.AppliedIndex, new Term(1), Membership.Empty), machine.Capture().Encode());
+        PeerHandshake ours = Of(One, AddressOne, SampleOptions.Of(), machine);
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        ClusterSettingsStatus agreed = ours.Agreed!;
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).Should().BeLessThan(100 * Count);
+        agreed.MemberFiles.Should().Equal(new MemberDigest(One, File("6s").Digest));
+        (agreed.Baseline, agreed.Staged).Should().Be((File("7s").Digest, File("8s").Digest));
+    }
+
     [Theory]
     [InlineData("5s")]
     [InlineData("7s")]
