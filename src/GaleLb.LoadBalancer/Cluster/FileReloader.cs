@@ -302,7 +302,7 @@ internal sealed class FileReloader(
 
     private IEnumerable<Finding> FindDifferences(FileComparison file, ClusterState state)
     {
-        if (state.Staged is { } staged && ListedSettings.Of(staged.Settings).Digest == ListedSettings.Of(_file.Settings).Digest)
+        if (state.Staged is { } staged && ListedSettings.DigestOf(staged.Settings) == ListedSettings.DigestOf(_file.Settings))
             yield break;
         HashSet<string> edited = [.. file.Edits.SelectMany(change => change.Paths)];
         ILookup<bool, string> keys = file.FindDifferences().ToLookup(edited.Contains);

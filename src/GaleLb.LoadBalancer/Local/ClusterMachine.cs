@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.State;
 using GaleLb.State.History;
 using GaleLb.State.Log;
+using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.LoadBalancer.Local;
@@ -9,33 +11,43 @@ namespace GaleLb.LoadBalancer.Local;
 /// <summary>
 /// The replicated state machine: the consensus engine applies entries to it, and the rest of the program reads its state.
 /// </summary>
-/// <param name="clock">Follows the times in the log.</param>
-/// <param name="versionMax">The highest state version that this replica supports and advertises.</param>
-internal sealed class ClusterMachine(LogClock clock, uint versionMax = ClusterState.StateVersionMax) : IReplicatedStateMachine
+internal sealed class ClusterMachine : IReplicatedStateMachine
 {
     /// <summary>
     /// If set, a replica behaves like an older release that supports state versions up to this one. Tests use it to rehearse upgrades.
     /// </summary>
     public const string RehearsalVariable = "GALE_STATE_VERSION_MAX";
 
-    private readonly ClusterStateMachine _machine = new(versionMax) { Prepare = ListedSettings.Prepare };
+    private readonly ClusterStateMachine _machine;
+    private volatile ListedSettings _baseline = new(ClusterState.Empty.Baseline);
     private volatile StateHistory _history = StateHistory.Empty;
     private Action _changed = static () => { };
+
+    /// <param name="clock">Follows the times in the log.</param>
+    /// <param name="versionMax">The highest state version that this replica supports and advertises.</param>
+    public ClusterMachine(LogClock clock, uint versionMax = ClusterState.StateVersionMax)
+    {
+        (Clock, VersionMax) = (clock, versionMax);
+        _machine = new ClusterStateMachine(versionMax) { Prepare = ListSettings };
+    }
 
     /// <summary>The state after the last applied entry. Immutable; safe on any thread.</summary>
     public ClusterState State => _machine.Current;
 
-    public uint VersionMax => versionMax;
+    /// <summary>The settings of the baseline, for messages. They change a moment before <see cref="State"/> does.</summary>
+    public ImmutableArray<Setting> BaselineList => _baseline.List;
+
+    public uint VersionMax { get; }
 
     /// <summary>This program supports a higher version than it may use (GALE_STATE_VERSION_MAX).</summary>
-    public bool IsRehearsal => versionMax < ClusterState.StateVersionMax;
+    public bool IsRehearsal => VersionMax < ClusterState.StateVersionMax;
 
     public LogIndex AppliedIndex => _machine.AppliedIndex;
 
-    public LogClock Clock => clock;
+    public LogClock Clock { get; }
 
     /// <summary>The current replicated time in milliseconds, also between entries.</summary>
-    public long LogTimeMs => clock.NowMs;
+    public long LogTimeMs => Clock.NowMs;
 
     /// <summary>The newest states by index. It begins with the log that is replayed at the start of this process.</summary>
     /// <remarks>It has each <see cref="State"/> that the caller has seen, although the applying thread adds that a moment later.</remarks>
@@ -50,7 +62,7 @@ internal sealed class ClusterMachine(LogClock clock, uint versionMax = ClusterSt
     }
 
     /// <summary>
-    /// Registers a callback for each applied entry and each restore. It runs on the consensus thread and must not block. Call this
+    /// Registers a callback for each applied entry and each restore. It runs on the applying thread and must not block. Call this
     /// before the engine starts.
     /// </summary>
     public void WhenChanged(Action follower) => _changed += follower;
@@ -90,14 +102,28 @@ internal sealed class ClusterMachine(LogClock clock, uint versionMax = ClusterSt
         error.Version > ClusterState.StateVersionMax
             ? error.Message
             : $"The cluster's state has version {error.Version}, but {RehearsalVariable} limits this replica to version "
-            + $"{versionMax}. Unset it.",
+            + $"{VersionMax}. Unset it.",
         error);
+
+    /// <summary>
+    /// Computes the list and the digests that handshakes need. Handshakes run in the thread pool, where that work would delay the
+    /// heartbeats that renew leases.
+    /// </summary>
+    private void ListSettings(ClusterState next)
+    {
+        if (next.Staged is { } staged)
+            ListedSettings.DigestOf(staged.Settings);
+        foreach ((_, MemberFile file) in next.MemberFiles)
+            ListedSettings.DigestOf(file.Taken);
+        if (!ReferenceEquals(next.Baseline, _baseline.Settings))
+            _baseline = new ListedSettings(next.Baseline);
+    }
 
     private void Published()
     {
         ClusterState state = State;
         _history = _history.With(state);
-        clock.Reach(state.LogTime.Milliseconds);
+        Clock.Reach(state.LogTime.Milliseconds);
         _changed();
     }
 

@@ -33,12 +33,12 @@ internal sealed record ClusterSettingsStatus(LogIndex Since, string Baseline, st
         if (!state.IsBootstrapped || state.IsBootstrapIncomplete)
             return null;
         return new ClusterSettingsStatus(
-            state.SettingsLastChange, ListedSettings.Of(state.Baseline).Digest,
-            state.Staged is { } staged ? ListedSettings.Of(staged.Settings).Digest : "")
+            state.SettingsLastChange, ListedSettings.DigestOf(state.Baseline),
+            state.Staged is { } staged ? ListedSettings.DigestOf(staged.Settings) : "")
         {
             MemberFiles =
             [
-                .. state.MemberFiles.Values.SelectMany(file => new[] { file.Running, ListedSettings.Of(file.Taken).Digest }
+                .. state.MemberFiles.Values.SelectMany(file => new[] { file.Running, ListedSettings.DigestOf(file.Taken) }
                     .Where(digest => digest.Length > 0).Distinct().Select(digest => new MemberDigest(file.Member, digest))),
             ],
             MemberFilesSince = state.MemberFilesLastChange,

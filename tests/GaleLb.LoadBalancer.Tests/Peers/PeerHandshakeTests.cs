@@ -58,6 +58,17 @@ public sealed class PeerHandshakeTests
         (agreed.Baseline, agreed.Staged).Should().Be((File("7s").Digest, File("8s").Digest));
     }
 
+    [Fact]
+    public void BaselineList_EntryLeavesTheBaseline_IsNotComputedAgain()
+    {
+        ClusterMachine machine = Bootstrapped("5s");
+        ImmutableArray<State.Settings.Setting> before = machine.BaselineList;
+
+        machine.Apply(2, new StageSettings(Settings("7s")));
+
+        (machine.BaselineList == before).Should().BeTrue("it is the same array");
+    }
+
     [Theory]
     [InlineData("5s")]
     [InlineData("7s")]
