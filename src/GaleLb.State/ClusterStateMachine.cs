@@ -23,7 +23,7 @@ public sealed class ClusterStateMachine(uint versionMax = ClusterState.StateVers
 
     public LogIndex AppliedIndex => Current.AppliedIndex;
 
-    /// <summary>Gets each state on the applying thread, before other threads can read it.</summary>
+    /// <summary>Called with each new state on the applying thread, before other threads can read it.</summary>
     public Action<ClusterState> Prepare { get; init; } = static _ => { };
 
     /// <summary>Applies the next entry. Returns the encoded <see cref="CommandAnswer"/>; empty if the entry is not a command.</summary>

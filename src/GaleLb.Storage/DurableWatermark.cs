@@ -55,7 +55,7 @@ internal sealed class DurableWatermark(MemberId self)
             throw StorageException.Damaged(
                 disk, WalFormat.SegmentName(tail.Segment), tail.Offset,
                 $"no intact record, but everything up to segment {durable.Segment}, byte {durable.Offset}, was durable "
-                + $"(a copy of a running replica can look like this, unless the file \"{Name}\" was copied first)");
+                + $"(a copy of a running replica's directory can look like this, unless the file \"{Name}\" was copied first)");
         }
 
         return new LogMark(

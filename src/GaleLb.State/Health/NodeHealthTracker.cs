@@ -31,7 +31,7 @@ internal sealed class NodeHealthTracker(string name)
     public string? Notice { get; set; }
     public TimeSpan NoticeAt { get; set; }
 
-    /// <summary>The process that <see cref="Notice"/> names. It does not get the notice when it takes the name.</summary>
+    /// <summary>The rival that <see cref="Notice"/> names. That process never receives the notice.</summary>
     public NodeInstance? NoticeAbout { get; set; }
     public IReadOnlyList<NodeInstance> Processes => _processes;
     public bool IsFull => _processes.Count >= ProcessesMax;

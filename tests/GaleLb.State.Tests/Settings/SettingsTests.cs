@@ -118,7 +118,7 @@ public sealed class SettingsTests
         cluster.Apply(new SwitchSettings(first)).Outcome.Should().Be(CommandOutcome.PreconditionFailed);
     }
 
-    /// <summary>Replicas of different releases compare it. The value is from sha256sum.</summary>
+    /// <summary>Replicas of different releases compare the digest. The value is from sha256sum.</summary>
     [Fact]
     public void Digest_OfTwoSettings_IsTheHashOfTheirLines() =>
         SettingsDigest.Of([new Setting("a", "1"), new Setting("b", "é")])
