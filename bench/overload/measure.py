@@ -16,6 +16,7 @@ from network import ADDRESS, FARM, LOAD, PORT, Network, address_of, nodes, servi
 from report import report
 
 Figures = Iterator[tuple[str, float]]
+Change = Callable[[Network, str], None]
 PATIENCE = 0.9  # of a new connection, in seconds; clients repeat a SYN after 1 s
 UNCHECKED = service(81, 'protocol = "udp"')
 
@@ -42,9 +43,9 @@ def await_nodes(network: Network, count: int, begun: float) -> Figures:
     yield "all nodes routable after, s", time.monotonic() - begun
 
 
-def add(network: Network, definitions: str) -> Figures:
+def add(network: Network, definitions: str, change: Change = Network.apply) -> Figures:
     begun = time.monotonic()
-    network.apply(definitions)
+    change(network, definitions)
     yield from await_nodes(network, definitions.count("[[nodes]]"), begun)
 
 
@@ -91,6 +92,7 @@ LOADS = {
     "streams": Load(connect_nodes, 20, service(80), must_be_harmless=False),
     "crowd": Load(lambda network: connect_nodes(network, 10_000), 40, service(80), must_be_harmless=False),
     "apply": Load(add_lists, 20, must_be_harmless=False),
+    "reload": Load(lambda network: add(network, UNCHECKED + nodes(10_000), Network.reload), 20, must_be_harmless=False),
 }
 HARMS = "failed connections, in all", "expired leases, in all", "elections, in all"
 

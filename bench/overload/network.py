@@ -2,6 +2,7 @@
 
 import pathlib
 import shutil
+import signal
 import subprocess
 
 from gale import Process, is_ready, output_in, status, wait
@@ -94,6 +95,12 @@ class Network:
         command = self.binaries / "galectl", "apply", self.file(leader, definitions), "--timeout", "60s"
         if self.run(f"lb-{leader}", "galectl", *command).child.wait():
             raise SystemExit(f"bench overload: galectl apply failed; see {self.data}")
+
+    def reload(self, definitions: str) -> None:
+        """Replaces the files of replicas that have started without definitions, and reloads all at once."""
+        for n, replica in self.replicas.items():
+            self.file(n, definitions).replace(self.file(n, ""))
+            replica.child.send_signal(signal.SIGHUP)
 
     def stop(self) -> None:
         for process in self.processes:

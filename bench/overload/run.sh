@@ -13,6 +13,7 @@
 #   streams   6,000 nodes connect at once, and send heartbeats
 #   crowd     the same with 10,000; only on request, because their heartbeats alone fill two cores
 #   apply     a file of 6 MB is applied
+#   reload    all replicas reload a file with 10,000 new nodes
 # And without a client:
 #   idle      the processor time of the leader and of HAProxy, at the same time and with the same nodes
 # --bin: the programs of another build
