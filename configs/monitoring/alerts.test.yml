@@ -40,7 +40,8 @@ tests:
       - { series: 'galelb_redirect_errors_total{instance="a"}', values: 3x40 }
       - { series: 'galelb_connection_records_lost_total{instance="a",reason="output"}', values: 3x40 }
       - { series: 'galelb_nodes{instance="a",state="routable"}', values: 3x40 }
-      - { series: 'galelb_nodes{instance="a",state="down"}', values: 1x40 }
+      - { series: 'galelb_nodes{instance="a",state="down"}', values: 9x40 }
+      - { series: 'galelb_nodes_stopped{instance="a"}', values: 8x40 }
       - { series: 'galelb_nodes_suspect{instance="a"}', values: 0x40 }
       - { series: 'galelb_service_on_backup{instance="a",service="web"}', values: 0x40 }
       - { series: 'galelb_refused_callers_total{instance="a",port="api",reason="token"}', values: 2x40 }

@@ -161,6 +161,9 @@ public static class StateVersions
     /// <summary>A file or group can be applied with single <see cref="Commands.Overrides"/>.</summary>
     public const uint SingleOverrides = 9;
 
+    /// <summary>A node that has stopped in order keeps that reason when another one takes its address.</summary>
+    public const uint OrderlyReplacements = 10;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [

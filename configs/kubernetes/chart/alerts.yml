@@ -235,8 +235,10 @@ groups:
   - name: gale-lb-nodes
     rules:
       - alert: GaleLbFewNodes
-        # Half of all nodes. Set what your load needs.
-        expr: max(galelb_nodes{state="routable"}) < 0.5 * max(sum without (state) (galelb_nodes))
+        # Half of the nodes that have not stopped in order. Set what your load needs. Release 0.3.0 lacks galelb_nodes_stopped.
+        expr: >-
+          max(galelb_nodes{state="routable"})
+          < 0.5 * (max(sum without (state) (galelb_nodes)) - (max(galelb_nodes_stopped) or vector(0)))
         for: 90s
         labels: { severity: warning }
         annotations:

@@ -149,6 +149,7 @@ internal static class Metrics
             Sample(text, "galelb_nodes", $"state=\"{state}\"", (ulong)count);
         Gauge(text, "galelb_nodes_suspect", "Nodes kept in the ring by a guard although they should leave it.", (ulong)tally.Suspect);
         Gauge(text, "galelb_nodes_failing", "Routable nodes that fail the check of one of their services.", (ulong)tally.Failing);
+        Gauge(text, "galelb_nodes_stopped", "Nodes with gale-node that are down after an orderly stop.", (ulong)tally.Stopped);
     }
 
     private static void Findings(StringBuilder text, FindingsView view)

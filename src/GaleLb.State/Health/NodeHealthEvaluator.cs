@@ -303,15 +303,14 @@ public sealed partial class NodeHealthEvaluator
         _ => false,
     };
 
-    /// <summary>Its record is gone (removed, forgotten): who still speaks is a newcomer.</summary>
+    /// <summary>Forgets the heartbeats of a removed node, so that only a further one registers it again.</summary>
     private void StartOver(NodeHealthTracker tracker)
     {
         tracker.Record = null;
         foreach (SortedDictionary<string, Heartbeat> results in _standing.Values)
             results.Remove(tracker.Name);
         _loadShares.Forget(tracker.Name);
-        foreach (NodeInstance process in tracker.Processes)
-            process.RestartPasses();
+        tracker.RemoveProcesses();
         Enqueue(tracker);
     }
 

@@ -57,6 +57,8 @@ internal sealed class NodeHealthTracker(string name)
     public void RemoveRivalsSilentSince(TimeSpan heardBefore, ulong? holder) =>
         _processes.RemoveAll(c => c.Instance != holder && c.HeardAt <= heardBefore);
 
+    public void RemoveProcesses() => _processes.Clear();
+
     private NodeInstance Add(ulong instance, TimeSpan heardAt)
     {
         NodeInstance process = new(instance, heardAt);

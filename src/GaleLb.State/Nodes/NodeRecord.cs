@@ -102,6 +102,9 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     public ushort EffectiveWeight => WeightOverride ?? Weight;
     public bool IsSuspect => SuspectSince is not null;
 
+    /// <summary>Whether the node has gale-node, and has stopped in order. Its machine may be gone for good.</summary>
+    public bool HasStopped => this is { IsDefined: false, Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained };
+
     /// <summary>Whether the node can get new flows. It is then in the rings of the services that it serves.</summary>
     public bool InRing => Phase == NodePhase.Routable && !IsDrained && Place is not null;
 

@@ -7,6 +7,9 @@ public readonly record struct NodeTally(
     /// <summary>The routable nodes that fail the check of one of their services.</summary>
     public int Failing { get; init; }
 
+    /// <summary>The nodes that are down because their gale-node or server has stopped in order.</summary>
+    public int Stopped { get; init; }
+
     internal NodeTally With(NodeRecord? removed, NodeRecord? added)
     {
         NodeTally tally = this;
@@ -25,6 +28,7 @@ public readonly record struct NodeTally(
         Down = Down + (node.State == NodeState.Down ? by : 0),
         Suspect = Suspect + (node.IsSuspect ? by : 0),
         Failing = Failing + (node.IsFailing ? by : 0),
+        Stopped = Stopped + (node.HasStopped ? by : 0),
         InRing = InRing + (node.InRing ? by : 0),
     };
 }

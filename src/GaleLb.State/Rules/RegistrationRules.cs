@@ -70,7 +70,7 @@ internal static class RegistrationRules
             SecondNotServing = [],
             Phase = wasUp ? NodePhase.Down : node.Phase,
             PhaseSince = wasUp ? t.Now : node.PhaseSince,
-            DownReason = node.Phase == NodePhase.Blacklisted ? DownReason.None : DownReason.AddressLost,
+            DownReason = ReasonWithoutAddress(t.State, node),
             SuspectSince = null,
         });
         if (place is not null)
@@ -102,6 +102,13 @@ internal static class RegistrationRules
         }
 
         return t.NotFound($"no place {command.Index.Value} of generation {command.Generation.Value} is retired");
+    }
+
+    private static DownReason ReasonWithoutAddress(ClusterState state, NodeRecord node)
+    {
+        if (node.Phase == NodePhase.Blacklisted)
+            return DownReason.None;
+        return node.HasStopped && state.StateVersion >= StateVersions.OrderlyReplacements ? node.DownReason : DownReason.AddressLost;
     }
 
     private static CommandAnswer Add(Transition t, NodeRegister command, bool isDefined, string group)

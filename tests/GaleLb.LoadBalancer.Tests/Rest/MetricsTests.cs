@@ -46,7 +46,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_service_address_held gauge address", "galelb_service_address_conflict gauge address",
         "galelb_node_source_failing gauge source", "galelb_pool_addresses gauge pool,family",
         "galelb_pool_addresses_assigned gauge pool,family", "galelb_pool_addresses_free gauge pool,family",
-        "galelb_nodes_failing gauge", "galelb_flow_table_slots gauge", "galelb_source_ports gauge node",
+        "galelb_nodes_failing gauge", "galelb_nodes_stopped gauge", "galelb_flow_table_slots gauge", "galelb_source_ports gauge node",
         "galelb_source_ports_used gauge node", "galelb_raft_disk_failed gauge", "galelb_services_unreached gauge",
         "galelb_health_findings gauge severity,code,service,subject,replica",
         "galelb_findings gauge code,service,node,replica", "galelb_handshakes_total counter service,address,node,step",

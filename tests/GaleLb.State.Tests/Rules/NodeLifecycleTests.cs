@@ -199,8 +199,9 @@ public sealed class NodeLifecycleTests
 
         cluster.Down("n", DownReason.AddressLost).IsOk.Should().BeTrue();
 
+        DownReason reason = from == NodePhase.Down ? DownReason.Leaving : DownReason.AddressLost;
         cluster.Node("n").Should().Match<NodeRecord>(
-            n => n.Phase == NodePhase.Down && n.DownReason == DownReason.AddressLost && n.Place == null && n.Fails == 0);
+            n => n.Phase == NodePhase.Down && n.DownReason == reason && n.Place == null && n.Fails == 0);
         cluster.Table().Nodes.Should().NotContain(n => n.Name == "n");
     }
 

@@ -39,6 +39,7 @@ internal static class StateInvariants
             Count(NodeState.Down), nodes.Count(n => n.IsSuspect), nodes.Count(n => n.InRing))
         {
             Failing = nodes.Count(n => n.State == NodeState.Routable && n.NotServing.Except(n.DrainRequests).Any()),
+            Stopped = nodes.Count(n => n.HasStopped),
         };
         if (state.Tally != expected)
             Assert.Fail($"tally {state.Tally} but {expected}");
