@@ -164,6 +164,9 @@ public static class StateVersions
     /// <summary>A node that has stopped in order keeps that reason when another one takes its address.</summary>
     public const uint OrderlyReplacements = 10;
 
+    /// <summary>The guards of commands do not count suspects as remaining nodes, and also apply to the definition of one node.</summary>
+    public const uint StricterCommandGuards = 10;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -206,6 +209,7 @@ public static class StateVersions
         (Findings, "events of findings, and services that bypass nodes which clients cannot reach"),
         (SharedMachines, "defined nodes on the machines of balancers"),
         (FirstChoices, "the scheduler first waiting for the first checks of its nodes"),
+        (StricterCommandGuards, "guards that protect the last healthy node from drains and from node add"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

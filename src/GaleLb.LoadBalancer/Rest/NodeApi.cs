@@ -47,12 +47,17 @@ internal sealed class NodeApi(
         routes.Map(ApiEndpoints.WeighNode, (request, id) =>
             runner.RunAsync(request, RestJson.Default.WeightRequest, (body, options) => Weigh(id, body, options)));
         routes.Map(ApiEndpoints.DefineNode, (request, id) =>
-            runner.RunAsync(request, RestJson.Default.NodeRequest, (body, _) => new DefineNode(definitions.Read(id, body))));
+            runner.RunAsync(request, RestJson.Default.NodeRequest, (body, options) => Define(id, body, options)));
         routes.Map(ApiEndpoints.RemoveNode, (request, id) => runner.RunAsync(request, options => new RemoveNode(id, options.Force)));
         routes.Map(ApiEndpoints.Blacklist, request => states.ReadAsync(request, Blacklist));
         routes.Map(ApiEndpoints.BanNode, request => runner.RunAsync(request, RestJson.Default.BanRequest, Ban));
         routes.Map(ApiEndpoints.UnbanNode, (request, id) => runner.RunAsync(request, _ => new UnbanNode(id)));
     }
+
+    private DefineNode Define(string id, NodeRequest body, RequestOptions options) => new(definitions.Read(id, body))
+    {
+        IsGuarded = !options.Force && states.State.StateVersion >= StateVersions.StricterCommandGuards,
+    };
 
     private async Task<NodeCounts?> CountAsync(HttpRequest request) =>
         TableQuery.Flag(request, "open") ? await connections.CountAsync(request.HttpContext.RequestAborted) : null;

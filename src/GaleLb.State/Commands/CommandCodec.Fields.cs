@@ -53,6 +53,8 @@ public static partial class CommandCodec
         CommandKind.UnbanNode => new UnbanNode(codec.Text(((UnbanNode?)value)?.Node)),
         CommandKind.DefineNode when codec.StateVersion >= StateVersions.DefinedNodes =>
             new DefineNode(codec.Definition(((DefineNode?)value)?.Definition)),
+        CommandKind.DefineNodeGuarded when codec.StateVersion >= StateVersions.StricterCommandGuards =>
+            new DefineNode(codec.Definition(((DefineNode?)value)?.Definition)) { IsGuarded = true },
         CommandKind.ChangeSourceNode when codec.StateVersion >= StateVersions.SourceOwners => Fields(ref codec, (ChangeSourceNode?)value),
         CommandKind.AddService => new AddService(codec.Service(((AddService?)value)?.Definition)),
         CommandKind.ReplaceService => new ReplaceService(codec.Service(((ReplaceService?)value)?.Definition)),

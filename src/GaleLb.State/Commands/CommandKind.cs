@@ -66,6 +66,9 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 8.</summary>
     NodeSecondAddress = 38,
+
+    /// <summary><see cref="Commands.DefineNode"/> with the guards of commands. Requires state version 10.</summary>
+    DefineNodeGuarded = 39,
     AddService = 40,
     ReplaceService = 41,
     RemoveService = 42,

@@ -35,4 +35,15 @@ public sealed record UnbanNode(string Node) : NodeCommand(CommandKind.UnbanNode,
 /// Adds a node that sends no heartbeats, or changes its definition. The replicas check its services. Requires state version
 /// <see cref="StateVersions.DefinedNodes"/>.
 /// </summary>
-public sealed record DefineNode(NodeDefinition Definition) : NodeCommand(CommandKind.DefineNode, Definition.Name);
+public sealed record DefineNode(NodeDefinition Definition) : NodeCommand(CommandKind.DefineNode, Definition.Name)
+{
+    /// <summary>
+    /// Whether the change is refused if too few nodes would remain. Forced requests and sources of nodes do not set it. Requires state
+    /// version <see cref="StateVersions.StricterCommandGuards"/>.
+    /// </summary>
+    public bool IsGuarded { get; init; }
+
+    public override CommandKind Kind => IsGuarded ? CommandKind.DefineNodeGuarded : CommandKind.DefineNode;
+
+    internal override Command WithoutCircumstances() => this with { IsGuarded = false };
+}

@@ -14,7 +14,50 @@ internal static class CommandGuard
     {
         if (force || !node.InRing)
             return null;
-        ClusterState state = t.State;
+        if (Refuse(t, t.State, node) is { } refusal)
+            return refusal;
+        return !node.IsSuspect && HasSuspectsToIgnore(t.State) ? NameSuspects(t, Refuse(t, WithoutSuspects(t.State), node)) : null;
+    }
+
+    /// <summary>Returns the refusal of all changes since <paramref name="before"/>; null if enough nodes remain.</summary>
+    public static CommandAnswer? RefuseLoss(Transition t, ClusterState before)
+    {
+        Renames renames = t.State.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, t.State) : Renames.None;
+        if (RefuseLoss(t, before, t.State, renames) is { } refusal)
+            return refusal;
+        return HasSuspectsToIgnore(t.State)
+            ? NameSuspects(t, RefuseLoss(t, WithoutSuspects(before), WithoutSuspects(t.State), renames))
+            : null;
+    }
+
+    /// <summary>Returns a refusal whose field and last words name the narrowest override that the request can have.</summary>
+    public static CommandAnswer Conflict(Transition t, string firstWords, Overrides needed = Overrides.IgnoreGuards)
+    {
+        bool hasParts = t.Command is BaselineChange or ChangeGroup && t.State.StateVersion >= StateVersions.SingleOverrides;
+        string name = (hasParts ? needed : Overrides.Force).Parameter();
+        return t.Conflict($"{firstWords} set {name} to do it anyway", name);
+    }
+
+    private static bool HasSuspectsToIgnore(ClusterState state) =>
+        state is { Tally.Suspect: > 0, StateVersion: >= StateVersions.StricterCommandGuards };
+
+    /// <summary>Leaves the suspects out of the nodes and their counts. The result is only for the guards to read.</summary>
+    private static ClusterState WithoutSuspects(ClusterState state)
+    {
+        NodeRecord[] suspects = [.. state.Nodes.Values.Where(node => node.IsSuspect)];
+        ClusterState rest = state;
+        foreach (NodeRecord suspect in suspects)
+            rest = rest with { Nodes = rest.Nodes.Remove(suspect.Name), Tally = rest.Tally.With(suspect, added: null) };
+        foreach (ServiceRecord service in state.Services.Values.Where(service => suspects.Any(service.CanServe)))
+            rest = rest with { Services = rest.Services.SetItem(service.Name, service.Count(rest.Nodes.Values)) };
+        return rest;
+    }
+
+    private static CommandAnswer? NameSuspects(Transition t, CommandAnswer? refusal) =>
+        refusal is null ? null : t.Conflict($"suspect nodes do not count, so {refusal.Message}", refusal.Field);
+
+    private static CommandAnswer? Refuse(Transition t, ClusterState state, NodeRecord node)
+    {
         if (state.Tally.InRing - 1 < state.NodeHealth.MinRoutable)
             return Conflict(t, $"min_routable is {state.NodeHealth.MinRoutable}, and {state.Tally.InRing - 1} nodes would remain;");
 
@@ -32,14 +75,11 @@ internal static class CommandGuard
         return null;
     }
 
-    /// <summary>Returns the refusal of all changes since <paramref name="before"/>; null if enough nodes remain.</summary>
-    public static CommandAnswer? RefuseLoss(Transition t, ClusterState before)
+    private static CommandAnswer? RefuseLoss(Transition t, ClusterState before, ClusterState state, Renames renames)
     {
-        ClusterState state = t.State;
         if (state.Tally.InRing < before.Tally.InRing && state.Tally.InRing < state.NodeHealth.MinRoutable)
             return Conflict(t, $"min_routable is {state.NodeHealth.MinRoutable}, and {state.Tally.InRing} nodes would remain;");
 
-        Renames renames = state.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, state) : Renames.None;
         // A definition may always take the second address of a gale-node.
         NodeRecord[] withSecond =
         [
@@ -64,14 +104,6 @@ internal static class CommandGuard
         }
 
         return null;
-    }
-
-    /// <summary>Returns a refusal whose field and last words name the narrowest override that the request can have.</summary>
-    public static CommandAnswer Conflict(Transition t, string firstWords, Overrides needed = Overrides.IgnoreGuards)
-    {
-        bool hasParts = t.Command is BaselineChange or ChangeGroup && t.State.StateVersion >= StateVersions.SingleOverrides;
-        string name = (hasParts ? needed : Overrides.Force).Parameter();
-        return t.Conflict($"{firstWords} set {name} to do it anyway", name);
     }
 
     /// <summary>Returns the refusal if none of the nodes takes over the clients that a second address has served.</summary>

@@ -13,7 +13,7 @@ internal static class NodeCommandRules
         if (command is UnbanNode unban)
             return BlacklistRules.Unban(t, unban);
         if (command is DefineNode define)
-            return DefinitionRules.Define(t, define.Definition);
+            return define.IsGuarded ? t.Attempt(() => DefineGuarded(t, define.Definition)) : DefinitionRules.Define(t, define.Definition);
         if (t.State.FindNode(command.Node) is not { } node)
             return t.UnknownNode(command.Node);
         return command switch
@@ -25,6 +25,15 @@ internal static class NodeCommandRules
             BanNode ban => BlacklistRules.Ban(t, node, ban),
             _ => t.Invalid("kind", $"{command.Kind} has no rule"),
         };
+    }
+
+    private static CommandAnswer DefineGuarded(Transition t, NodeDefinition definition)
+    {
+        ClusterState before = t.State;
+        CommandAnswer answer = DefinitionRules.Define(t, definition);
+        if (!answer.IsOk || before.FindNode(definition.Name) is not { InRing: true })
+            return answer;
+        return CommandGuard.RefuseLoss(t, before) ?? answer;
     }
 
     private static CommandAnswer Drain(Transition t, NodeRecord node, DrainNode command)

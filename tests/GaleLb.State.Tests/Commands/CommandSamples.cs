@@ -83,6 +83,7 @@ internal static class CommandSamples
         new UnbanNode("node-1"),
         new DefineNode(new NodeDefinition("db-1", IPAddress.Parse("10.0.0.21"), 5433, 50, ["a", "b"])),
         new DefineNode(new NodeDefinition("db-1", IPAddress.Parse("10.0.0.21"), 0, 50, []) { MaxConnections = 500 }),
+        new DefineNode(new NodeDefinition("db-1", IPAddress.Parse("10.0.0.21"), 0, 50, [])) { IsGuarded = true },
         new ChangeSourceNode(
             "shop", "db", new LogIndex(7), IsAtMember: true, new DefineNode(new("db-10.0.0.21", IPAddress.Parse("10.0.0.21"), 0, 50, []))),
         new ChangeSourceNode("", "db", new LogIndex(7), IsAtMember: false, new SetNodeWeight("db-10.0.0.21", null, Force: true)),
