@@ -3,6 +3,8 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Checks;
 using GaleLb.DataPlane.Probes;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Paths;
 
@@ -15,8 +17,23 @@ internal sealed class PathProber(IPathObserver? observer, TimeProvider time)
     /// </summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromMilliseconds(1200);
 
-    /// <inheritdoc cref="IPathObserver.SourcesFor"/>
-    public ImmutableArray<IPAddress?> SourcesFor(NodeProbe direct) => observer?.SourcesFor(direct.Node, direct.Address) ?? [];
+    /// <summary>Returns the probe that has the addresses of a check, and the port of the clients.</summary>
+    public static NodeProbe DirectProbeOf(ServiceRow service, NodeRecord node)
+    {
+        NodePlace place = node.Place!;
+        NodeRow row = new(place.Index, place.Generation, node.Name, place.Address, node.ForwardedPort, NodeFlows.Keep);
+        return new NodeProbe(row.Index, row.Address, service.PortAt(row, service.Port));
+    }
+
+    /// <summary>Returns the probes that take the clients' path instead.</summary>
+    public ImmutableArray<NodeProbe> ClientProbesOf(ServiceRow service, NodeProbe direct)
+    {
+        if (service.Forwarding == ForwardingMode.L4)
+            return [.. (observer?.SourcesFor(direct.Node, direct.Address) ?? []).Select(source => direct with { Source = source })];
+        return service.Address is null
+            ? []
+            : [direct with { ServiceAddress = service.Address, IsTunneled = service.Forwarding == ForwardingMode.L3 }];
+    }
 
     /// <inheritdoc cref="IPathObserver.ProbeAsync"/>
     public Task<ProbeResult> SendAsync(NodeProbe probe) => observer?.ProbeAsync(probe) ?? Task.FromResult(default(ProbeResult));

@@ -50,6 +50,8 @@ internal sealed class PathWatcher(
     /// <summary>Returns the verdicts of the other replicas. Set before the start.</summary>
     public Func<IEnumerable<PathVerdict>> OtherVerdicts { get; set; } = static () => [];
 
+    public SuspectTraffic Suspects { get; } = new(time);
+
     public ImmutableArray<Finding> Findings { get; private set; } = [];
 
     public ImmutableArray<PathVerdict> Verdicts { get; private set; } = [];
@@ -72,6 +74,7 @@ internal sealed class PathWatcher(
         ImmutableArray<PathHandshakes> handshakes = observer?.TakeHandshakes() ?? [];
         _table.Follow(state);
         _traffic.Add(handshakes, state, view.Table, now);
+        Suspects.Add(handshakes, state, view.Table);
         foreach (ClientPath path in _table.Unusual.Keys.Where(path => _traffic.SucceededAt(path, state) == now).ToArray())
             _table[path] = _table[path].AfterClient(now);
         PathRound round = new(state, _table, _traffic, _samples.Of(state, view.Table), [.. OtherFitness()], now)

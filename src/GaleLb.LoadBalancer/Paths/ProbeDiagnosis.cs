@@ -19,9 +19,7 @@ internal sealed class ProbeDiagnosis(PathProber prober, bool hasSourceNat)
     public async Task<ProbeOutcome> RunAsync(
         ServiceRow service, NodeRecord node, bool isOfGroup, bool isSample, ushort? mss, bool wasDown)
     {
-        NodePlace place = node.Place!;
-        NodeRow row = new(place.Index, place.Generation, node.Name, place.Address, node.ForwardedPort, NodeFlows.Keep);
-        NodeProbe direct = new(row.Index, row.Address, service.PortAt(row, service.Port));
+        NodeProbe direct = PathProber.DirectProbeOf(service, node);
         ImmutableArray<NodeProbe> probes = ProbesOf(service, direct, isOfGroup);
         bool isUdp = service.Protocol == Protocol.Udp, hasFailed = wasDown;
         if (mss is { } known && !isUdp && !probes.IsEmpty)
@@ -72,13 +70,9 @@ internal sealed class ProbeDiagnosis(PathProber prober, bool hasSourceNat)
 
     private ImmutableArray<NodeProbe> ProbesOf(ServiceRow service, NodeProbe direct, bool isOfGroup)
     {
-        if (service.Forwarding == ForwardingMode.L4)
-            return [.. prober.SourcesFor(direct).Select(source => direct with { Source = source })];
         // kube-proxy takes packets for a service address only with the service's protocol, and only from its allowed clients.
         bool isFiltered = isOfGroup && (service.Protocol == Protocol.Udp || !service.Allow.IsEmpty);
-        return service.Address is null || isFiltered
-            ? []
-            : [direct with { ServiceAddress = service.Address, IsTunneled = service.Forwarding == ForwardingMode.L3 }];
+        return isFiltered && service.Forwarding != ForwardingMode.L4 ? [] : prober.ClientProbesOf(service, direct);
     }
 
     private async Task<ProbeOutcome> ProbeMtuAsync(NodeProbe probe, ushort mss)

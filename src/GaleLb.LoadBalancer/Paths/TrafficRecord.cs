@@ -113,7 +113,8 @@ internal sealed class TrafficRecord
         _failing.Remove(path);
     }
 
-    private static IEnumerable<(ServiceRow, string, PathHandshakes)> Name(ImmutableArray<PathHandshakes> round, ForwardingTable table) =>
+    /// <summary>Adds the service and the name of the node to each count.</summary>
+    public static IEnumerable<(ServiceRow, string, PathHandshakes)> Name(ImmutableArray<PathHandshakes> round, ForwardingTable table) =>
         from handshakes in round
         join service in table.Services on handshakes.Service equals service.Id
         join node in table.Nodes on handshakes.Node equals node.Index

@@ -1,0 +1,75 @@
+using System.Net.Sockets;
+using GaleLb.State;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Paths;
+
+/// <summary>What one replica can say about a failed node.</summary>
+internal enum NodeReach
+{
+    /// <summary>The replica has no evidence that changes anything.</summary>
+    Unknown,
+    Reached,
+
+    /// <summary>No service of a suspect seems to work, and the same probe reaches a healthy node.</summary>
+    Unreachable,
+}
+
+/// <summary>Finds out whether an unanswered node works again, and whether a silent suspect is dead.</summary>
+/// <param name="clients">Null if this replica forwards nothing.</param>
+internal sealed class FailedNodeDiagnosis(
+    Func<ForwardingTable> table, Func<ClusterState> state, IPortProber prober, SuspectTraffic? clients)
+{
+    private const int ComparedMax = 3;
+
+    public async Task<ILookup<NodeReach, string>> RunAsync(string[] names, CancellationToken stop)
+    {
+        ClusterState cluster = state();
+        ILookup<string, ServiceRow> rows = table().Services.ToLookup(row => row.Name, StringComparer.Ordinal);
+        ProbedNode[] nodes = [.. names.Select(name => ProbedNode.Find(cluster, rows, name)).OfType<ProbedNode>()];
+        PortState[][] found = await Task.WhenAll(nodes.Select(node => ProbeAsync(node, stop)));
+
+        // Healthy nodes get probes only if a suspect has failed its first ones, and all suspects share them.
+        Dictionary<(string Service, bool IsIPv4), Task<PortState[]>> compared = [];
+        NodeReach[] verdicts = await Task.WhenAll(nodes.Zip(found, ConcludeAsync));
+        return nodes.Zip(verdicts).ToLookup(pair => pair.Second, pair => pair.First.Record.Name);
+
+        async Task<NodeReach> ConcludeAsync(ProbedNode node, PortState[] first)
+        {
+            if (node.IsReached(first))
+                return NodeReach.Reached;
+            if (!node.Record.IsSuspect || node.MayWork(first))
+                return NodeReach.Unknown;
+            // The suspect is probed again at the same moment, because an outage of all nodes may just have ended.
+            Task<PortState[][]> healthy = Task.WhenAll(node.Services.Select(service => CompareAsync(service, node.Record)));
+            return node.Compare(await ProbeAsync(node, stop), await healthy);
+        }
+
+        Task<PortState[]> CompareAsync(ServiceRow service, NodeRecord suspect)
+        {
+            (string, bool) key = (service.Name, IsIPv4(suspect));
+            if (!compared.TryGetValue(key, out Task<PortState[]>? probes))
+                compared[key] = probes = ProbeHealthyAsync(cluster, service, suspect, stop);
+            return probes;
+        }
+    }
+
+    private Task<PortState[]> ProbeAsync(ProbedNode node, CancellationToken stop) => Task.WhenAll(node.Services.Select(async service =>
+    {
+        PortState probed = await prober.ProbeAsync(service, node.Record, stop);
+        return node.Record.IsSuspect && clients is not null ? clients.Correct(service.Name, node.Record.Name, probed) : probed;
+    }));
+
+    /// <summary>Probes some healthy nodes of a service. A firewall may treat this machine and the other IP version differently.</summary>
+    private Task<PortState[]> ProbeHealthyAsync(ClusterState cluster, ServiceRow row, NodeRecord suspect, CancellationToken stop)
+    {
+        ServiceRecord service = cluster.Services[row.Name];
+        IEnumerable<NodeRecord> healthy = cluster.Nodes.Values.Where(node => !node.IsSuspect && service.CanServe(node));
+        IEnumerable<NodeRecord> alike = healthy.Where(node => IsIPv4(node) == IsIPv4(suspect) && !prober.IsLocal(node.Place!.Address));
+        return Task.WhenAll(alike.Take(ComparedMax).Select(node => prober.ProbeAsync(row, node, stop)));
+    }
+
+    private static bool IsIPv4(NodeRecord node) => node.Place!.Address.AddressFamily == AddressFamily.InterNetwork;
+}

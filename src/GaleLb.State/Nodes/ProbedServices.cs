@@ -1,0 +1,27 @@
+using GaleLb.State.Forwarding;
+using GaleLb.State.Services;
+
+namespace GaleLb.State.Nodes;
+
+/// <summary>Selects the services by which replicas try to reach a failed node. The leader and the probes must agree on them.</summary>
+public static class ProbedServices
+{
+    /// <summary>Returns the services that would lose a suspect if it left.</summary>
+    public static ServiceRecord[] OfSuspect(ClusterState state, NodeRecord node) =>
+        [.. state.ServicesOf(node).Where(service => service.CanServe(node))];
+
+    /// <summary>
+    /// Returns the services whose clients a node would get after its return. If it would get none, those count for which it would be a
+    /// standby. Otherwise they do not: their open ports would bring it back to clients that it still refuses.
+    /// </summary>
+    public static ServiceRecord[] OfUnanswered(ClusterState state, NodeRecord node)
+    {
+        NodeRecord returned = node with { Phase = NodePhase.Routable };
+        ServiceRecord[] usable = OfSuspect(state, returned);
+        ServiceRecord[] used = Array.FindAll(usable, service => service.HasInRing(returned));
+        return used.Length > 0 ? used : usable;
+    }
+
+    /// <summary>Whether a replica may connect to the nodes of a service.</summary>
+    public static bool AllowsConnections(ServiceRecord service) => service.Definition is { Protocol: Protocol.Tcp, Probes: true };
+}
