@@ -167,6 +167,9 @@ public static class StateVersions
     /// <summary>The guards of commands do not count suspects as remaining nodes, and also apply to the definition of one node.</summary>
     public const uint StricterCommandGuards = 10;
 
+    /// <summary>A suspect leaves if the replicas cannot reach it, although they reach a healthy node.</summary>
+    public const uint UnreachableSuspects = 10;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -210,6 +213,7 @@ public static class StateVersions
         (SharedMachines, "defined nodes on the machines of balancers"),
         (FirstChoices, "the scheduler first waiting for the first checks of its nodes"),
         (StricterCommandGuards, "guards that protect the last healthy node from drains and from node add"),
+        (UnreachableSuspects, "suspect nodes that leave if no replica reaches them"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

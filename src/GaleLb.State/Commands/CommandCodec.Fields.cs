@@ -32,6 +32,8 @@ public static partial class CommandCodec
             when codec.StateVersion >= StateVersions.SecondAddresses => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeFailureConfirmed
             when codec.StateVersion >= StateVersions.ConfirmedFailures => Decision(ref codec, kind, (NodeDecision?)value),
+        CommandKind.NodeUnreachable
+            when codec.StateVersion >= StateVersions.UnreachableSuspects => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
         CommandKind.PlaceEmptied when codec.StateVersion >= StateVersions.GracefulChanges =>
             PlaceEmptied.Fields(ref codec, (PlaceEmptied?)value),
@@ -104,6 +106,7 @@ public static partial class CommandCodec
                 node, seen, codec.Texts(((NodeDrainRequests?)value)?.NotServing, NodeDescription.ServicesMax),
                 codec.Texts(((NodeDrainRequests?)value)?.Draining, NodeDescription.ServicesMax)),
             CommandKind.NodeFailureConfirmed => new NodeFailureConfirmed(node, seen),
+            CommandKind.NodeUnreachable => new NodeUnreachable(node, seen, codec.Reason(((NodeUnreachable?)value)?.Reason)),
             CommandKind.NodeFlowsRefused => new NodeFlowsRefused(node, seen),
             CommandKind.NodeFailsReset => new NodeFailsReset(node, seen),
             CommandKind.NodeForget => new NodeForget(node, seen),

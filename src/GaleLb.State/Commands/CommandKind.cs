@@ -128,4 +128,7 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 9.</summary>
     SetSecuredBy = 92,
+
+    /// <summary>Requires state version 10.</summary>
+    NodeUnreachable = 100,
 }

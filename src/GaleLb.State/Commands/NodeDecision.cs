@@ -37,6 +37,11 @@ public sealed record NodeDown(string Node, LogIndex Seen, DownReason Reason) : N
 /// </summary>
 public sealed record NodeFailureConfirmed(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeFailureConfirmed, Node, Seen);
 
+/// <summary>
+/// Like <see cref="NodeDown"/>, for a silent suspect with <see cref="FailureEvidence.Unreachable"/>. max_eject_share does not keep it.
+/// </summary>
+public sealed record NodeUnreachable(string Node, LogIndex Seen, DownReason Reason) : NodeDecision(CommandKind.NodeUnreachable, Node, Seen);
+
 /// <summary>Sets the services whose check on the node fails, in ordinal order. The node continues to serve the others.</summary>
 public sealed record NodeServiceHealth(string Node, LogIndex Seen, ImmutableArray<string> NotServing)
     : NodeDecision(CommandKind.NodeServiceHealth, Node, Seen);

@@ -2,15 +2,11 @@ using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using GaleLb.State.Services;
 
 namespace GaleLb.State.Health;
 
 public sealed partial class NodeHealthEvaluator
 {
-    /// <summary>The default interval of the checks of gale-node, whose heartbeats repeat the last result meanwhile.</summary>
-    private const long NodeCheckIntervalMs = 2_000;
-
     /// <summary>Decides about one node and sets its next deadline.</summary>
     private Command? DecideNode(NodeHealthTracker tracker, LogTime logTimeNow, TimeSpan now)
     {
@@ -89,13 +85,7 @@ public sealed partial class NodeHealthEvaluator
             if (hasTimedOut && IsWriter(record) && AreOthersTimingOut(record, now))
                 return null;
             DownReason reason = silent ? ReasonOfSilence(holder, neverHeard) : ReasonOfFailedCheck(record, holder);
-            bool isConfirmed = reason == DownReason.NotServing && holder.Last is { Silent.IsEmpty: true }
-                && _state.StateVersion >= StateVersions.ConfirmedFailures;
-            if (record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow, isConfirmed) is not null)
-                return null;
-            return isConfirmed
-                ? new NodeFailureConfirmed(record.Name, record.LastChange)
-                : new NodeDown(record.Name, record.LastChange, reason);
+            return DecideFailure(record, reason, EvidenceOf(tracker, holder, reason), logTimeNow);
         }
 
         if (holder.Last is null)
@@ -111,6 +101,26 @@ public sealed partial class NodeHealthEvaluator
         return record.Fails > 0 && logTimeNow.Since(record.PhaseSince) >= Settings.BlackListExpiryMs
             ? new NodeFailsReset(record.Name, record.LastChange)
             : null;
+    }
+
+    private NodeDecision? DecideFailure(NodeRecord record, DownReason reason, FailureEvidence evidence, LogTime logTimeNow)
+    {
+        if (record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow, evidence) is not null)
+            return null;
+        return evidence switch
+        {
+            FailureEvidence.Answer => new NodeFailureConfirmed(record.Name, record.LastChange),
+            FailureEvidence.Unreachable => new NodeUnreachable(record.Name, record.LastChange, reason),
+            _ => new NodeDown(record.Name, record.LastChange, reason),
+        };
+    }
+
+    private FailureEvidence EvidenceOf(NodeHealthTracker tracker, NodeInstance holder, DownReason reason)
+    {
+        bool hasAnswered = reason == DownReason.NotServing && holder.Last is { Silent.IsEmpty: true };
+        if (hasAnswered && _state.StateVersion >= StateVersions.ConfirmedFailures)
+            return FailureEvidence.Answer;
+        return tracker.IsUnreachable ? FailureEvidence.Unreachable : FailureEvidence.Silence;
     }
 
     private DownReason ReasonOfSilence(NodeInstance holder, bool neverHeard)
@@ -134,7 +144,7 @@ public sealed partial class NodeHealthEvaluator
     private Command? DecideDown(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
     {
-        if (!silent && holder.IsServing && !MayBeOutdated(record, holder, logTimeNow))
+        if (!silent && holder.IsServing && !MayBeOutdated(tracker, record, holder))
         {
             return record.Place is null || Describes(holder, record) is false
                 ? Claim(tracker, holder, record.LastChange, now)
@@ -154,30 +164,11 @@ public sealed partial class NodeHealthEvaluator
     /// Whether a passed check may be from before the clients failed. The node would then return, and its next check would count as a second
     /// failure.
     /// </summary>
-    private bool MayBeOutdated(NodeRecord record, NodeInstance holder, LogTime logTimeNow)
+    private bool MayBeOutdated(NodeHealthTracker tracker, NodeRecord record, NodeInstance holder)
     {
         if (record.DownReason != DownReason.Unanswered)
             return false;
-        if (record.IsDefined)
-            return holder.Passes < 2;
-        bool awaitsCheck = holder.IsDoubted && logTimeNow.Since(record.PhaseSince) < NextCheckWaitMs(record);
-        return awaitsCheck && _state.Services.Values.All(service => !service.Includes(record) || HasOtherNode(service, record));
-    }
-
-    /// <summary>
-    /// How long an unanswered gale-node gets to check its service again. The wait is no longer than three heartbeats take, which a healthy
-    /// node needs by default anyway. It takes at most half of each flow_grace that can still end connections.
-    /// </summary>
-    private long NextCheckWaitMs(NodeRecord record)
-    {
-        long graceMs = Settings.FlowGraceMs;
-        foreach (ServiceRecord service in _state.Services.Values)
-        {
-            if (service.Definition.FlowGraceMs is > 0 and long ownMs && service.Includes(record))
-                graceMs = Math.Min(graceMs, ownMs);
-        }
-
-        return Math.Min(NodeCheckIntervalMs, Math.Min(2 * (long)Interval.TotalMilliseconds, graceMs / 2));
+        return record.IsDefined ? holder.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, holder);
     }
 
     /// <summary>
@@ -261,8 +252,6 @@ public sealed partial class NodeHealthEvaluator
                 EarlierInLog(suspect.Plus(Settings.ChecksTimeoutMs), orAfter: Settings.ChecksTimeoutMs);
             if (record.Phase is NodePhase.Down or NodePhase.Blacklisted && !record.FlowsRefused)
                 EarlierInLog(record.PhaseSince.Plus(Settings.FlowGraceMs), orAfter: Settings.ChecksTimeoutMs);
-            if (record is { Phase: NodePhase.Down, DownReason: DownReason.Unanswered })
-                EarlierInLog(record.PhaseSince.Plus(NextCheckWaitMs(record)), orAfter: Settings.ChecksTimeoutMs);
             if (record.Phase == NodePhase.Down)
                 EarlierInLog(record.PhaseSince.Plus(Settings.ForgetAfterMs), orAfter: Settings.ChecksTimeoutMs);
             if (record is { Phase: NodePhase.Routable, Fails: > 0 })

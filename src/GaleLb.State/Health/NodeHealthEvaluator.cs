@@ -181,6 +181,7 @@ public sealed partial class NodeHealthEvaluator
             tracker.IsQueued = false;
             if (DecideNode(tracker, logTimeNow, now) is { } command)
                 commands.Add(command);
+            tracker.Probe = null;
         }
 
         ProposeCheckResults(commands, now);

@@ -27,6 +27,12 @@ internal sealed class NodeHealthTracker(string name)
     /// <summary>When its blacklisting ended and its probation began; null if this leader saw none.</summary>
     public TimeSpan? ProbationAt { get; set; }
 
+    /// <summary>What the replicas have just found, and for which version of the record. It counts for one decision.</summary>
+    public (LogIndex Seen, bool IsReached)? Probe { get; set; }
+
+    public bool IsReached => Probe is { IsReached: true } probe && probe.Seen == Record?.LastChange;
+    public bool IsUnreachable => Probe is { IsReached: false } probe && probe.Seen == Record?.LastChange;
+
     /// <summary>A message for the node's log, set at <see cref="NoticeAt"/>.</summary>
     public string? Notice { get; set; }
     public TimeSpan NoticeAt { get; set; }

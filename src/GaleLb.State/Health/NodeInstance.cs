@@ -50,6 +50,11 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     /// </summary>
     public bool IsDoubted { get; private set; }
 
+    /// <summary>
+    /// Whether this leader has heard of a failed check since clients last could not connect. A passed check is then newer than that.
+    /// </summary>
+    public bool HasReportedFailure { get; private set; }
+
     /// <summary>The replicas' checks, if the node is a defined one.</summary>
     public CheckVotes Votes { get; } = new();
 
@@ -67,6 +72,7 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     {
         IsUnanswered = true;
         IsDoubted = true;
+        HasReportedFailure = false;
         RestartPasses();
     }
 
@@ -92,6 +98,7 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
             PassesSinceNotServingChanged = 0;
         Last = heartbeat;
         IsDoubted &= heartbeat.Status == ServingStatus.Serving;
+        HasReportedFailure |= heartbeat.Status == ServingStatus.NotServing;
         if (heartbeat.IsCombined && heartbeat.Status == ServingStatus.Serving && !IsDoubted)
             Passes = PassesSinceNotServingChanged = PassesMax;
         else if (heartbeat.Status == ServingStatus.Serving)

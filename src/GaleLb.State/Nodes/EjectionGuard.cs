@@ -1,3 +1,4 @@
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Texts;
@@ -18,22 +19,29 @@ namespace GaleLb.State.Nodes;
 /// another node takes over. A backup node does so at once. Other nodes may be about to fail for the same cause, such as a wrong check, so
 /// they count only after the node was suspect for checks_timeout. If all nodes fail, the guards therefore keep several, not just one.
 /// </para>
+/// <para>
+/// An unreachable suspect leaves in the same way, but min_routable still applies: a missing answer proves less than a wrong one.
+/// </para>
 /// </remarks>
 public static class EjectionGuard
 {
     /// <summary>Returns why the node must stay in the rings, as a message; null if it can be removed.</summary>
-    /// <param name="isConfirmed">See <see cref="Commands.NodeFailureConfirmed"/>.</param>
-    public static StateText? Hold(ClusterState state, NodeRecord node, LogTime now, bool isConfirmed)
+    public static StateText? Hold(ClusterState state, NodeRecord node, LogTime now, FailureEvidence evidence)
     {
         NodeHealthSettings settings = state.NodeHealth;
-        if (!node.InRing || (isConfirmed && IsReplaceable(state, node, now)))
+        if (!node.InRing || (evidence == FailureEvidence.Answer && IsReplaceable(state, node, now)))
             return null;
         int inRing = state.Tally.InRing;
         int working = inRing - CountBypassedOthers(state, node);
         if (working - 1 < settings.MinRoutable)
             return new StateText(TextCode.HeldByMinRoutable, settings.MinRoutable, working);
         if (node.SuspectSince is { } since)
-            return HoldSuspect(state.Tally.Suspect, inRing, settings, now.Since(since));
+        {
+            if (evidence == FailureEvidence.Unreachable && !IsSafeFromProbes(state, node) && IsReplaceable(state, node, now))
+                return null;
+            return HoldSuspect(state.Tally.Suspect, inRing, settings, now.Since(since)) ?? HoldSafeSuspect(state, node, since, now);
+        }
+
         int gone = EjectionsSince(state, now.Plus(-settings.ChecksTimeoutMs));
         long allowed = Allowed(settings, inRing + gone);
         return gone + 1 <= allowed
@@ -55,6 +63,30 @@ public static class EjectionGuard
         return others > state.Tally.Suspect || state.Nodes.Values.Where(IsHealthy).Skip(1).Any();
 
         bool IsHealthy(NodeRecord one) => !one.IsSuspect && (service.HasAsRegular(one) || service.HasAsBackup(one));
+    }
+
+    /// <summary>Whether a suspect is a writer, or has a service that allows no probes.</summary>
+    private static bool IsSafeFromProbes(ClusterState state, NodeRecord node) => ProbedServices.OfSuspect(state, node).Any(
+        service => !service.Definition.Probes || (service.Definition.Scheduler == Scheduler.First && service.Chosen == node.Name));
+
+    /// <summary>
+    /// Keeps probes from removing a safe suspect indirectly. The share of suspects falls when unreachable ones leave, so the silent nodes
+    /// that have left since it became suspect still count for it.
+    /// </summary>
+    private static StateText? HoldSafeSuspect(ClusterState state, NodeRecord node, LogTime since, LogTime now)
+    {
+        if (state.StateVersion < StateVersions.UnreachableSuspects || !IsSafeFromProbes(state, node))
+            return null;
+        ServiceRecord[] probed = [.. state.Services.Values.Where(service => service.Definition.Probes)];
+        int gone = probed.Length == 0 ? 0 : state.Nodes.Values.Count(MayHaveLeftByProbes);
+        return HoldSuspect(state.Tally.Suspect + gone, state.Tally.InRing + gone, state.NodeHealth, now.Since(since));
+
+        bool MayHaveLeftByProbes(NodeRecord other)
+        {
+            bool maybeSilent = other.DownReason is DownReason.Timeout or DownReason.Unanswered
+                || other is { IsDefined: true, DownReason: DownReason.NotServing };
+            return maybeSilent && since < other.PhaseSince && probed.Any(service => service.Includes(other));
+        }
     }
 
     /// <summary>

@@ -22,8 +22,9 @@ internal static class HealthRules
             NodeReturned => Return(t, node),
             NodeRoutable => Route(t, node),
             NodeSuspectCleared => Clear(t, node),
-            NodeDown down => TakeDown(t, node, down.Reason),
-            NodeFailureConfirmed => TakeDown(t, node, DownReason.NotServing, isConfirmed: true),
+            NodeDown down => TakeDown(t, node, down.Reason, FailureEvidence.Silence),
+            NodeUnreachable unreachable => TakeDown(t, node, unreachable.Reason, FailureEvidence.Unreachable),
+            NodeFailureConfirmed => TakeDown(t, node, DownReason.NotServing, FailureEvidence.Answer),
             NodeServiceHealth health => SetServiceHealth(t, node, health.NotServing, draining: []),
             NodeDrainRequests drain => SetServiceHealth(t, node, drain.NotServing, drain.Draining),
             NodeSecondAddress second => SecondAddressRules.Apply(t, node, second),
@@ -79,7 +80,7 @@ internal static class HealthRules
         return t.Ok();
     }
 
-    private static CommandAnswer TakeDown(Transition t, NodeRecord node, DownReason reason, bool isConfirmed = false)
+    private static CommandAnswer TakeDown(Transition t, NodeRecord node, DownReason reason, FailureEvidence evidence)
     {
         if (reason == DownReason.None)
             return t.Invalid("reason", "a node goes down for a reason");
@@ -94,7 +95,7 @@ internal static class HealthRules
         if (node.Phase is not (NodePhase.Probing or NodePhase.Routable))
             return WrongPhase(t, node);
         return reason is DownReason.Timeout or DownReason.NotServing or DownReason.Unanswered
-            ? Fail(t, node, reason, isConfirmed)
+            ? Fail(t, node, reason, evidence)
             : Leave(t, node, reason);
     }
 
@@ -106,9 +107,9 @@ internal static class HealthRules
     }
 
     /// <summary>Removes the node from the rings and counts a failure. If a guard keeps it, the node becomes suspect instead.</summary>
-    private static CommandAnswer Fail(Transition t, NodeRecord node, DownReason reason, bool isConfirmed)
+    private static CommandAnswer Fail(Transition t, NodeRecord node, DownReason reason, FailureEvidence evidence)
     {
-        if (EjectionGuard.Hold(t.State, node, t.Now, isConfirmed) is { } held)
+        if (EjectionGuard.Hold(t.State, node, t.Now, evidence) is { } held)
         {
             if (node.IsSuspect)
                 return t.Conflict($"node '{node.Name}' stays: {held}");
@@ -122,9 +123,10 @@ internal static class HealthRules
         int fails = node.Fails + 1;
         int limit = t.State.NodeHealth.BlackListAfterFails;
         NodeRecord after = Down(t, node, reason) with { Fails = fails };
-        StateText cause = limit > 0
-            ? new(TextCode.FailureOf, Describe(reason), fails, limit)
-            : new(TextCode.Failure, Describe(reason), fails);
+        StateText failure = Describe(reason);
+        if (evidence == FailureEvidence.Unreachable && reason != DownReason.Unanswered)
+            failure = new StateText(TextCode.List, failure, TextCode.Unanswered);
+        StateText cause = limit > 0 ? new(TextCode.FailureOf, failure, fails, limit) : new(TextCode.Failure, failure, fails);
         bool isAtLimit = limit > 0 && fails >= limit;
         if (isAtLimit && t.State.StateVersion < StateVersions.LastNodeGuard)
         {

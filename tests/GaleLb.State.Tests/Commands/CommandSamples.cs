@@ -56,6 +56,7 @@ internal static class CommandSamples
         new NodeSuspectCleared("node-1", Seen),
         new NodeDown("node-1", Seen, DownReason.NotServing),
         new NodeFailureConfirmed("node-1", Seen),
+        new NodeUnreachable("node-1", Seen, DownReason.Timeout),
         new NodeServiceHealth("node-1", Seen, ["a"]),
         new NodeDrainRequests("node-1", Seen, ["a", "b"], ["b"]),
         new NodeSecondAddress("node-1", Seen, IPAddress.Parse("fd00::1"), ["a"]),

@@ -129,6 +129,17 @@ internal sealed class HealthSimulation
         Apply(new SwitchSettings(State.Staged!.Index)).IsOk.Should().BeTrue();
     }
 
+    /// <summary>Gives the same result for all nodes that the leader wants probed, and runs one step. Returns their names.</summary>
+    public string Probe(bool isReached)
+    {
+        Check.NoteChanges(State, Now);
+        ImmutableArray<NodeRecord> nodes = Check.FindNodesToProbe(LogTimeNow, Now);
+        foreach (NodeRecord node in nodes)
+            Check.Probed(node, isReached);
+        Run(0.1);
+        return string.Join(' ', nodes.Select(node => node.Name));
+    }
+
     public HeartbeatAnswer Answer(string key) =>
         HeartbeatAnswer.Of(State, LogTimeNow, _nodes[key].Name, Check.Verdict(_nodes[key].Name, _nodes[key].Instance, Now));
 

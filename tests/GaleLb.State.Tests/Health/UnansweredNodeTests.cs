@@ -18,7 +18,7 @@ public sealed class UnansweredNodeTests
 
         simulation.Record("n1").Should().Match<NodeRecord>(
             n => n.Phase == NodePhase.Down && n.DownReason == DownReason.Unanswered && n.Fails == 1);
-        simulation.Run(2.1);
+        simulation.Run(2).Probe(isReached: true);
         simulation.Record("n1").Phase.Should().Be(NodePhase.Probing, "its earlier passes do not count");
         simulation.Run(0.9);
         simulation.Record("n1").Phase.Should().Be(NodePhase.Routable);
@@ -74,8 +74,9 @@ public sealed class UnansweredNodeTests
     [Fact]
     public void Unanswered_LaterDownForSilence_ReturnsWithItsNextHeartbeat()
     {
-        HealthSimulation simulation = GoneDown(new() { ChecksTimeoutMs = 5_000 }).Run(10);
-        simulation.Record("n1").Phase.Should().Be(NodePhase.Routable);
+        HealthSimulation simulation = GoneDown(new() { ChecksTimeoutMs = 5_000 });
+        simulation.Run(1).Probe(isReached: true);
+        simulation.Run(8.9).Record("n1").Phase.Should().Be(NodePhase.Routable);
         simulation["n1"].Silent = true;
         simulation.Run(5.5);
         simulation.Record("n1").Should().Match<NodeRecord>(n => n.Phase == NodePhase.Down && n.DownReason != DownReason.Unanswered);
@@ -97,22 +98,81 @@ public sealed class UnansweredNodeTests
     }
 
     [Theory]
-    [InlineData(20_000, 30_000, null, 2.0)]
-    [InlineData(2_500, 30_000, null, 1.0)]
-    [InlineData(5_000, 1_000, null, 0.5)]
-    [InlineData(5_000, 30_000, 2_000L, 1.0)]
-    [InlineData(5_000, 30_000, 0L, 2.0)]
-    public void Unanswered_CheckNeverFails_ReturnsBeforeAnyFlowGraceEnds(long timeoutMs, long graceMs, long? serviceGraceMs, double seconds)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Unanswered_CheckNeverFails_ReturnsOnlyWhenAReplicaReachesIt(bool changesLeader)
     {
-        HealthSimulation simulation = GoneDown(
-            new() { ChecksTimeoutMs = timeoutMs, FlowGraceMs = graceMs, ChecksBeforeRouting = 1 }, serviceGraceMs);
+        HealthSimulation simulation = GoneDown(new());
+        if (changesLeader)
+            simulation.ChangeLeader();
 
-        simulation.Check.Observe(simulation["n1"].Heartbeat(), simulation.Now);
-        simulation["n1"].Silent = true;
+        simulation.Run(100).Probe(isReached: false).Should().Be("n1");
+        simulation.Record("n1").Phase.Should().Be(NodePhase.Down);
+        simulation.Probe(isReached: true);
 
-        simulation.Run(seconds - 0.2).Record("n1").Phase.Should().Be(NodePhase.Down);
-        simulation.Run(0.4).Record("n1").Phase.Should().BeOneOf(NodePhase.Probing, NodePhase.Routable);
-        simulation.ProposedFor("n1").Should().NotContain(command => command is NodeFlowsRefused);
+        simulation.Run(0.1).Record("n1").Should().Match<NodeRecord>(n => n.Phase == NodePhase.Routable && n.Fails == 1);
+        simulation.Probe(isReached: true).Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Unanswered_EvidenceIsFromBeforeTheSecondCrash_StaysDown()
+    {
+        HealthSimulation simulation = GoneDown(new());
+        NodeRecord afterFirstCrash = simulation.Record("n1");
+        simulation.Check.Observe(simulation["n1"].Heartbeat() with { Status = ServingStatus.NotServing }, simulation.Now);
+        simulation.Run(10).Check.Unanswered(["n1"]).Should().Equal("n1");
+
+        simulation.Run(2).Check.Probed(afterFirstCrash, isReached: true);
+
+        simulation.Run(10).Record("n1").Phase.Should().Be(NodePhase.Down);
+    }
+
+    [Theory]
+    [InlineData(true, ServingStatus.Serving)]
+    [InlineData(false, ServingStatus.NotServing)]
+    public void Unanswered_NodeIsSilentOrReportsTheFailure_GetsNoProbes(bool isSilent, ServingStatus status)
+    {
+        HealthSimulation simulation = GoneDown(new());
+
+        (simulation["n1"].Silent, simulation["n1"].Status) = (isSilent, status);
+
+        simulation.Run(6).Probe(isReached: true).Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Unanswered_ProbesAreTurnedOffLater_ReturnsByItsHeartbeats()
+    {
+        HealthSimulation simulation = GoneDown(new());
+
+        simulation.Apply(new ReplaceService(Cluster.Web with { Probes = false })).IsOk.Should().BeTrue();
+
+        simulation.Run(4).Record("n1").Phase.Should().Be(NodePhase.Routable);
+    }
+
+    [Fact]
+    public void Unanswered_NodeReportsAnotherPort_ReturnsThere()
+    {
+        HealthSimulation simulation = GoneDown(new());
+
+        simulation["n1"].Port = 9000;
+
+        simulation.Run(5).Record("n1").Should().Match<NodeRecord>(n => n.Phase == NodePhase.Routable && n.Port == 9000);
+    }
+
+    [Theory]
+    [InlineData("db", "db", "db", NodePhase.Down)]
+    [InlineData("db", "", "", NodePhase.Routable)]
+    [InlineData("", "db", "", NodePhase.Down)]
+    public void Unanswered_NodeHasASecondService_ReturnsIfThatRecovers(string before, string after, string onOthers, NodePhase phase)
+    {
+        HealthSimulation simulation = new HealthSimulation(null, Cluster.Web, Cluster.Service("db", 5432)).AddRoutable(2);
+        simulation["n1"].NotServing = [.. before.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
+        simulation["n2"].NotServing = [.. onOthers.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
+        simulation.Run(1.5).Check.Unanswered(["n1"]).Should().Equal("n1");
+
+        simulation.Run(2)["n1"].NotServing = [.. after.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
+
+        simulation.Run(10).Record("n1").Phase.Should().Be(phase);
     }
 
     [Fact]
@@ -176,10 +236,9 @@ public sealed class UnansweredNodeTests
         simulation.State.Tally.Suspect.Should().Be(1);
     }
 
-    private static HealthSimulation GoneDown(NodeHealthSettings health, long? serviceGraceMs = null)
+    private static HealthSimulation GoneDown(NodeHealthSettings health)
     {
         HealthSimulation simulation = new HealthSimulation(health).AddRoutable(3);
-        simulation.Apply(new ReplaceService(Cluster.Web with { FlowGraceMs = serviceGraceMs })).IsOk.Should().BeTrue();
         simulation.Run(0.5);
         simulation.Check.Unanswered(["n1"]).Should().Equal("n1");
         simulation.Run(0.1);
