@@ -202,7 +202,7 @@ internal sealed class PeerService(
     public override async Task<ConnectResponse> Connect(ConnectRequest request, ServerCallContext context)
     {
         Caller(context);
-        return new ConnectResponse { Answering = { await unanswered.ConnectAsync(request.Nodes, context.CancellationToken) } };
+        return await unanswered.ConnectAsync(request, context.CancellationToken);
     }
 
     public override Task<NodeUseList> ReadNodeUse(NodeUseRequest request, ServerCallContext context)

@@ -7,6 +7,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Health;
 using GaleLb.State.Log;
 using HeartbeatResponse = GaleLb.Rpc.V1.HeartbeatResponse;
+using NodeRecord = GaleLb.State.Nodes.NodeRecord;
 
 namespace GaleLb.LoadBalancer.Nodes;
 
@@ -87,6 +88,20 @@ internal sealed class SynchronizedHealthEvaluator(
     {
         lock (_gate)
             return _leads ? _evaluator.Unanswered(nodes) : [];
+    }
+
+    /// <summary>Returns the failed nodes that the replicas should try to reach; none while this replica does not lead.</summary>
+    public ImmutableArray<NodeRecord> FindNodesToProbe()
+    {
+        lock (_gate)
+            return _leads ? _evaluator.FindNodesToProbe(LogNow, _now.Time) : [];
+    }
+
+    /// <inheritdoc cref="NodeHealthEvaluator.Probed"/>
+    public void Probed(NodeRecord node, bool isReached)
+    {
+        lock (_gate)
+            _evaluator.Probed(node, isReached);
     }
 
     /// <summary>Records that a follower has sent a batch.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
@@ -16,13 +15,9 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// </summary>
 internal sealed class UnansweredNodeMonitor(
     IReplica replica, PeerNetwork network, SynchronizedHealthEvaluator health, Func<TimeSpan, ImmutableArray<string>> readUnanswered,
-    LifeDiagnosis probe,
-    TimeProvider time, ILogger<UnansweredNodeMonitor> log)
+    ConnectSurvey survey, TimeProvider time, ILogger<UnansweredNodeMonitor> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
-    /// <summary>Nodes in one message.</summary>
-    private const int NodesMax = 64;
-
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(150);
 
     /// <summary>A replica does not report a node again for this time, however many clients it does not answer.</summary>
@@ -39,29 +34,23 @@ internal sealed class UnansweredNodeMonitor(
     {
         if (!replica.IsLeading)
             throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica is not the leader"));
-        string[] nodes = [.. reported.Take(NodesMax)];
-        Task<IReadOnlySet<string>> own = probe.FindAnsweringAsync(nodes, stop);
-        IReadOnlySet<string>?[] others = await Task.WhenAll(network.Links.Select(link => AskAsync(link, nodes, stop)));
-        HashSet<string> answering = new(await own, StringComparer.Ordinal);
-        foreach (IReadOnlySet<string> seen in others.OfType<IReadOnlySet<string>>())
-            answering.UnionWith(seen);
-        int asked = 1 + others.Count(o => o is not null);
-        if (asked < replica.Status.Membership.Quorum)
+        ConnectRequest request = new() { Nodes = { reported.Take(ConnectSurvey.NodesMax) } };
+        ConnectResponse[] answers = await survey.AskAllAsync(request, ConnectTimeout, stop);
+        if (answers.Length < replica.Status.Membership.Quorum)
             return;
-        foreach (string node in health.Unanswered(nodes.Where(n => !answering.Contains(n))))
-            Log.LogWarning("Node {Node} does not answer clients, and none of {Replicas} replicas can connect to it", node, asked);
+        foreach (string node in health.Unanswered(request.Nodes.Except(answers.SelectMany(answer => answer.Answering))))
+            Log.LogDebug("Node {Node} does not answer clients, and none of {Replicas} replicas can connect to it", node, answers.Length);
     }
 
-    /// <summary>Returns those of these nodes that accept a connection from this replica.</summary>
-    public Task<IReadOnlySet<string>> ConnectAsync(IEnumerable<string> nodes, CancellationToken stop) =>
-        probe.FindAnsweringAsync(nodes.Take(NodesMax), stop);
+    /// <summary>Answers the leader's question which nodes this replica reaches.</summary>
+    public Task<ConnectResponse> ConnectAsync(ConnectRequest request, CancellationToken stop) => survey.ConnectHereAsync(request, stop);
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
         ImmutableArray<string> silent = readUnanswered(Silence);
         if (silent.IsEmpty)
             return;
-        string[] due = [.. silent.Where(IsDue).Take(NodesMax)];
+        string[] due = [.. silent.Where(IsDue).Take(ConnectSurvey.NodesMax)];
         if (due.Length == 0)
             return;
         ReplicaStatus status = replica.Status;
@@ -93,23 +82,6 @@ internal sealed class UnansweredNodeMonitor(
         UnansweredReport report = new() { Nodes = { nodes } };
         return Time.CallAsync(
             ReportTimeout, ended => link.Client.ReportUnansweredAsync(report, network.CallerHeader, cancellationToken: ended), stop);
-    }
-
-    /// <summary>Null if the replica cannot be reached, or runs an older release.</summary>
-    private async Task<IReadOnlySet<string>?> AskAsync(PeerLink link, string[] nodes, CancellationToken stop)
-    {
-        ConnectRequest request = new() { Nodes = { nodes } };
-        try
-        {
-            ConnectResponse answer = await Time.CallAsync(
-                ConnectTimeout, ended => link.Client.ConnectAsync(request, network.CallerHeader, cancellationToken: ended), stop);
-            return answer.Answering.ToHashSet(StringComparer.Ordinal);
-        }
-        catch (RpcException error)
-        {
-            Log.LogDebug(error, "Replica {Address} did not connect to {Count} nodes", link.Address, nodes.Length);
-            return null;
-        }
     }
 
     private bool IsDue(string node) => !_checkedAt.TryGetValue(node, out long at) || Time.GetElapsedTime(at) >= CheckInterval;

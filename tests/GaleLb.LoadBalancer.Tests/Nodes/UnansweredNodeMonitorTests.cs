@@ -33,7 +33,7 @@ public sealed class UnansweredNodeMonitorTests
             [.. side.Replica.Membership.Members, .. Enumerable.Range(2, voters - 1)
                 .Select(n => new Member(new MemberId((ulong)n), $"10.98.2.{n}:9090", MemberRole.Voter))]);
         await using UnansweredNodeMonitor monitor = new(
-            side.Replica, side.Network, side.Health, _ => [], LifeDiagnosisTests.ProbeOf(table), side.Time,
+            side.Replica, side.Network, side.Health, _ => [], SurveyOf(side, table), side.Time,
             NullLogger<UnansweredNodeMonitor>.Instance);
 
         await monitor.ConsiderAsync(["listening", "refusing"], CancellationToken.None);
@@ -90,7 +90,11 @@ public sealed class UnansweredNodeMonitorTests
         await monitor.Invoking(m => m.ConsiderAsync([], CancellationToken.None)).Should().ThrowAsync<RpcException>("it does not lead");
     }
 
+    private static ConnectSurvey SurveyOf(NodeSide side, ForwardingTable table) => new(
+        side.Network, LifeDiagnosisTests.ProbeOf(table), new ScriptedPorts().DiagnosisOf(side), side.Time,
+        NullLogger<ConnectSurvey>.Instance);
+
     private static UnansweredNodeMonitor Reporting(NodeSide side, ForwardingTable table) => new(
-        side.Replica, side.Network, side.Health, _ => ["refusing"], LifeDiagnosisTests.ProbeOf(table), side.Time,
+        side.Replica, side.Network, side.Health, _ => ["refusing"], SurveyOf(side, table), side.Time,
         NullLogger<UnansweredNodeMonitor>.Instance);
 }
