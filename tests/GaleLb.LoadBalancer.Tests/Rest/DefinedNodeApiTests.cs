@@ -68,6 +68,23 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
         _api.State.Nodes.Keys.Should().Equal("node-1");
     }
 
+    [Theory]
+    [InlineData(10, "", 409, "10.98.2.21")]
+    [InlineData(10, "?dry_run=true", 409, "10.98.2.21")]
+    [InlineData(10, "?force=true", 200, "10.98.2.22")]
+    [InlineData(9, "", 200, "10.98.2.22")]
+    public async Task Put_LastNodeGetsAnotherAddress_NeedsForce(uint version, string query, int status, string address)
+    {
+        _api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
+        (await _api.SendAsync("PUT", "nodes/db-1", """{"address":"10.98.2.21"}""")).Being(200);
+        _api.Replica.Apply(new NodeRoutable("db-1", _api.State.Nodes["db-1"].LastChange)).IsOk.Should().BeTrue();
+        (await _api.SendAsync("DELETE", "nodes/node-1")).Being(200);
+
+        (await _api.SendAsync("PUT", $"nodes/db-1{query}", """{"address":"10.98.2.22"}""")).Being(status);
+
+        (await _api.GetAsync("nodes/db-1"))["address"].Should().Be(address);
+    }
+
     [Fact]
     public async Task Check_OfAService_IsKeptByChangesThatOmitIt()
     {
