@@ -16,7 +16,7 @@ internal static class CommandGuard
             return null;
         if (Refuse(t, t.State, node) is { } refusal)
             return refusal;
-        return !node.IsSuspect && HasSuspectsToIgnore(t.State) ? NameSuspects(t, Refuse(t, WithoutSuspects(t.State), node)) : null;
+        return HasSuspectsToIgnore(t.State) ? NameSuspects(t, Refuse(t, WithoutSuspects(t.State, except: node.Name), node)) : null;
     }
 
     /// <summary>Returns the refusal of all changes since <paramref name="before"/>; null if enough nodes remain.</summary>
@@ -42,9 +42,9 @@ internal static class CommandGuard
         state is { Tally.Suspect: > 0, StateVersion: >= StateVersions.StricterCommandGuards };
 
     /// <summary>Leaves the suspects out of the nodes and their counts. The result is only for the guards to read.</summary>
-    private static ClusterState WithoutSuspects(ClusterState state)
+    private static ClusterState WithoutSuspects(ClusterState state, string? except = null)
     {
-        NodeRecord[] suspects = [.. state.Nodes.Values.Where(node => node.IsSuspect)];
+        NodeRecord[] suspects = [.. state.Nodes.Values.Where(node => node.IsSuspect && node.Name != except)];
         ClusterState rest = state;
         foreach (NodeRecord suspect in suspects)
             rest = rest with { Nodes = rest.Nodes.Remove(suspect.Name), Tally = rest.Tally.With(suspect, added: null) };

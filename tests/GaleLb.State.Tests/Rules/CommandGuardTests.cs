@@ -59,6 +59,15 @@ public sealed class CommandGuardTests
     }
 
     [Fact]
+    public void Drain_AllNodesAreSuspect_IsRefused()
+    {
+        Cluster cluster = WithSuspect(version: 10, nodes: 3);
+        cluster.Down("n3");
+
+        cluster.Apply(new DrainNode("n3", Force: false)).Outcome.Should().Be(CommandOutcome.Conflict, "it may be the only one that works");
+    }
+
+    [Fact]
     public void Define_RepeatedAfterTheVersionHasRisen_GetsTheFirstAnswer()
     {
         Cluster cluster = WithNodes(version: 9, nodes: 1);
