@@ -24,13 +24,12 @@ internal sealed record ProbedNode(NodeRecord Record, ServiceRow[] Services, bool
         return new ProbedNode(node, probed, probed.Length < all.Length || probed.Any(service => service.IsRange));
     }
 
-    /// <summary>Whether the node works. A refusal brings an unanswered node back only if it would not have taken it out either.</summary>
+    /// <summary>Whether the node works. A refusal brings an unanswered node back only where no server need listen.</summary>
     public bool IsReached(PortState[] found)
     {
         if (found.Contains(PortState.Open))
             return true;
-        bool mayRefuse = HasFurtherPorts || Services.Any(PathPolicy.MayRefuseAtNode);
-        return !Record.IsSuspect && mayRefuse && found.Contains(PortState.Closed);
+        return !Record.IsSuspect && Services.Where((_, index) => found[index] == PortState.Closed).Any(PathPolicy.MayRefuseAtNode);
     }
 
     /// <summary>Whether a suspect without an open port may serve clients all the same.</summary>

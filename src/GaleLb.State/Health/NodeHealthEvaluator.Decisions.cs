@@ -49,6 +49,8 @@ public sealed partial class NodeHealthEvaluator
             return new NodeDown(record.Name, record.LastChange, DownReason.Leaving);
         if (DecideRivals(tracker, record, holder, now) is { } takeover)
             return takeover;
+        if (tracker.IsReached)
+            holder.NoteAnswered();
         bool silent = holder.IsUnanswered || IsSilent(holder, now);
         return record.Phase switch
         {
@@ -120,7 +122,8 @@ public sealed partial class NodeHealthEvaluator
         bool hasAnswered = reason == DownReason.NotServing && holder.Last is { Silent.IsEmpty: true };
         if (hasAnswered && _state.StateVersion >= StateVersions.ConfirmedFailures)
             return FailureEvidence.Answer;
-        return tracker.IsUnreachable ? FailureEvidence.Unreachable : FailureEvidence.Silence;
+        bool isUnreachable = tracker.IsUnreachable && _state.StateVersion >= StateVersions.UnreachableSuspects;
+        return isUnreachable ? FailureEvidence.Unreachable : FailureEvidence.Silence;
     }
 
     private DownReason ReasonOfSilence(NodeInstance holder, bool neverHeard)
@@ -168,7 +171,7 @@ public sealed partial class NodeHealthEvaluator
     {
         if (record.DownReason != DownReason.Unanswered)
             return false;
-        return record.IsDefined ? holder.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, holder);
+        return record.IsDefined ? holder.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, holder, holder.Last!);
     }
 
     /// <summary>

@@ -26,9 +26,25 @@ public sealed partial class NodeHealthEvaluator
         Enqueue(tracker);
     }
 
-    private bool CouldReturn(NodeRecord record, TimeSpan now) =>
-        record is { Phase: NodePhase.Down, DownReason: DownReason.Unanswered, IsDefined: false }
-        && _trackers[record.Name].Find(record.Instance) is { IsServing: true, IsUnanswered: false } holder && !IsSilent(holder, now);
+    private bool CouldReturn(NodeRecord record, TimeSpan now)
+    {
+        if (record.IsDefined || record is { IsSuspect: false, DownReason: not DownReason.Unanswered })
+            return false;
+        NodeInstance holder = _trackers[record.Name].Holder(record.Instance, now);
+        // A node that is down stops being unanswered with its next heartbeat, and waits for a connection from then on.
+        bool isWaiting = record.IsSuspect ? holder.IsUnanswered : record.Phase == NodePhase.Down && !holder.IsUnanswered;
+        return isWaiting && holder.IsServing && !IsSilent(holder, now);
+    }
+
+    /// <summary>Whether a heartbeat leaves an unanswered node as it is: the decision is pending, or a guard has kept the node.</summary>
+    private bool StaysUnanswered(NodeRecord? record, NodeInstance process, Heartbeat heartbeat)
+    {
+        if (!process.IsUnanswered || record is not { InRing: true })
+            return false;
+        if (!record.IsSuspect)
+            return true;
+        return heartbeat is { IsCombined: false, Status: ServingStatus.Serving } && AwaitsConnection(record, process, heartbeat);
+    }
 
     private bool CouldLeave(NodeRecord record, LogTime logTimeNow, TimeSpan now)
     {
@@ -39,14 +55,14 @@ public sealed partial class NodeHealthEvaluator
         return isSilent && EjectionGuard.Hold(_state, record, logTimeNow, FailureEvidence.Unreachable) is null;
     }
 
-    /// <summary>Whether an unanswered gale-node stays down until a replica can connect to it, although it reports that it serves.</summary>
-    private bool AwaitsConnection(NodeRecord record, NodeInstance holder)
+    /// <summary>Whether an unanswered gale-node needs a connection of a replica, although its heartbeat says that it serves.</summary>
+    private bool AwaitsConnection(NodeRecord record, NodeInstance holder, Heartbeat last)
     {
-        ImmutableArray<string> failing = holder.NotServing.RemoveRange(holder.Last!.Draining);
-        bool hasNewerCheck = holder.HasReportedFailure || record.NotServing.Except(failing).Any();
+        ImmutableArray<string> failing = last.NotServing.RemoveRange(last.Draining);
+        bool hasNewerCheck = holder.HasReportedFailure || record.Failing.Except(failing).Any();
         if (hasNewerCheck || Describes(holder, record) is false)
             return false;
-        NodeRecord returned = record with { Phase = NodePhase.Routable, NotServing = failing };
+        NodeRecord returned = ProbedServices.AsReturned(record) with { NotServing = failing };
         foreach (ServiceRecord service in _state.ServicesOf(record))
         {
             if (service.CanServe(returned) && !HasOtherNode(service, record))

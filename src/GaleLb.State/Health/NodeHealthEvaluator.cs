@@ -134,7 +134,7 @@ public sealed partial class NodeHealthEvaluator
             heartbeat = WithKeptVerdicts(heartbeat, known, at);
         if (tracker.Record is { InRing: true } record && record.Instance == heartbeat.Description.Instance)
             _loadShares.Observe(heartbeat);
-        bool isNew = process.Hear(heartbeat, at, order ?? at, via, Interval, Timeout, tracker.Record is { InRing: true, IsSuspect: false });
+        bool isNew = process.Hear(heartbeat, at, order ?? at, via, Interval, Timeout, StaysUnanswered(tracker.Record, process, heartbeat));
         if (isNew || !tracker.IsSteady)
             Enqueue(tracker);
     }

@@ -41,6 +41,7 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
 
     /// <summary>
     /// Whether no replica can connect to its services. It counts as silent until the state shows the decision and a heartbeat follows.
+    /// A suspect needs newer evidence than a heartbeat.
     /// </summary>
     public bool IsUnanswered { get; private set; }
 
@@ -76,11 +77,14 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
         RestartPasses();
     }
 
+    /// <summary>Records that a replica has connected to it again.</summary>
+    public void NoteAnswered() => IsUnanswered = false;
+
     /// <summary>
     /// Records a heartbeat. Returns true if it differs from the previous one. For the parameters see
     /// <see cref="NodeHealthEvaluator.Observe"/>.
     /// </summary>
-    /// <param name="isUndecided">Whether the node is still in the ring, so that a decision about an unanswered process is pending.</param>
+    /// <param name="isUndecided">Whether an unanswered process stays so despite this heartbeat.</param>
     public bool Hear(Heartbeat heartbeat, TimeSpan at, TimeSpan order, string? via, TimeSpan interval, TimeSpan timeout, bool isUndecided)
     {
         if (Last is not null && order < _lastAt)

@@ -16,11 +16,15 @@ public static class ProbedServices
     /// </summary>
     public static ServiceRecord[] OfUnanswered(ClusterState state, NodeRecord node)
     {
-        NodeRecord returned = node with { Phase = NodePhase.Routable };
+        NodeRecord returned = AsReturned(node);
         ServiceRecord[] usable = OfSuspect(state, returned);
         ServiceRecord[] used = Array.FindAll(usable, service => service.HasInRing(returned));
         return used.Length > 0 ? used : usable;
     }
+
+    /// <summary>Returns a node as if it were in use. A drain must not end its wait, because an undrain would then route it.</summary>
+    internal static NodeRecord AsReturned(NodeRecord node) =>
+        node with { Phase = NodePhase.Routable, Draining = false, WeightOverride = NodeDescription.WeightDefault };
 
     /// <summary>Whether a replica may connect to the nodes of a service.</summary>
     public static bool AllowsConnections(ServiceRecord service) => service.Definition is { Protocol: Protocol.Tcp, Probes: true };

@@ -53,7 +53,7 @@ public sealed class FailedNodeDiagnosisTests
     [InlineData("tcp", "Closed", false)]
     [InlineData("l2", "Closed", true)]
     [InlineData("l2", "Absent", false)]
-    [InlineData("tcp udp", "Closed Absent", true)]
+    [InlineData("tcp udp", "Closed Open", false)]
     [InlineData("tcp backup", "Closed Open", false)]
     [InlineData("backup", "Open", true)]
     public async Task Run_UnansweredNode_IsReachedByTheServicesThatWouldUseIt(string services, string found, bool isReached)

@@ -236,6 +236,45 @@ public sealed class UnansweredNodeTests
         simulation.State.Tally.Suspect.Should().Be(1);
     }
 
+    [Theory]
+    [InlineData(10, true, "n3 n4 n5", 0)]
+    [InlineData(10, false, "n5", 0)]
+    [InlineData(9, false, "n3 n4 n5", 2)]
+    public void Unanswered_GuardKeepsNodesWhoseHeartbeatsContinue_ProbesDecide(uint version, bool isReached, string ring, int suspects)
+    {
+        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(5).Run(0.5);
+        simulation.Check.Unanswered(["n1", "n2", "n3", "n4"]);
+        simulation["n1"].Silent = simulation["n2"].Silent = true;
+
+        simulation.Run(20).State.Tally.Suspect.Should().Be(2);
+        simulation.Probe(isReached).Should().Be("n3 n4");
+
+        (string.Join(' ', simulation.Run(5).Ring("web")), simulation.State.Tally.Suspect).Should().Be((ring, suspects));
+        simulation.Proposed.OfType<NodeUnreachable>().Should().HaveCount(ring == "n5" ? 2 : 0);
+    }
+
+    [Fact]
+    public void Unanswered_SuspectReportsTheFailureLater_LeavesWithoutProbes()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(5).Run(0.5);
+        simulation.Check.Unanswered(["n1", "n2", "n3", "n4"]);
+
+        simulation.Run(10)["n3"].Status = ServingStatus.NotServing;
+
+        simulation.Run(1).Record("n3").Should().Match<NodeRecord>(n => n.DownReason == DownReason.NotServing && n.Fails == 1);
+    }
+
+    [Fact]
+    public void Unanswered_OperatorDrainsTheNode_StillWaitsForAConnection()
+    {
+        HealthSimulation simulation = GoneDown(new());
+
+        simulation.Apply(new DrainNode("n1", Force: false)).IsOk.Should().BeTrue();
+        simulation.Apply(new SetNodeWeight("n1", 0, Force: false)).IsOk.Should().BeTrue();
+
+        simulation.Run(10).Record("n1").Phase.Should().Be(NodePhase.Down);
+    }
+
     private static HealthSimulation GoneDown(NodeHealthSettings health)
     {
         HealthSimulation simulation = new HealthSimulation(health).AddRoutable(3);
