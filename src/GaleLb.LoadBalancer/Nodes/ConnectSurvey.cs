@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.Client;
@@ -13,12 +14,18 @@ internal sealed class ConnectSurvey(
     /// <summary>The number of nodes in one message.</summary>
     public const int NodesMax = 64;
 
-    /// <summary>Returns the answer of this replica, and of each other one that gives one in time.</summary>
-    public async Task<ConnectResponse[]> AskAllAsync(ConnectRequest request, TimeSpan timeout, CancellationToken stop)
+    /// <summary>Returns the answers as they arrive: that of this replica, and of each other one that gives one in time.</summary>
+    public async IAsyncEnumerable<ConnectResponse> AskAllAsync(
+        ConnectRequest request, TimeSpan timeout, [EnumeratorCancellation] CancellationToken stop)
     {
-        Task<ConnectResponse> own = ConnectHereAsync(request, stop);
-        ConnectResponse?[] others = await Task.WhenAll(network.Links.Select(link => AskAsync(link, request, timeout, stop)));
-        return [await own, .. others.OfType<ConnectResponse>()];
+        Task<ConnectResponse?>[] calls = [AskHereAsync(), .. network.Links.Select(link => AskAsync(link, request, timeout, stop))];
+        await foreach (Task<ConnectResponse?> call in Task.WhenEach(calls).WithCancellation(stop))
+        {
+            if (await call is { } answer)
+                yield return answer;
+        }
+
+        async Task<ConnectResponse?> AskHereAsync() => await ConnectHereAsync(request, stop);
     }
 
     public async Task<ConnectResponse> ConnectHereAsync(ConnectRequest request, CancellationToken stop)

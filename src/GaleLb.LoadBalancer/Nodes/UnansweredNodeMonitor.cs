@@ -35,7 +35,7 @@ internal sealed class UnansweredNodeMonitor(
         if (!replica.IsLeading)
             throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica is not the leader"));
         ConnectRequest request = new() { Nodes = { reported.Take(ConnectSurvey.NodesMax) } };
-        ConnectResponse[] answers = await survey.AskAllAsync(request, ConnectTimeout, stop);
+        ConnectResponse[] answers = await survey.AskAllAsync(request, ConnectTimeout, stop).ToArrayAsync(stop);
         if (answers.Length < replica.Status.Membership.Quorum)
             return;
         foreach (string node in health.Unanswered(request.Nodes.Except(answers.SelectMany(answer => answer.Answering))))

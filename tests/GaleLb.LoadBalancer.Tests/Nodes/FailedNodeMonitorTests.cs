@@ -22,7 +22,7 @@ public sealed class FailedNodeMonitorTests
     {
         await using PeerDouble one = await StartPeerAsync(0x22, second), other = await StartPeerAsync(0x33, third);
         await using NodeSide side = await NodeSide.LinkedToAsync(one, other);
-        await using FailedNodeMonitor monitor = MonitorOf(side);
+        await using FailedNodeMonitor monitor = MonitorOf(side, ofSuspects: true);
         await side.RunAsync(4, Nodes(5));
         await side.RunAsync(12, Nodes(1));
         side.AddMember(one.Id, one.Address);
@@ -41,7 +41,7 @@ public sealed class FailedNodeMonitorTests
     {
         await using PeerDouble peer = await StartPeerAsync(0x22, there);
         await using NodeSide side = await NodeSide.LinkedToAsync(peer);
-        await using FailedNodeMonitor monitor = MonitorOf(side);
+        await using FailedNodeMonitor monitor = MonitorOf(side, ofSuspects: false);
         await side.RunAsync(4, Nodes(2));
         side.Health.Unanswered(["n2"]);
         await side.RunAsync(10, Nodes(2));
@@ -56,7 +56,7 @@ public sealed class FailedNodeMonitorTests
     public async Task Round_MoreSuspectsThanFitInAMessage_EachGetsItsTurn()
     {
         await using NodeSide side = new();
-        await using FailedNodeMonitor monitor = MonitorOf(side);
+        await using FailedNodeMonitor monitor = MonitorOf(side, ofSuspects: true);
         await side.RunAsync(4, Nodes(140));
         await monitor.RunOnceAsync(CancellationToken.None);
         await side.RunAsync(12, Nodes(1));
@@ -84,10 +84,10 @@ public sealed class FailedNodeMonitorTests
         return peer;
     }
 
-    private FailedNodeMonitor MonitorOf(NodeSide side)
+    private FailedNodeMonitor MonitorOf(NodeSide side, bool ofSuspects)
     {
         LifeDiagnosis inUse = LifeDiagnosisTests.ProbeOf(side.Tables.View.Table);
         ConnectSurvey survey = new(side.Network, inUse, _ports.DiagnosisOf(side), side.Time, NullLogger<ConnectSurvey>.Instance);
-        return new FailedNodeMonitor(side.Replica, side.Health, survey, side.Time, NullLogger<FailedNodeMonitor>.Instance);
+        return new FailedNodeMonitor(ofSuspects, side.Replica, side.Health, survey, side.Time, NullLogger<FailedNodeMonitor>.Instance);
     }
 }
