@@ -133,7 +133,7 @@ internal sealed class TableReconciler : IAsyncDisposable
         ApplyResult result = _dataPlane.Apply(table);
         if (result.Operations > 0)
         {
-            _log.LogInformation(
+            _log.LogDebug(
                 "Table {Index} is in the kernel: {Operations} map operations in {Milliseconds:0.0} ms, digest {Digest}", table.Index,
                 result.Operations, result.Duration.TotalMilliseconds, table.Digest[..16]);
         }

@@ -12,6 +12,8 @@ internal static class Logging
     /// <summary>Enough for a message about each node at once. The logger reports how many it has dropped beyond this.</summary>
     private const int WaitingMessagesMax = 32_768;
 
+    private const string LevelVariable = "GALE_LOG_LEVEL";
+
     /// <summary>Lets each line take one write. By default it takes several, and records of connections could get between them.</summary>
     public static void KeepLinesWhole()
     {
@@ -30,15 +32,18 @@ internal static class Logging
             o.MaxQueueLength = WaitingMessagesMax;
             o.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite;
         });
+        string? level = Environment.GetEnvironmentVariable(LevelVariable);
         LoggerFactory factory = new([], new LoggerFilterOptions
         {
-            MinLevel = LogLevel.Information,
+            MinLevel = level == "debug" ? LogLevel.Debug : LogLevel.Information,
             Rules = { new LoggerFilterRule(null, "Microsoft", LogLevel.Warning, null) },
         });
         OptionsMonitor<ConsoleLoggerOptions> options = new(
             new OptionsFactory<ConsoleLoggerOptions>([console], []), [], new OptionsCache<ConsoleLoggerOptions>());
         bool toJournal = Journal.Reads(toStandardError ? Journal.Errors : Journal.Output);
         factory.AddProvider(new ConsoleLoggerProvider(options, [new LineFormatter(time, toJournal)]));
+        if (level is not (null or "" or "info" or "debug"))
+            factory.CreateLogger("gale-lb").LogWarning("{Variable}: \"{Level}\" is ignored; expected info or debug", LevelVariable, level);
         return factory;
     }
 }

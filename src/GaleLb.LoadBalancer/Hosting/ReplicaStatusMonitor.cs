@@ -15,8 +15,12 @@ internal sealed class ReplicaStatusMonitor(
     private string? _waiting;
     private Task<ReadResult>? _catchingUp;
     private volatile bool _caughtUp;
+    private LogIndex _caughtUpAt;
 
     public bool HasCaughtUp => _caughtUp;
+
+    /// <summary>The entry that was committed when this process first reached a leader; null before that.</summary>
+    public LogIndex? CaughtUpAt => _caughtUp ? _caughtUpAt : null;
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
@@ -54,6 +58,7 @@ internal sealed class ReplicaStatusMonitor(
             return;
         if (_catchingUp is { IsCompletedSuccessfully: true, Result.Index: { } index })
         {
+            _caughtUpAt = index;
             _caughtUp = true;
             plane.Readiness.CaughtUp(index);
             plane.Tables.Release();

@@ -59,8 +59,10 @@ public sealed class ReplicaStatusMonitorTests : IAsyncDisposable
         await RunAsync(3);
         _plane.Tables.View.InKernel.Should().BeFalse();
 
+        _monitor.CaughtUpAt.Should().BeNull();
         _side.Replica.HasLeaderContact = true;
         await RunAsync(2);
+        _monitor.CaughtUpAt.Should().Be(_side.State.AppliedIndex);
         _plane.Tables.View.InKernel.Should().BeTrue();
         _side.Contact.Lost.IsCancellationRequested.Should().BeFalse();
     }

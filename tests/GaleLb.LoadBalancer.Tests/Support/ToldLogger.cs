@@ -8,9 +8,12 @@ namespace GaleLb.LoadBalancer.Tests.Support;
 internal sealed class ToldLogger<T> : ILogger<T>
 {
     private readonly ConcurrentQueue<string> _lines = new();
+    private readonly ConcurrentQueue<string> _warnings = new();
     private readonly TaskCompletionSource<string> _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public IReadOnlyCollection<string> Lines => _lines;
+
+    public IReadOnlyCollection<string> Warnings => _warnings;
 
     /// <summary>Completes when the first message is logged.</summary>
     public Task<string> First => _first.Task;
@@ -25,6 +28,8 @@ internal sealed class ToldLogger<T> : ILogger<T>
     {
         string line = formatter(state, exception);
         _lines.Enqueue(line);
+        if (logLevel == LogLevel.Warning)
+            _warnings.Enqueue(line);
         _first.TrySetResult(line);
     }
 }
