@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
@@ -37,17 +38,17 @@ public static class TlsListening
         ConnectionDelegate http = null!;
         listen.Use(next => async connection =>
         {
-            byte? first = await PeekAsync(connection, time);
-            if (first is not (null or HandshakeRecord) && wasPlain && tls.Change is { AcceptsPlain: true })
+            ClientOpening first = await PeekAsync(connection, time);
+            if (first is (ClientOpening.PlainHttp2 or ClientOpening.OtherPlain) && wasPlain && tls.Change is { AcceptsPlain: true })
             {
                 await http(connection);
                 return;
             }
 
-            Handshake handshake = new() { Refusal = new TlsRefusal(IsCertificate: false, LikelyFault(first)) };
+            Handshake handshake = new() { Refusal = new TlsRefusal(IsCertificate: false, LikelyFault(first)) { Opening = first } };
             connection.Features.Set(handshake);
             // Without a first byte, Kestrel would wait for the handshake timeout again.
-            if (first is not null)
+            if (first != ClientOpening.Nothing)
                 await next(connection);
             if (!handshake.IsSettled)
                 refused?.Invoke(connection.RemoteEndPoint as IPEndPoint, handshake.Refusal);
@@ -118,30 +119,39 @@ public static class TlsListening
         };
 
     /// <summary>Returns why a handshake probably fails, if no certificate is the cause.</summary>
-    private static string LikelyFault(byte? first) => first switch
+    private static string LikelyFault(ClientOpening first) => first switch
     {
-        null => "it connected and began no TLS handshake",
-        HandshakeRecord =>
+        ClientOpening.Nothing => "it connected and began no TLS handshake",
+        ClientOpening.Tls =>
             "it broke off the TLS handshake: it does not accept this replica's certificate, or has no TLS version in common with it",
         _ => "it sent plaintext where a TLS handshake is expected",
     };
 
-    /// <summary>Waits for the first byte without consuming it. Returns null if the client has disconnected or sends nothing.</summary>
-    private static async Task<byte?> PeekAsync(ConnectionContext connection, TimeProvider time)
+    /// <summary>Waits for the first bytes without consuming them.</summary>
+    private static async Task<ClientOpening> PeekAsync(ConnectionContext connection, TimeProvider time)
     {
         PipeReader input = connection.Transport.Input;
         using CancellationTokenSource timeout = new(SilenceMax, time);
         try
         {
             ReadResult read = await input.ReadAsync(timeout.Token);
-            byte? first = read.Buffer.IsEmpty ? null : read.Buffer.FirstSpan[0];
+            ClientOpening first = Classify(read.Buffer);
             input.AdvanceTo(read.Buffer.Start);
             return first;
         }
         catch (Exception error) when (error is IOException or OperationCanceledException)
         {
-            return null;
+            return ClientOpening.Nothing;
         }
+    }
+
+    private static ClientOpening Classify(ReadOnlySequence<byte> received)
+    {
+        if (received.IsEmpty)
+            return ClientOpening.Nothing;
+        if (received.FirstSpan[0] == HandshakeRecord)
+            return ClientOpening.Tls;
+        return received.FirstSpan.StartsWith("PRI "u8) ? ClientOpening.PlainHttp2 : ClientOpening.OtherPlain;
     }
 
     private sealed class Handshake

@@ -17,10 +17,11 @@ public sealed class TlsListeningTests : IDisposable
     public void Dispose() => _certificates.Dispose();
 
     [Theory]
-    [InlineData("", "it connected and began no TLS handshake")]
-    [InlineData("474554202f20", "it sent plaintext")]
-    [InlineData("160301", "it broke off the TLS handshake")]
-    public async Task Connection_EndsBeforeTheHandshake_IsReportedByItsFirstByte(string sent, string reason)
+    [InlineData("", "it connected and began no TLS handshake", ClientOpening.Nothing)]
+    [InlineData("474554202f20", "it sent plaintext", ClientOpening.OtherPlain)]
+    [InlineData("505249202a20", "it sent plaintext", ClientOpening.PlainHttp2)]
+    [InlineData("160301", "it broke off the TLS handshake", ClientOpening.Tls)]
+    public async Task Connection_EndsBeforeTheHandshake_IsReportedByItsFirstByte(string sent, string reason, ClientOpening opening)
     {
         await using RpcServer server = await StartAsync(_certificates.Issue("replica"));
         using TcpClient client = new();
@@ -31,6 +32,7 @@ public sealed class TlsListeningTests : IDisposable
 
         TlsRefusal refusal = await _refused.Task.WaitAsync(Watchdog);
         refusal.Reason.Should().StartWith(reason);
+        refusal.Opening.Should().Be(opening);
         refusal.IsCertificate.Should().BeFalse();
     }
 
