@@ -36,8 +36,6 @@ internal sealed class AccessMonitor : PeriodicWork
 
     public IEnumerable<Finding> Read()
     {
-        if (Callers.RefusesNodes)
-            yield return new(FindingCode.NodeTokenRefused, "this replica refuses the tokens of nodes; its log has their addresses");
         TokenRecord[] foreign = [.. _state().Tokens.Values.Where(one => one.Key != _tls.Name && one.Key != _tls.Change?.Former?.Name)];
         if (foreign.Length > 0 && _hasCaughtUp())
         {

@@ -18,14 +18,6 @@ internal sealed class OpenCallers(TlsIdentity tls, TimeProvider time)
     /// <summary>When each caller with former credentials was last connected.</summary>
     private readonly Dictionary<(ListenerKind Port, IPAddress Address, bool IsPlain), long> _former = [];
 
-    private long _refusedAt = long.MinValue;
-
-    /// <summary>Whether a node's token was refused lately. Nodes try again every few seconds. Thread-safe.</summary>
-    public bool RefusesNodes =>
-        Volatile.Read(ref _refusedAt) is > long.MinValue and var at && time.GetElapsedTime(at) < TimeSpan.FromSeconds(30);
-
-    public void NoteRefusedNode() => Volatile.Write(ref _refusedAt, time.GetTimestamp());
-
     /// <summary>Whether a call has no TLS, and the rules of a cluster without it still apply. Thread-safe.</summary>
     public bool IsStillPlain(HttpContext call) => call.SecuredBy() is null && IsAllowed(null);
 

@@ -26,6 +26,7 @@ internal sealed class FindingsModule : IAsyncDisposable
         _leader = new FindingLeader(
             () => Board.View, cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<FindingLeader>());
         Board.Add(() => LoginFindings.Read(nodes.Observations.BlockedLogins));
+        Board.Add(nodes.Refused.Read);
         bool compares = hasFailover && !plane.Options.IsWitness;
         if (plane.DataPlane.Paths is null && !compares)
             return;

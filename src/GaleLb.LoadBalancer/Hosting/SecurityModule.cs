@@ -32,7 +32,7 @@ internal sealed class SecurityModule : IAsyncDisposable
         ILoggerFactory logging)
     {
         _log = logging.CreateLogger("gale-lb");
-        Refusals = new Refusals(logging.CreateLogger<Refusals>()) { HasKey = options.ClusterKeyFile is not null };
+        Refusals = new Refusals(time, logging.CreateLogger<Refusals>()) { HasKey = options.ClusterKeyFile is not null };
         Secrets = new CheckSecrets(options.SecretsDirectory);
         string[] keyFiles = [.. new[] { options.ClusterKeyFile, options.FormerClusterKeyFile }.OfType<string>()];
         _secretFiles = [.. new[] { options.ApiTokenFile, options.NodeTokenFile }.OfType<string>(), .. keyFiles];
@@ -96,7 +96,8 @@ internal sealed class SecurityModule : IAsyncDisposable
     /// <summary>Files with tokens and keys that others on this machine can read.</summary>
     public IEnumerable<string> Warnings => _secretFiles.Select(path => FileExposure.Find(path, isSecret: true)).OfType<string>();
 
-    public IEnumerable<Finding> ReadFindings() => _keys.SelectMany(key => key.Read()).Concat(Monitor?.Read() ?? []);
+    public IEnumerable<Finding> ReadFindings() =>
+        [.. _keys.SelectMany(key => key.Read()), .. Monitor?.Read() ?? [], .. Refusals.ReadFindings()];
 
     /// <summary>Begins to reload renewed certificates.</summary>
     public void Start() => _certificates?.Start();

@@ -59,10 +59,7 @@ internal sealed class NodeAccess(IReadOnlyCollection<IPNetwork>? allowed, IEnume
                 return new Status(StatusCode.Unavailable, "this replica has not caught up with a leader; use another replica");
             token = Tokens?.Find(header.Split(' ')[^1]);
             if (token is not { Role: TokenRecord.NodeRole })
-            {
-                Callers?.NoteRefusedNode();
                 return Refuse(caller, RefusalReason.Token, StatusCode.Unauthenticated, Explain(token));
-            }
         }
 
         Callers?.Admit(context, ListenerKind.Node, token);

@@ -17,7 +17,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <summary>The gRPC service for nodes. It receives heartbeats and answers each of them.</summary>
 internal sealed class NodeService(
     ClusterMachine machine, HeartbeatRegistry observations, LocalNodes localNodes, NodeDeparture departure, LeaderContact contact,
-    EarlierNodeWarnings earlier, NodeAccess access, SecondAddresses seconds) : Rpc.V1.NodeService.NodeServiceBase
+    EarlierNodeWarnings earlier, NodeAccess access, SecondAddresses seconds, RefusedNodes refused) : Rpc.V1.NodeService.NodeServiceBase
 {
     private readonly NodeConfig _config = new(machine, () => seconds.Allowed);
     private readonly ReportedFaults _faults = new(machine);
@@ -48,9 +48,10 @@ internal sealed class NodeService(
         {
             await foreach (HeartbeatRequest request in requests.ReadAllAsync(ended.Token))
             {
-                Heartbeat heard = filter.Filter(Validate(request, source, ref name), request.SecondIsAutomatic, machine.State);
-                observations.Hear(heard);
+                Heartbeat heard = Hear(request, source, filter, ref name);
                 HeartbeatResponse answer = observations.Answer(heard, request.Sequence);
+                if (answer.State == Rpc.V1.NodeState.Refused)
+                    ReportRefusal(heard, answer.Reason);
                 faults.Take(request, answer);
                 if (_config.Current is var current && !ReferenceEquals(current, config))
                     earlier.Take(request, config = current);
@@ -76,6 +77,30 @@ internal sealed class NodeService(
     private static RpcException NoLeader() => Unavailable("this replica has no contact with the leader; use another replica");
 
     private static RpcException Unavailable(string reason) => new(new Status(StatusCode.Unavailable, reason));
+
+    private Heartbeat Hear(HeartbeatRequest request, IPAddress source, SecondAddressFilter filter, ref string? name)
+    {
+        try
+        {
+            Heartbeat heard = filter.Filter(Validate(request, source, ref name), request.SecondIsAutomatic, machine.State);
+            observations.Hear(heard);
+            return heard;
+        }
+        catch (RpcException error)
+        {
+            refused.Add(new NodeRefusal(FindingCode.NodeRefused, source, error.Status.Detail) { Node = name ?? "" });
+            throw;
+        }
+    }
+
+    private void ReportRefusal(Heartbeat heard, string cause) => refused.Add(new(FindingCode.NodeRefused, heard.Description.Address, cause)
+    {
+        Node = heard.Node,
+        Instance = heard.Description.Instance,
+        // A successor waits until its predecessor has been silent for checks_timeout. An election can start that time again.
+        Grace = TimeSpan.FromMilliseconds(2.0 * machine.State.NodeHealth.ChecksTimeoutMs),
+        Interval = TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs),
+    });
 
     private Heartbeat Validate(HeartbeatRequest request, IPAddress source, ref string? name)
     {

@@ -17,6 +17,9 @@ internal static class FindingCode
         "service_on_backup", Risk, Leader, "backup nodes are in use", "Repair the other nodes, or end a drain or a ban", seconds: 2);
     public static readonly string NodeFailed = Define(
         "node_failed", Risk, Leader, "a node has failed; a note if it was stopped, drained or banned", seconds: 2);
+    public static readonly string NodeRefused = Define(
+        "node_refused", Risk, Replica, "a node [is refused](../operations/nodes.md#refused-nodes), as for a name or address that is taken",
+        "Correct the node's configuration, or stop its gale-node");
     public static readonly string NodeInOtherRole = Define(
         "node_in_other_role", Note, Leader, "a node answers a check with a refusal, as the standby of a database does");
     public static readonly string NodesSuspect = Define(
@@ -188,7 +191,8 @@ internal static class FindingCode
         "security_leftover", Note, Replica, "`accept_plain` or `former_cluster_key` has no effect any more",
         "Remove accept_plain and former_cluster_key before its next start; for another change, run: galectl security reopen");
     public static readonly string NodeTokenRefused = Define(
-        "node_token_refused", Risk, Replica, "a node calls with an unknown or revoked token", "Give them valid tokens, or stop them");
+        "node_token_refused", Risk, Replica, "a node has no token, an unknown or revoked one, or one of another key",
+        "Put a valid token into the node's node_token_file, or stop its gale-node");
     public static readonly string TokenOfOtherKey = Define(
         "token_of_other_key", Risk, Replica, "tokens belong to a key that a replica lacks, as after a restore",
         "Give their callers new tokens, and revoke these");

@@ -9,7 +9,7 @@ namespace GaleLb.LoadBalancer.Tests.Access;
 
 public sealed class NodeAccessTests
 {
-    private readonly Refusals _refusals = new(new ToldLogger<Refusals>());
+    private readonly Refusals _refusals = new(new ManualTime(), new ToldLogger<Refusals>());
 
     [Theory]
     [InlineData("10.98.2.21", "Bearer old", StatusCode.OK)]

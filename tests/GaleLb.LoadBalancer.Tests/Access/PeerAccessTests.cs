@@ -19,7 +19,7 @@ public sealed class PeerAccessTests
     private readonly Refusals _refusals;
     private readonly List<MemberClaim> _claims = [];
 
-    public PeerAccessTests() => _refusals = new Refusals(_log);
+    public PeerAccessTests() => _refusals = new Refusals(new ManualTime(), _log);
 
     [Theory]
     [InlineData(Listed)]

@@ -81,10 +81,11 @@ public sealed class TokenTests : IAsyncLifetime
         string token = await _lb.CreateAsync("a", "operator");
 
         await _lb.Awaiting(lb => lb.JoinAsync(token)).Should().ThrowAsync<RpcException>().WithMessage("*has the role operator*");
+        await _lb.ReviewAsync(seconds: 5);
         await _lb.Awaiting(lb => lb.ConnectAsync(lb.Security.Tls)).Should().ThrowAsync<RpcException>().WithMessage("*token is missing*");
         await _lb.Awaiting(lb => lb.ConnectAsync(tls: null)).Should().ThrowAsync<RpcException>();
         _lb.Security.ReadFindings().Single().Code.Should().Be("node_token_refused");
-        await _lb.ReviewAsync(seconds: 30);
+        await _lb.ReviewAsync(seconds: 10);
         _lb.Security.ReadFindings().Should().BeEmpty();
     }
 

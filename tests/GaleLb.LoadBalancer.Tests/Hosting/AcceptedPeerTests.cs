@@ -33,7 +33,8 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
     {
         AddressLeader leader = new(_side.Engine, _side.Machine, _side.Cluster.Proposer, _side.Time, NullLogger<AddressLeader>.Instance);
         PeerAccess access = new(
-            _side.Cluster.Identity, () => _side.Replica.Membership, () => [], mutualTls: false, new(NullLogger<Refusals>.Instance));
+            _side.Cluster.Identity, () => _side.Replica.Membership, () => [], mutualTls: false,
+            new(new ManualTime(), NullLogger<Refusals>.Instance));
         _leases = new LeaseHeartbeats(leader, () => TimeSpan.Zero);
         _peers = new PeerService(
             _side.Network, Receive, _side.Cluster.Proposer, _side.Cluster.Members, _side.Observations, null!, leader, access,

@@ -34,7 +34,7 @@ public sealed class ClosedPortsTests : IDisposable
     private readonly Refusals _refusals;
     private bool _served;
 
-    public ClosedPortsTests() => _refusals = new Refusals(_told);
+    public ClosedPortsTests() => _refusals = new Refusals(new ManualTime(), _told);
 
     public void Dispose()
     {

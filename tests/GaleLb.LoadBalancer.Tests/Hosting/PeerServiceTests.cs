@@ -20,7 +20,7 @@ public sealed class PeerServiceTests : IAsyncDisposable
     private static readonly MemberId Second = new(0x22);
 
     private readonly PeerDirectory _directory = new();
-    private readonly Refusals _refusals = new(new ToldLogger<Refusals>());
+    private readonly Refusals _refusals = new(new ManualTime(), new ToldLogger<Refusals>());
     private readonly PeerNetwork _network;
     private readonly PeerService _peers;
 

@@ -151,7 +151,8 @@ public sealed class MissedMemberTests : IAsyncDisposable
     }
 
     private static PeerAccess Unlisting(Action<MemberClaim> claimed) =>
-        new(Identity with { Peers = [] }, () => Membership.Empty, () => [], mutualTls: false, new Refusals(NullLogger<Refusals>.Instance))
+        new(Identity with { Peers = [] }, () => Membership.Empty, () => [], mutualTls: false,
+            new Refusals(new ManualTime(), NullLogger<Refusals>.Instance))
         {
             Claimed = claimed,
         };

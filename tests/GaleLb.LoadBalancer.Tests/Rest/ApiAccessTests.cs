@@ -15,7 +15,7 @@ public sealed class ApiAccessTests : IDisposable
 
     public ApiAccessTests()
     {
-        _refusals = new Refusals(_told);
+        _refusals = new Refusals(new ManualTime(), _told);
         File.WriteAllText(_path, "read watcher\norder secret\n");
     }
 

@@ -48,7 +48,7 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     private ApiHarness(WatchOptions watching, ApiTokens? tokens, TlsIdentity? tls, ReplicaSetup setup)
     {
-        Refusals = new Refusals(Told);
+        Refusals = new Refusals(new ManualTime(), Told);
         Machine = new ClusterMachine(new LogClock(Time));
         Machine.Clock.Run(true);
         Replica = new SoleReplica(Machine);

@@ -69,8 +69,8 @@ internal sealed class NodeSide : IAsyncDisposable
                 (_, _) => Task.CompletedTask, Time),
         };
         _nodes = new NodesModule(
-            _cluster, _plane, new NodeAccess(null, null, new Refusals(NullLogger<Refusals>.Instance)), new CheckSecrets("/nonexistent"),
-            () => Lag, Time, new LoggerFactoryOf<LeaderLoop>(Told));
+            _cluster, _plane, new NodeAccess(null, null, new Refusals(Time, NullLogger<Refusals>.Instance)),
+            new CheckSecrets("/nonexistent"), () => Lag, Time, new LoggerFactoryOf<LeaderLoop>(Told));
         Contact.Set(true, TimeSpan.Zero);
         _cluster.Connect(new(_cluster, _plane.DataPlane, fitness: () => null, findings: () => null, access: () => null));
         if (founded)
