@@ -68,6 +68,8 @@ internal sealed class NodeAgent(
     /// <summary>Shows whether the heartbeat loop is running.</summary>
     public LoopProgress Progress { get; } = new(time);
 
+    public Admission Admission { get; } = new();
+
     /// <summary>The number of responses on all streams so far.</summary>
     public long Answers => Interlocked.Read(ref _answers);
 
@@ -313,6 +315,7 @@ internal sealed class NodeAgent(
     {
         log.Checked(_report, report);
         _report = report;
+        Admission.Take(report);
         lock (_reporting)
             Queue(report);
     }
@@ -336,6 +339,7 @@ internal sealed class NodeAgent(
             log.StateChanged(_state, response);
         _state = response.State;
         _reason = response.Reason;
+        Admission.Take(response);
         Interlocked.Increment(ref _answers);
     }
 

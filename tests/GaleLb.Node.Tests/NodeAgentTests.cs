@@ -151,6 +151,24 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
             "state probing", "state probing → routable", "state routable → blacklisted for 4m5s because 5 fails");
     }
 
+    [Theory]
+    [InlineData(NodeState.Routable, 1u, true)]
+    [InlineData(NodeState.Draining, 1u, true)]
+    [InlineData(NodeState.Routable, 0u, false)]
+    [InlineData(NodeState.Draining, 0u, false)]
+    [InlineData(NodeState.Probing, 3u, false)]
+    [InlineData(NodeState.Down, 1u, false)]
+    [InlineData(NodeState.Blacklisted, 3u, false)]
+    public async Task RunAsync_Answer_AdmitsOnlyAProcessThatPassesAndIsRoutableOrDrained(NodeState state, uint passes, bool isAdmitted)
+    {
+        _first.Answer = h => new HeartbeatResponse { Sequence = h.Sequence, State = state, Passes = passes };
+        await using Running node = Start(_first);
+
+        await node.AnsweredAsync(1);
+
+        node.IsAdmitted.Should().Be(isAdmitted);
+    }
+
     [Fact]
     public async Task RunAsync_IntervalChanges_TheNextHeartbeatKeepsIt()
     {
@@ -244,6 +262,8 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
         public Task<bool> Run { get; }
 
         public TimeSpan Overdue => _agent.Progress.Overdue;
+
+        public bool IsAdmitted => _agent.Admission.Admitted.IsCompleted;
 
         public void Stop() => _stop.Cancel();
 

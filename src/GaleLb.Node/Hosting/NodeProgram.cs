@@ -69,11 +69,14 @@ internal static class NodeProgram
         HostSetup host = new(options, addresses, tunnel, log) { TakeOver = () => KeeperSocket.TakeOver(name, log) };
         await using ITimer? following = host.FollowInterfaces(time);
         NodeAgent agent = new(options, identity, credentials, host, Random.Shared, time, log);
-        if (systemd?.Ready($"node {name}; replicas: {string.Join(", ", options.LoadBalancers)}") is { } unheard)
-            log.Warn(unheard);
+        string status = $"node {name}; replicas: {string.Join(", ", options.LoadBalancers)}";
+        Task readiness = systemd is null
+            ? Task.CompletedTask
+            : new SystemdReadiness(systemd, time, log).ReportAsync(agent.Admission.Admitted, status, stop.Token);
         using SystemdWatchdog? watch = systemd is null ? null : new SystemdWatchdog(systemd, agent.Progress, time, log);
         watch?.Start();
         bool isNoted = await agent.RunAsync(stop.Token);
+        await readiness;
         host.HandOver(OpenConnections.ExistAt, keeper.Start);
         log.Write(
             isNoted
