@@ -30,6 +30,23 @@ internal sealed record GalectlRun(int ExitCode, string Output, string Error)
         return new GalectlRun(code, environment.Output.ToString()!, environment.Error.ToString()!);
     }
 
+    /// <summary>Runs galectl with a clock that each of its pauses advances at once.</summary>
+    public static async Task<GalectlRun> WithoutPausesAsync(params string[] args)
+    {
+        using StringWriter output = new(), error = new();
+        ManualTime time = new();
+        GalectlEnvironment environment = EnvironmentOf(new Dictionary<string, string>(), false, output, error) with
+        {
+            Time = time,
+            Delay = (pause, _) =>
+            {
+                time.Advance(pause);
+                return Task.CompletedTask;
+            },
+        };
+        return await OfAsync(environment, args);
+    }
+
     /// <summary>Runs a command on a terminal, against a replica that has one answer. Colours are written as in "red(text)".</summary>
     /// <param name="request">The method and the path below /api/v1/, such as "GET status".</param>
     public static async Task<GalectlRun> WithAnswerAsync(string command, string request, string answer, int status = 200)

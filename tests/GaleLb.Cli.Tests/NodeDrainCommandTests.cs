@@ -109,19 +109,6 @@ public sealed class NodeDrainCommandTests : IAsyncLifetime
     private static string Node(int open, string replica = Current) =>
         $$"""{"state":"draining","index":43,"cluster_open_connections":{{open}},"counted_by":[{"kernel_index":44},{{replica}}]}""";
 
-    private async Task<GalectlRun> RunAsync(string options)
-    {
-        using StringWriter output = new(), error = new();
-        ManualTime time = new();
-        GalectlEnvironment environment = GalectlRun.EnvironmentOf(new Dictionary<string, string>(), false, output, error) with
-        {
-            Time = time,
-            Delay = (pause, _) =>
-            {
-                time.Advance(pause);
-                return Task.CompletedTask;
-            },
-        };
-        return await GalectlRun.OfAsync(environment, ["--api", _replica.Url, "node", "drain", "a", .. options.Split(' ')]);
-    }
+    private Task<GalectlRun> RunAsync(string options) =>
+        GalectlRun.WithoutPausesAsync(["--api", _replica.Url, "node", "drain", "a", .. options.Split(' ')]);
 }

@@ -17,12 +17,9 @@ internal static class NodeCommand
         Command command = new("node", "Change one node");
         command.Subcommands.Add(WriteOptions.DescribeForce(Add(globals), WriteOptions.ForcesChecks));
         command.Subcommands.Add(NodeDrainCommand.Create(globals, completions));
-        command.Subcommands.Add(
-            Simple(
-                globals, completions, "undrain", "Send new connections to the node again and reset its failures", HttpMethod.Post,
-                "/undrain"));
+        command.Subcommands.Add(NodeUndrainCommand.Create(globals, completions));
         command.Subcommands.Add(Weight(globals, completions));
-        command.Subcommands.Add(Simple(globals, completions, "remove", "Remove the node and end its connections", HttpMethod.Delete, ""));
+        command.Subcommands.Add(Remove(globals, completions));
         return command;
     }
 
@@ -43,13 +40,12 @@ internal static class NodeCommand
                 CliJson.Default.NodeRequest));
     }
 
-    private static Command Simple(
-        GlobalOptions globals, Completions completions, string name, string description, HttpMethod method, string suffix)
+    private static Command Remove(GlobalOptions globals, Completions completions)
     {
         Argument<string> id = completions.Node();
         return globals.HandleWrite(
-            new Command(name, description) { id },
-            parsed => new ApiRequest(method, $"nodes/{Uri.EscapeDataString(parsed.GetRequiredValue(id))}{suffix}"));
+            new Command("remove", "Remove the node and end its connections") { id },
+            parsed => new ApiRequest(HttpMethod.Delete, $"nodes/{Uri.EscapeDataString(parsed.GetRequiredValue(id))}"));
     }
 
     private static Command Weight(GlobalOptions globals, Completions completions)
