@@ -11,11 +11,12 @@ namespace GaleLb.Cli.Commands;
 internal static class NodeCommand
 {
     private const int WeightMax = NodeDescription.WeightMax;
+    private const string ForcesAdd = $"{WriteOptions.ForcesChecks} or take away the last node of a service";
 
     public static Command Create(GlobalOptions globals, Completions completions)
     {
         Command command = new("node", "Change one node");
-        command.Subcommands.Add(WriteOptions.DescribeForce(Add(globals), WriteOptions.ForcesChecks));
+        command.Subcommands.Add(WriteOptions.DescribeForce(Add(globals), ForcesAdd));
         command.Subcommands.Add(NodeDrainCommand.Create(globals, completions));
         command.Subcommands.Add(NodeUndrainCommand.Create(globals, completions));
         command.Subcommands.Add(Weight(globals, completions));
