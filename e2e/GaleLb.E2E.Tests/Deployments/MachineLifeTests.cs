@@ -1,0 +1,115 @@
+using System.Net.Sockets;
+
+namespace GaleLb.E2E.Tests.Deployments;
+
+/// <summary>Takes the README's cluster through the life of its machines, under load.</summary>
+[Trait("Category", "Long")]
+public sealed class MachineLifeTests
+{
+    /// <summary>A check with interval = "10s" and fall = 3 has failed after this time.</summary>
+    private static readonly TimeSpan SlowCheck = TimeSpan.FromSeconds(30);
+
+    /// <summary>The default checks_timeout.</summary>
+    private static readonly TimeSpan ChecksTimeout = TimeSpan.FromSeconds(5);
+
+    [RootFact]
+    public async Task Cluster_CrashDeploymentShrinkingAndReplacement_OnlyConnectionsToDeadServersFail()
+    {
+        await using var cluster = new ReadmeCluster("life", ProtocolType.Tcp);
+        NodeMachine[] machines =
+        [
+            .. await cluster.StartAsync(nodes: 4),
+            await cluster.BootAsync("web-5", 15, "health_check.interval = \"10s\"", "health_check.fall = 3"),
+        ];
+
+        await CrashAsync(cluster, machines[4], machines[..4]);
+        await cluster.Clients.UnnoticedAsync(Names(machines), () => DeploymentScript.SucceedAsync(machines));
+        await LoseAsync(cluster, machines[1..], machines[..1], () => Task.WhenAll(machines[1..].Select(one => one.VanishAsync())));
+        await cluster.Clients.UnnoticedAsync(["web-6", "web-7"], () => ReplaceAsync(cluster, machines[0], machines[1..]));
+
+        await cluster.WaitForHealthAsync();
+        (await cluster.NodesAsync()).Select(node => node.Name).Should().NotIntersectWith(Names(machines[1..]));
+        (await cluster.Api.EventsAsync()).Select(one => one.Kind).Should().Contain("node_down").And.NotContain("node_blacklisted");
+    }
+
+    [RootFact]
+    public async Task UdpNodes_ProcessesOfFourDieOnRunningMachines_AllFourLeave()
+    {
+        await using var cluster = new ReadmeCluster("udp-killed", ProtocolType.Udp);
+        var machines = await cluster.StartAsync(nodes: 5);
+
+        await LoseAsync(cluster, machines[1..], machines[..1], () => Task.WhenAll(machines[1..].Select(m => Task.Run(m.KillProcesses))));
+    }
+
+    [RootTheory]
+    [InlineData(ProtocolType.Udp)]
+    [InlineData(ProtocolType.Tcp)]
+    public async Task Nodes_OnlyTheHeartbeatsOfFourAreBlocked_SuspectsStayAndServe(ProtocolType protocol)
+    {
+        await using var cluster = new ReadmeCluster($"blocked-{protocol}", protocol);
+        var machines = await cluster.StartAsync(nodes: 5);
+
+        var answers = await cluster.Clients.DuringAsync(async () =>
+        {
+            await Task.WhenAll(machines[1..].Select(machine => machine.BlockHeartbeatsAsync()));
+            await Task.Delay(5 * ChecksTimeout);
+        });
+
+        answers.Where(answer => answer.Failure is not null).Should().BeEmpty();
+        string[] suspects = [.. (await cluster.NodesAsync()).Where(node => node.IsSuspect).Select(node => node.Name)];
+        suspects.Should().HaveCount(2, "max_eject_share lets two of five nodes leave");
+        await cluster.Clients.UnnoticedAsync(["web-1", .. suspects], async () =>
+            (await cluster.TryGalectlAsync("node drain web-1")).Errors.Should().Contain("--force", "only suspects would remain"));
+    }
+
+    private static string[] Names(IEnumerable<NodeMachine> machines) => [.. machines.Select(machine => machine.Name)];
+
+    /// <summary>The first crash lasts until the node's own check has failed. The second ends before that.</summary>
+    private static async Task CrashAsync(ReadmeCluster cluster, NodeMachine crashing, NodeMachine[] others)
+    {
+        foreach (var (fails, outage) in new[] { (1, SlowCheck), (2, TimeSpan.Zero) })
+        {
+            await LoseAsync(cluster, [crashing], others, () => Task.Run(crashing.KillServer));
+            await cluster.Clients.UnnoticedAsync(Names([crashing, .. others]), async () =>
+            {
+                await Task.Delay(outage);
+                (await cluster.StatusAsync(crashing)).State.Should().Be("down");
+                await crashing.StartServerAsync();
+                await cluster.WaitForAsync("routable", crashing);
+            });
+            (await cluster.StatusAsync(crashing)).Fails.Should().Be(fails);
+        }
+    }
+
+    /// <summary>
+    /// Lets nodes die. Requests may fail only until these have left. The living nodes must stay in the ring and finish their downloads.
+    /// </summary>
+    private static async Task LoseAsync(ReadmeCluster cluster, NodeMachine[] dying, NodeMachine[] living, Func<Task> kill)
+    {
+        var before = await Task.WhenAll(living.Select(cluster.StatusAsync));
+
+        var answers = await cluster.Clients.EndingWithAsync(Names(living), async () =>
+        {
+            await kill();
+            await cluster.WaitForAsync("down", dying);
+        });
+
+        answers.Where(answer => answer.Failure is not null).Select(answer => answer.Node).Should().NotIntersectWith(Names(living));
+        (await Task.WhenAll(living.Select(cluster.StatusAsync))).Should().Equal(before);
+    }
+
+    /// <summary>One new machine gets the address of a dead one, and another that of the machine that stops in order.</summary>
+    private static async Task ReplaceAsync(ReadmeCluster cluster, NodeMachine last, NodeMachine[] dead)
+    {
+        foreach (var machine in dead)
+        {
+            await cluster.GalectlAsync($"node remove {machine.Name}");
+        }
+
+        await cluster.BootAsync("web-6", 12);
+        await cluster.GalectlAsync($"node drain {last.Name} --until-empty 2m");
+        await last.StopAgentAsync();
+        await last.VanishAsync();
+        await cluster.BootAsync("web-7", 11);
+    }
+}
