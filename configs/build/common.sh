@@ -22,7 +22,11 @@ find_obstacle() { # COMMAND... : a program that has --check-machine
 	elif ! error=$(ip netns add "$name" 2>&1); then
 		echo "network namespaces cannot be made (${error%%$'\n'*})"
 	else
-		error=$(ip -n "$name" link add one type veth peer name other 2>&1) || echo "veth devices cannot be made (${error%%$'\n'*})"
+		if ! error=$(ip -n "$name" link add one type veth peer name other 2>&1); then
+			echo "veth devices cannot be made (${error%%$'\n'*})"
+		elif ! error=$(ip -n "$name" address add fd98::1/64 dev one 2>&1); then
+			echo "network namespaces have no IPv6 (${error%%$'\n'*})"
+		fi
 		ip netns delete "$name"
 	fi
 }

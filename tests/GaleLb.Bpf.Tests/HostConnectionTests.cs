@@ -17,9 +17,9 @@ public abstract class HostConnectionTests(PacketRig rig)
 
     [RootTheory]
     [InlineData(true, ForwardingMode.L4)]
-    [InlineData(false, ForwardingMode.L4)]
+    [IPv6Data(false, ForwardingMode.L4)]
     [InlineData(true, ForwardingMode.L3)]
-    [InlineData(false, ForwardingMode.L2)]
+    [IPv6Data(false, ForwardingMode.L2)]
     [InlineData(true, ForwardingMode.L4, GaleServiceFlag.Allow)]
     public void Tcp_HostIsConnectedFromThisPort_GetsItsPackets(
         bool ipv4, ForwardingMode forwarding, GaleServiceFlag flags = GaleServiceFlag.None)
@@ -51,7 +51,7 @@ public abstract class HostConnectionTests(PacketRig rig)
 
     [RootTheory]
     [InlineData(true)]
-    [InlineData(false)]
+    [IPv6Data(false)]
     public void Udp_HostIsConnectedFromThisPort_GetsItsAnswers(bool ipv4)
     {
         IPAddress loopback = ipv4 ? IPAddress.Loopback : IPAddress.IPv6Loopback;

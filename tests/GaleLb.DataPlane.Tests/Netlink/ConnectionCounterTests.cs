@@ -10,7 +10,7 @@ public sealed class ConnectionCounterTests
     [Theory]
     [InlineData("127.0.0.1", 0)]
     [InlineData("127.0.0.1", 1)]
-    [InlineData("::1", 0)]
+    [IPv6Data("::1", 0)]
     public async Task Count_ConnectionsToAPort_CountsThoseAlone(string address, int more)
     {
         using TcpListener listener = new(IPAddress.Parse(address), 0);

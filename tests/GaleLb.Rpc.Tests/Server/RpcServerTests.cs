@@ -280,7 +280,7 @@ public sealed class RpcServerTests
         (await Replica.CallAsync(channel, "abc")).Index.Should().Be(3);
     }
 
-    [Fact]
+    [IPv6Fact]
     public async Task StartAsync_TwoEndPoints_ServesOnBoth()
     {
         await using RpcServer server = await new Replica()
