@@ -42,6 +42,7 @@ public sealed class ParallelTestFramework(IMessageSink diagnostics) : ReportingT
                 while (!cancellationTokenSource.IsCancellationRequested && waiting.TryDequeue(out var next))
                 {
                     var summary = await RunTestCollectionAsync(messageBus, next.Item1, next.Item2, cancellationTokenSource);
+                    await Lane.ClearAsync();
                     lock (total)
                     {
                         total.Aggregate(summary);
