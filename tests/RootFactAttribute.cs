@@ -4,7 +4,7 @@ namespace GaleLb;
 /// A test that loads BPF programs or creates network namespaces. It is skipped without root. The test projects link this file.
 /// </summary>
 [AttributeUsage(AttributeTargets.Method)]
-public sealed class RootFactAttribute : FactAttribute
+public sealed partial class RootFactAttribute : FactAttribute
 {
     /// <summary>build.sh sets the variable if root lacks these privileges, as in a container, and for <c>check</c>.</summary>
     private static readonly string? Obstacle =
@@ -18,7 +18,7 @@ public sealed class RootFactAttribute : FactAttribute
 
 /// <summary>A <see cref="RootFactAttribute"/> for theories.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-public sealed class RootTheoryAttribute : TheoryAttribute
+public sealed partial class RootTheoryAttribute : TheoryAttribute
 {
     public RootTheoryAttribute() => Skip = new RootFactAttribute().Skip;
 }

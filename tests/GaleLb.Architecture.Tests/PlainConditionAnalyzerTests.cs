@@ -14,6 +14,7 @@ public sealed class PlainConditionAnalyzerTests
     [InlineData("a ? 1 : b ? 2 : c ? 3 : 4", "GALE001")]
     [InlineData("a && !(b || c) && d", "GALE002")]
     [InlineData("a && F(x => b || c || d || e || f)", "GALE002")]
+    [Trait("Category", "Extended")]
     public async Task Analyze_Expression_ReportsEachViolationOnce(string expression, string expected)
     {
         var compilation = CSharpCompilation.Create("Sample", [CSharpSyntaxTree.ParseText($"class C {{ object M() => {expression}; }}")]);

@@ -20,6 +20,7 @@ public sealed class ShortChainAnalyzerTests
     [InlineData("a?.Skip(1).Distinct().ToArray().Take(2).Max()", "GALE003")]
     [InlineData("a.Append(1).Append(2).Append(3).Append(4).Append(5).ToArray().Length", "GALE003")]
     [InlineData("a.Select(x => a.Skip(x).Distinct().Take(2).Max())", "GALE003")]
+    [Trait("Category", "Extended")]
     public async Task Analyze_Expression_ReportsEachLongChainOnce(string expression, string expected)
     {
         var compilation = CSharpCompilation.Create(

@@ -59,6 +59,7 @@ public sealed class ChecksumCompleteTestsInXdp(PacketRig rig) : ChecksumComplete
 
     [ChecksumCompleteTheory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "Extended")]
     public void Case_PacketSummedByTheCard_KeepsThatSumRight(string name) => Compare(name);
 }
 
@@ -68,5 +69,6 @@ public sealed class ChecksumCompleteTestsInTc(TcPacketRig rig) : ChecksumComplet
 
     [ChecksumCompleteTheory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "Extended")]
     public void Case_PacketSummedByTheCard_KeepsThatSumRight(string name) => Compare(name);
 }

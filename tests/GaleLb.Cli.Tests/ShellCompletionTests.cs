@@ -49,10 +49,12 @@ public sealed class ShellCompletionTests
     public async Task Bash_TabAfterNonsense_OffersNothing() => (await CompleteAsync("bash", Bash, "galectl xyzzy")).Should().BeEmpty();
 
     [ZshFact]
+    [Trait("Category", "Extended")]
     public async Task Zsh_TabAfterPartOfAWord_OffersTheCommandsThatBeginSo() =>
         (await CompleteAsync("zsh", Zsh, "galectl no")).Should().Contain(Beginning);
 
     [ZshFact]
+    [Trait("Category", "Extended")]
     public async Task Zsh_TabAfterACommand_OffersWhatItHas() =>
         (await CompleteAsync("zsh", Zsh, "galectl node ")).Should().Contain(OfANode).And.NotContain("status");
 

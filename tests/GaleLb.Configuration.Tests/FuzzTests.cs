@@ -45,6 +45,7 @@ public sealed class FuzzTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void ConfigurationFile_MutatedConfigurations_GiveOptionsOrErrors()
     {
         string configs = Path.Combine(TestFiles.RepositoryRoot, "configs");

@@ -235,6 +235,7 @@ public sealed class SettingsWriterTests
             .Should().Equal("private_interface.api_port", "data_plane.timeouts.udp");
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Export_OfAnyState_IsAppliedWithoutAChange()
     {
         int compared = 0;

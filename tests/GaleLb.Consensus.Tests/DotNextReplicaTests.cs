@@ -27,6 +27,7 @@ public sealed class DotNextReplicaTests
 
     /// <summary>A candidate that stops while it writes its vote makes DotNext fail for a moment.</summary>
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Stop_WhileTheVoteIsWritten_ReadsOfTheStatusSucceed()
     {
         await using TestCluster cluster = new(1);

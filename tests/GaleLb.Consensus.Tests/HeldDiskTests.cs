@@ -41,6 +41,7 @@ public sealed class HeldDiskTests : IAsyncLifetime
     [InlineData(5, false)]
     [InlineData(3, true)]
     [InlineData(5, true)]
+    [Trait("Category", "Extended")]
     public async Task Leader_DisksOfAllFollowersAreHeld_StaysAndAnswersReadsButCommitsNothing(int count, bool isOwnHeld)
     {
         await StartAsync(count);

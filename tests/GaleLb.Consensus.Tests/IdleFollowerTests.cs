@@ -29,6 +29,7 @@ public sealed class IdleFollowerTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Extended")]
     public async Task Follower_OfALostLeader_CampaignsAfterItsFirstSuccessfulPreVote(bool isWritten)
     {
         await using TestCluster cluster = await StartAsync(withRealTimer: 1);

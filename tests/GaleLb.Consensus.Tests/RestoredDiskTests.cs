@@ -27,6 +27,7 @@ public sealed class RestoredDiskTests : IAsyncLifetime
     [InlineData(true, 5, false)]
     [InlineData(false, 5, true)]
     [InlineData(true, 5, true)]
+    [Trait("Category", "Extended")]
     public async Task Replica_WithAnotherHistory_KeepsItUntilItIsSetAside(bool hasEqualTerms, int writes, bool restarts)
     {
         await ForkAsync(3, hasEqualTerms);

@@ -86,6 +86,7 @@ public sealed class ReplicaStoreTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds), 12)]
+    [Trait("Category", "Extended")]
     public void Open_CrashBetweenAnyTwoOperations_KeepsWhatWasAcknowledged(ulong seed)
     {
         int operations = CountOperations(seed);

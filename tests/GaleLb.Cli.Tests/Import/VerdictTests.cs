@@ -54,6 +54,7 @@ public sealed class VerdictTests
     [InlineData("servers", "more than 100000 servers together")]
     [InlineData("group", "has more than 2000 addresses and ports")]
     [InlineData("includes", "f:2001: include missing/2001: expected at most 2000 includes")]
+    [Trait("Category", "Extended")]
     public async Task Import_BeyondALimit_IsRefusedInOneLine(string what, string message)
     {
         string content = what switch
@@ -89,6 +90,7 @@ public sealed class VerdictTests
     [InlineData(ImportCommandTests.Ipvsadm)]
     [InlineData(
         "stream {\n upstream a { server 10.0.0.1:1 weight=2 ; }\n server { listen [::]:1 udp ; proxy_pass a ; limit_conn a 1 ; } }")]
+    [Trait("Category", "Extended")]
     public async Task Import_DamagedFile_HasAResultOrAMessage(string file)
     {
         Random random = new(1);

@@ -83,6 +83,7 @@ public sealed class TomlLimitTests
     /// <summary>If any part of the parser needed quadratic time, each case would take minutes.</summary>
     [Theory]
     [MemberData(nameof(LargeCases))]
+    [Trait("Category", "Extended")]
     public void Read_LargeDocument_IsReadToItsEnd(string what)
     {
         TomlTable table = Read(Large[what]() + "\nlast = 1");

@@ -110,6 +110,7 @@ public sealed class MessageCodecTests
     /// <summary>Bytes that can be decoded are encoded to the same bytes again, so that each message has only one encoding.</summary>
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "Extended")]
     public void Decode_AnyByteChanged_RefusedOrCanonical(string name)
     {
         byte[] bytes = MessageCodec.Encode(Find(name));
@@ -135,6 +136,7 @@ public sealed class MessageCodecTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Decode_RandomBytes_NothingButInvalidData()
     {
         GaleLb.TestKit.SeededRandomness random = new(42);

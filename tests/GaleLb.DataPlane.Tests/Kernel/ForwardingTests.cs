@@ -10,6 +10,7 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.DataPlane.Tests.Kernel;
 
 /// <summary>Tests real connections through the real programs.</summary>
+[Trait("Category", "Short")]
 public sealed class ForwardingTests
 {
     /// <summary>Merged segments may have up to 65,535 bytes in total. The encapsulated packet must stay within the same limit.</summary>

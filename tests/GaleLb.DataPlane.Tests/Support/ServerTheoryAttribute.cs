@@ -1,8 +1,11 @@
+using Xunit.Sdk;
+
 namespace GaleLb.DataPlane.Tests.Support;
 
 /// <summary>A <see cref="RootTheoryAttribute"/> that runs a server of the distribution. It is skipped if that is not unpacked.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-public sealed class ServerTheoryAttribute : TheoryAttribute
+[TraitDiscoverer(ExtendedCategory.TypeName, ExtendedCategory.AssemblyName)]
+public sealed class ServerTheoryAttribute : TheoryAttribute, ITraitAttribute
 {
     /// <param name="program">The name of the program, which is also that of the package.</param>
     public ServerTheoryAttribute(string program)

@@ -1,17 +1,20 @@
 using GaleLb.DataPlane.Kernel;
+using Xunit.Sdk;
 
 namespace GaleLb.DataPlane.Tests.Support;
 
 /// <summary>A <see cref="TcLinkFactAttribute"/> for theories.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-public sealed class TcLinkTheoryAttribute : TheoryAttribute
+[TraitDiscoverer(ExtendedCategory.TypeName, ExtendedCategory.AssemblyName)]
+public sealed class TcLinkTheoryAttribute : TheoryAttribute, ITraitAttribute
 {
     public TcLinkTheoryAttribute() => Skip = new TcLinkFactAttribute().Skip;
 }
 
 /// <summary>A <see cref="RootFactAttribute"/> for tests that need the TC program of a node. They are skipped on older kernels.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-public sealed class TcLinkFactAttribute : FactAttribute
+[TraitDiscoverer(ExtendedCategory.TypeName, ExtendedCategory.AssemblyName)]
+public sealed class TcLinkFactAttribute : FactAttribute, ITraitAttribute
 {
     public TcLinkFactAttribute()
     {

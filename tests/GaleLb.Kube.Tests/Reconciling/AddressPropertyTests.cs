@@ -35,6 +35,7 @@ public sealed class AddressPropertyTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Extended")]
     public async Task Write_AnyHistory_ChangesAnAddressOnlyOnRequestAndEndsNoService(int seed)
     {
         Random random = new(seed);

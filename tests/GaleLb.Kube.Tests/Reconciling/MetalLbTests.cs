@@ -208,6 +208,7 @@ public sealed class MetalLbTests : IDisposable
     [InlineData("s", Shared)]
     [InlineData("/s", "share-address=k")]
     [InlineData("/s", $"{Shared};{At}7")]
+    [Trait("Category", "Extended")]
     public void Admit_TwiceTheWaitingServicesWithOneKey_AllocatesAboutTwice(string suffix, string annotations)
     {
         long half = Measure(0);

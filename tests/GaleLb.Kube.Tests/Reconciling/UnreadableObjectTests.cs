@@ -113,6 +113,7 @@ public sealed class UnreadableObjectTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Round_AnyFieldOfAnyObjectHasAnOddValue_ServesAnotherService()
     {
         Cluster.Add("odd", spec => (spec.ExternalTrafficPolicy, spec.LoadBalancerSourceRanges) = ("Local", ["::/0"]), "forwarding=l4");

@@ -58,6 +58,7 @@ public sealed class ComparisonTests : IAsyncLifetime
     [InlineData("vlan")]
     [InlineData("gateway")]
     [InlineData("route")]
+    [Trait("Category", "Extended")]
     public async Task Address_WhenAllFailAndRecoverAlike_NeverMoves(string fault)
     {
         await RunAsync(12);

@@ -293,6 +293,7 @@ public sealed class ProbeFindingTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Round_TenThousandNodesFail_ProbesAllInBoundedRounds()
     {
         await using WatchedPaths paths = new(nodes: 10_000) { Answers = _ => Silent };

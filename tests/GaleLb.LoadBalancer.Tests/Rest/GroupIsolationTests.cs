@@ -20,6 +20,7 @@ public sealed class GroupIsolationTests
     [InlineData(8, 1)]
     [InlineData(8, 2)]
     [InlineData(8, 3)]
+    [Trait("Category", "Extended")]
     public async Task RequestsOfAGroup_InAnyOrderWithTheLeadersCommands_LeaveOtherOwnersAlone(uint version, int seed)
     {
         await using TenantCluster cluster = await StartAsync(version);

@@ -21,6 +21,7 @@ public sealed class LargeRequestTests : IAsyncLifetime
     public async Task DisposeAsync() => await _api.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Put_ChangeOfMegabytes_IsTakenOnceAllReplicasAcceptItsEntry()
     {
         (await _api.SendAsync("PUT", "groups/prod", Group(25))).Being(413)["detail"].Should().Contain($"{EntrySize.FormerBytesMax}");

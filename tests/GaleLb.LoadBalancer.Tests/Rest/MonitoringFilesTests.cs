@@ -23,6 +23,7 @@ public sealed partial class MonitoringFilesTests
     }
 
     [ToolFact("promtool")]
+    [Trait("Category", "Extended")]
     public async Task Alerts_FireForTheirCausesAlone()
     {
         (int exitCode, string output) = await ToolFactAttribute.RunAsync(

@@ -32,6 +32,7 @@ public sealed class OpenApiTests
     }
 
     [ToolFact("validate-api")]
+    [Trait("Category", "Extended")]
     public async Task Document_CheckedByAPublicValidator_IsValid()
     {
         string path = Path.GetTempFileName();

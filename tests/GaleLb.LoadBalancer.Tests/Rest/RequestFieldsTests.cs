@@ -110,6 +110,7 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
     /// For any body, the error message must use the terms of the API. Type names of .NET and stack traces do not help a caller.
     /// </summary>
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Any_RequestWithWrongTypes_IsAnsweredInTheTermsOfTheApi()
     {
         int refused = 0;

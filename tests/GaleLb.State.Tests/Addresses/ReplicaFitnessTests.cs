@@ -60,6 +60,7 @@ public sealed class ReplicaFitnessTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "Extended")]
     public void Address_HolderHasAFault_MovesOnceIfTheOtherServesItBetter(string name)
     {
         (_fitness[One], _fitness[Two], bool moves) = Cases[name];

@@ -121,6 +121,7 @@ public sealed class NodeHealthEvaluatorExpiryTests
 
     /// <summary>The machines are recreated every night and get new names but keep their addresses.</summary>
     [Fact]
+    [Trait("Category", "Extended")]
     public void Decide_MoreNodesThanPlacesHaveLostTheirs_TheyMakeRoomAndTheSnapshotCanBeRead()
     {
         const int machines = 3_000, nights = 6;

@@ -25,6 +25,7 @@ public sealed class RandomHistoryTests
     [InlineData(5, ClusterState.StateVersionMax)]
     [InlineData(6, ClusterState.StateVersionMax)]
     [InlineData(7, 6)]
+    [Trait("Category", "Extended")]
     public void Apply_AnyHistory_KeepsTheInvariants(int seed, uint version)
     {
         Random random = new(seed);
@@ -59,6 +60,7 @@ public sealed class RandomHistoryTests
     [InlineData(21)]
     [InlineData(22)]
     [InlineData(23)]
+    [Trait("Category", "Extended")]
     public void Apply_HistoryWithEditsAndRestores_KeepsTheInvariants(int seed)
     {
         Random random = new(seed);

@@ -76,6 +76,7 @@ public sealed class SizeRulesTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Owner_LargerInARelease_OpensRestoresChangesAndShrinks()
     {
         _state = Cluster.BootstrappedAt(Released).State;

@@ -105,6 +105,7 @@ public sealed class RemovedNodeTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Edit_NoIndexIsFree_GivesUpTheOldestPlaces()
     {
         const int batch = 4096;

@@ -75,6 +75,7 @@ public sealed class ServiceIdTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Add_AgainAndAgain_UsesAllFreeIdsBeforeOneReturns()
     {
         Cluster cluster = Cluster.BootstrappedAt(ClusterState.StateVersionMax, null, Web);

@@ -10,6 +10,7 @@ public sealed class SimulationTests
     public static TheoryData<string> Bugs => [.. SimulationOptions.Bugs.Select(bug => $"{bug}")];
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Run_TheFirstSeeds_NoAddressHasTwoHolders()
     {
         (int code, string output, _) = Sim("--seeds 40");
@@ -21,6 +22,7 @@ public sealed class SimulationTests
     /// <summary>Any change of the leases changes the runs, so the bug need not show with a certain one of these seeds.</summary>
     [Theory]
     [MemberData(nameof(Bugs))]
+    [Trait("Category", "Extended")]
     public void Run_PlantedBug_IsFoundInTheFirstSeeds(string name)
     {
         LeaseBug bug = Enum.Parse<LeaseBug>(name);

@@ -99,6 +99,7 @@ public sealed partial class DashboardFilesTests
     /// Checks the scripts with TypeScript against the OpenAPI document of this build, so that they read only existing fields.
     /// </summary>
     [ToolFact("tsc")]
+    [Trait("Category", "Extended")]
     public async Task Scripts_AgreeWithTheOpenApiDocument()
     {
         string tools = Path.Combine(Architecture.Tests.Repository.Root, ".build/openapi");
