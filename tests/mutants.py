@@ -81,7 +81,7 @@ def build(mutants: list[Mutant]) -> list[str]:
     solution = TREE / "Mutants.slnf"
     solution.write_text(json.dumps({"solution": {"path": "GaleLb.sln", "projects": [str(path.relative_to(TREE)) for path in projects]}}))
     with open(RESULTS / "build.log", "wb") as log:
-        options = ["-c", "Release", "-v", "quiet", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false"]
+        options = ["-c", "Release", "-v", "quiet", "-p:TreatWarningsAsErrors=false"]
         if subprocess.run(["dotnet", "build", solution, *options], stdout=log, stderr=log, check=False).returncode:
             fail(f"the build has failed; see {(RESULTS / 'build.log').relative_to(ROOT)}")
     return [path.stem for path in projects]

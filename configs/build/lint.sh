@@ -17,7 +17,7 @@ check_analyzers() {
 	build_bpf
 	now=$(solution_digest)
 	if (is_fresh analyzers "$now" && is_fresh tests "$now") ||
-		step "all projects, with analyzers" analyzers dotnet build GaleLb.sln -c Release -v quiet; then
+		step "all projects, with analyzers" analyzers dotnet build GaleLb.sln -c Release -v quiet -p:RunAnalyzers=true; then
 		mark_fresh analyzers "$now"
 		mark_fresh tests "$now"
 		passed=$((passed + 1))
