@@ -6,7 +6,7 @@
 A replica is the name of its namespace, or the port of its API on this loopback interface.
 Prints the URL on which it listens: another port if this one is in use. A connection goes to the replica that took the one
 before. If that replica does not answer, the next one gets it. Replicas see a caller on loopback, so whoever reaches the URL
-may change everything. SIGTERM ends it.
+may read everything, and without a cluster key also change it. SIGTERM ends it.
 """
 
 import asyncio

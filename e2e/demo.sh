@@ -16,12 +16,15 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
 replicas=3 nodes=3
-pause=0.02 # seconds between two looks at the cluster
+pause=0.2 # seconds between two looks at the cluster
+api_seconds=2
 declare -A pids # by "lb-1", "node-1", "http-1"
 bold='' dim='' green='' red='' plain=''
 [[ ! -t 1 ]] || bold=$'\e[1m' dim=$'\e[2m' green=$'\e[32m' red=$'\e[31m' plain=$'\e[0m'
 
 title() { printf '\n%s%s%s\n' "$bold" "$*" "$plain"; }
+chapters=0
+chapter() { title "$((++chapters)). $*"; }
 say() { printf '  %s\n' "$*"; }
 observed() { printf '  %s✓%s %s\n' "$green" "$plain" "$*"; }
 fail() {
@@ -52,7 +55,9 @@ kill_hard() {
 	done
 }
 
-# Each part defines api REPLICA PATH.
+# Each demo defines url, on_replica, start_replica, start_node_service, serves and start_agent.
+api() { on_replica "$1" curl -fsS --max-time "$api_seconds" "$(url "$1" "$2")" 2>/dev/null; } # REPLICA PATH
+galectl() { on_replica "$1" "$root/bin/galectl" --api "$(url "$1")" "${@:2}"; }               # REPLICA ARGUMENT...
 status_of() { api "$1" /api/v1/status | jq -r "$2"; } # REPLICA JQ
 
 # within MILLISECONDS COMMAND... : waits until the command succeeds
@@ -64,6 +69,7 @@ within() {
 		sleep "$pause"
 	done
 }
+promptly() { pause=0.02 within "$@"; } # for a time that the demo reports
 
 all_ready() {
 	local n
@@ -96,10 +102,37 @@ same_table() { # REPLICA... : equal digests at equal index
 	digest=${seen#* }
 }
 
-await_cluster() { # ADDRESSES : of the replicas, for the message
+security() { printf '[security]\n%s = %s\n' "$1" "$(jq -n --arg path "$work/$2" '$path')"; } # KEY FILE : a table of a configuration
+
+create_key() {
+	export GALE_RUNTIME_DIRECTORY=$work/run # for the tokens that galectl uses on a replica
+	bin/galectl key create "$work/cluster.key" >"$work/galectl.log" 2>&1 || fail "no cluster key was created: $(<"$work/galectl.log")"
+}
+create_token() { # ROLE
+	within 60000 try_token "$1" || fail "no token was created: $(<"$work/galectl.log")"
+}
+# Each attempt has another name, because a request that has failed during an election may still take effect.
+tokens=0
+try_token() { # ROLE
+	tokens=$((tokens + 1))
+	(umask 077 && galectl "$leader" tokens create "demo-$tokens" "$1" >"$work/$1.token" 2>"$work/galectl.log")
+}
+
+start_node() { # N : the service first, because a failed check would count towards the blacklist
+	start_node_service "$1"
+	within 60000 serves "$1" || fail "the service of node-$1 does not answer: $(tail -n 1 "$work/node-$1/http.log")"
+	start_agent "$1"
+}
+
+# complete_cluster ADDRESSES : waits for the replicas at these addresses, and starts the nodes with a token from them
+complete_cluster() {
+	local n
 	within 60000 all_ready 1 2 3 || fail "not every replica became ready within 60 s"
 	within 60000 find_leader 1 2 3 || fail "no replica leads after 60 s"
 	observed "replicas $1 are ready; lb-$leader leads (term $(status_of "$leader" .raft.term))"
+	create_token node
+	say "the replicas share a cluster key, and have issued a token for the nodes"
+	for ((n = 1; n <= nodes; n++)); do start_node "$n"; done
 	within 60000 routable_is "$nodes" 1 2 3 || fail "not every node became routable within 60 s"
 	observed "all $nodes nodes passed their checks and are routable on every replica"
 }
@@ -115,7 +148,8 @@ start_dashboard() { # REPLICA... : as api_relay.py takes them
 dashboard_answers() {
 	! has_ended relay || fail "the dashboard does not answer: $(tail -n 1 "$work/relay.log")"
 	dashboard=$(<"$work/dashboard")
-	[[ -n $dashboard && $(curl -fsS --max-time 2 "$dashboard" 2>/dev/null) == *'<title>GaleLB'* ]]
+	[[ -n $dashboard && $(curl -fsS --max-time 2 "$dashboard" 2>/dev/null) == *'<title>GaleLB'* ]] &&
+		curl -fs --max-time 2 "${dashboard}api/v1/status" >/dev/null
 }
 
 choose_leader() { # sets old and others
@@ -127,7 +161,7 @@ choose_leader() { # sets old and others
 replace_leader() { # MILLISECONDS : kills old, and sets killed
 	killed=$(now_ms)
 	kill_hard "lb-$old"
-	within "$1" find_leader "${others[@]}" || fail "no new leader within $(($1 / 1000)) s"
+	promptly "$1" find_leader "${others[@]}" || fail "no new leader within $(($1 / 1000)) s"
 	say "lb-$leader leads now, $(($(now_ms) - killed)) ms after the kill (term $(status_of "$leader" .raft.term))"
 }
 
@@ -136,14 +170,18 @@ quoted() { # WORD... : as a command that can be pasted
 	printf -v words '%q ' "$@"
 	echo "${words% }"
 }
-hint() { printf '  %-20s %s\n' "$1" "$2"; } # PURPOSE COMMAND
+hint() { printf '  %-22s %s\n' "$1" "$2"; } # PURPOSE COMMAND
 wait_for_ctrl_c() {
 	hint "the status" "$(quoted "$root/bin/galectl" --api "${dashboard%/}" status)"
 	hint "by REST" "curl -s ${dashboard}api/v1/nodes | jq"
 	hint "logs" "tail -f $(quoted "$work")/*/log"
 	hint "the dashboard" "$bold$dashboard$plain  (from another machine: ssh -L 5555:${dashboard:7:-1} THIS_MACHINE)"
+	hint "its token for changes" "${SUDO_USER:+sudo }cat $(quoted "$work/operator.token")"
 	while :; do sleep 1; done
 }
+
+# shellcheck source=e2e/demo/chapters.sh
+source e2e/demo/chapters.sh
 
 trap 'exit 130' INT TERM # until all was observed
 case $* in

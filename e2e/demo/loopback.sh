@@ -5,8 +5,8 @@
 # Node N is at 127.0.0.1N. No step has a limit of less than a minute, so that a busy machine passes too.
 
 readonly fails_max=3
-# shellcheck disable=SC2034 # for within; this demo promises no times, and spares the processor
-pause=0.2
+# shellcheck disable=SC2034 # for demo.sh; this demo promises no times
+api_seconds=10
 
 for tool in curl jq python3; do
 	command -v "$tool" >/dev/null || { echo "demo: $tool is missing; install it" >&2 && exit 1; }
@@ -45,26 +45,7 @@ service_port=${ports[0]}
 peer_ports=('' "${ports[@]:1:3}") node_ports=('' "${ports[@]:4:3}") api_ports=('' "${ports[@]:7:3}") # by replica
 
 url() { echo "http://127.0.0.1:${api_ports[$1]}${2:-}"; } # REPLICA [PATH]
-api() { curl -fsS --max-time 10 "$(url "$1" "$2")" 2>/dev/null; }
-state_is() { # NODE STATE REPLICA...
-	local n
-	for n in "${@:3}"; do [[ $(api "$n" "/api/v1/nodes/node-$1" | jq -r .state) == "$2" ]] || return 1; done
-}
-
-show() { # COMMAND OUTPUT
-	printf '  %s$ %s%s\n' "$dim" "$1" "$plain"
-	printf '    %s\n' "${2//$'\n'/$'\n    '}"
-}
-ask() { output=$("$@" 2>&1); } # COMMAND...
-ask_rest() { api "$1" "$2" | jq -ce "$3"; }
-show_rest() { # REPLICA PATH JQ
-	within 60000 ask ask_rest "$@" || fail "lb-$1 does not answer $2"
-	show "curl -s $(url "$1" "$2") | jq -c '$3'" "$output"
-}
-show_galectl() { # REPLICA ARGUMENT...
-	within 60000 ask bin/galectl --api "$(url "$1")" "${@:2}" || fail "galectl $2 failed: $output"
-	show "$(quoted bin/galectl --api "$(url "$1")" "${@:2}")" "$output"
-}
+on_replica() { "${@:2}"; }                                # REPLICA COMMAND...
 
 address_list() { printf 'addresses = [\n' && printf '    { ip = "127.0.0.1", port = %s },\n' "$@" && printf ']\n'; } # PORT...
 
@@ -85,11 +66,14 @@ black_list_after_fails = $fails_max
 black_list_expiry = "1h"
 
 [load_balancer_quorum]
+enforce_single_configuration = true
 data_directory = $(jq -n --arg path "$work/lb-$1/data" '$path')
 $(address_list "${peer_ports[@]:1}")
 
 [data_plane]
 xdp_mode = "off"
+
+$(security cluster_key cluster.key)
 
 [[services]]
 name = "web"
@@ -111,21 +95,20 @@ service_port = $service_port
 [health_check]
 interval = "250ms"
 timeout = "10s"
+
+$(security node_token_file node.token)
 CONFIG
 }
 
 start_replica() { start "lb-$1" "$work/lb-$1/log" bin/gale-lb --config "$work/lb-$1/lb.toml"; }
 start_node_service() { start "http-$1" "$work/node-$1/http.log" python3 e2e/http_node.py "node-$1" "127.0.0.1$1" "$service_port"; }
 serves() { curl -fs --max-time 10 "http://127.0.0.1$1:$service_port/" >/dev/null; } # NODE
-start_node() { # N : the service first, because a failed check would count towards the blacklist
-	start_node_service "$1"
-	within 60000 serves "$1" || fail "the service of node-$1 does not answer: $(tail -n 1 "$work/node-$1/http.log")"
-	start "node-$1" "$work/node-$1/log" bin/gale-node --config "$work/node-$1/node.toml"
-}
+start_agent() { start "node-$1" "$work/node-$1/log" bin/gale-node --config "$work/node-$1/node.toml"; }
 
 bring_up() {
 	local n
-	title "1. Three replicas and three nodes on loopback. This demo forwards no packets."
+	chapter "Three replicas and three nodes on loopback. This demo forwards no packets."
+	create_key
 	for ((n = 1; n <= replicas; n++)); do
 		mkdir "$work/lb-$n"
 		replica_config "$n" >"$work/lb-$n/lb.toml"
@@ -134,24 +117,14 @@ bring_up() {
 	for ((n = 1; n <= nodes; n++)); do
 		mkdir "$work/node-$n"
 		node_config "$n" >"$work/node-$n/node.toml"
-		start_node "$n"
 	done
-	await_cluster "127.0.0.1:${peer_ports[1]}, :${peer_ports[2]} and :${peer_ports[3]}"
+	complete_cluster "127.0.0.1:${peer_ports[1]}, :${peer_ports[2]} and :${peer_ports[3]}"
 	start_dashboard "${api_ports[@]:1}"
-}
-
-show_status() {
-	title "2. Each node sends heartbeats to one replica, and every replica knows all nodes"
-	show_rest 1 /api/v1/status '(.raft | {role, term, leader_address, members_reachable}), (.nodes | {total, routable})'
-	show_rest 2 /api/v1/nodes '.nodes[] | {id, state, replica, last_heartbeat_ms_ago}'
-	show_galectl 3 cluster
-	within 60000 same_table 1 2 3 || fail "the replicas do not show the same table"
-	observed "all three replicas have computed the same table, digest ${digest:0:16}…"
 }
 
 lose_node() {
 	local lost
-	title "3. kill -9: node-2, whose heartbeats stop"
+	chapter "kill -9: node-2, whose heartbeats stop"
 	kill_hard node-2 http-2
 	lost=$(now_ms)
 	within 60000 state_is 2 down 1 2 3 || fail "node-2 is not down on every replica"
@@ -160,28 +133,6 @@ lose_node() {
 	start_node 2
 	within 60000 routable_is "$nodes" 1 2 3 || fail "node-2 is not routable again"
 	observed "node-2 was started again, passed its checks, and is routable"
-}
-
-is_decided() { # sets verdict, the state of node-1
-	for verdict in routable blacklisted; do ! state_is 1 "$verdict" 1 2 3 || return 0; done
-	return 1
-}
-
-blacklist_node() {
-	local n
-	title "4. The service of node-1 fails $fails_max times"
-	for ((n = 1; n <= fails_max; n++)); do
-		kill_hard http-1
-		within 60000 routable_is $((nodes - 1)) 1 2 3 || fail "node-1 is still routable without its service"
-		start_node_service 1
-		within 60000 is_decided || fail "node-1 is neither routable nor blacklisted"
-		[[ $verdict == routable ]] || break
-		say "failure $n: node-1 was down, and is routable again"
-	done
-	[[ $verdict == blacklisted ]] || fail "node-1 is not blacklisted"
-	within 60000 serves 1 || fail "the service of node-1 does not answer"
-	observed "failure $n: node-1 is blacklisted on every replica, although its service works again"
-	show_galectl 2 blacklist
 }
 
 # Whether the other two nodes have sent a heartbeat since the leader was killed.
@@ -194,16 +145,19 @@ heard_since_kill() {
 
 lose_leader() {
 	choose_leader
-	title "5. kill -9: lb-$old, which leads"
+	chapter "kill -9: lb-$old, which leads"
 	replace_leader 60000
 	within 60000 heard_since_kill || fail "the new leader does not hear both routable nodes"
 	within 60000 state_is 1 blacklisted "${others[@]}" || fail "node-1 is not blacklisted under the new leader"
 	observed "the new leader hears node-2 and node-3, and node-1 is still blacklisted"
 	within 60000 dashboard_answers || fail "the dashboard does not answer"
 	show_galectl "$leader" unban node-1
+}
+
+return_leader() {
 	start_replica "$old"
 	within 60000 routable_is "$nodes" 1 2 3 && within 60000 same_table 1 2 3 || fail "lb-$old has not caught up"
-	observed "lb-$old was started again and has caught up: $nodes nodes are routable on every replica"
+	observed "lb-$old was started with the right file and has caught up: $nodes nodes are routable on every replica"
 }
 
 bring_up
@@ -211,15 +165,18 @@ show_status
 lose_node
 blacklist_node
 lose_leader
+refuse_configuration
+return_leader
 title "No packet was forwarded: the replicas ran without their packet programs."
 say "The full demo balances requests and moves an address. It needs root with the right to load BPF programs and to create network"
 say "namespaces. Run \`sudo ./build.sh demo\` on a Linux machine, in a virtual machine, or in a container with --privileged."
 if [[ $* == *--once* ]]; then
 	title "All of it was observed. Everything is taken down again."
 else
+	create_token operator
 	trap 'exit 0' INT TERM
 	title "Left running. Ctrl-C ends it and removes its files."
 	hint "kill node-1" "${SUDO_USER:+sudo }kill -9 ${pids[node-1]}"
-	hint "start it again" "$(quoted "$root/bin/gale-node" --config "$work/node-1/node.toml")"
+	hint "start it again" "${SUDO_USER:+sudo }$(quoted "$root/bin/gale-node" --config "$work/node-1/node.toml")"
 	wait_for_ctrl_c
 fi

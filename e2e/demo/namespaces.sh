@@ -1,15 +1,16 @@
 # shellcheck shell=bash disable=SC2154 # the variables of demo.sh
 # Part of demo.sh: the full demo.
 #
-# Three replicas, three nodes and a client come up; requests are balanced; a node and then the leading replica are killed
-# while requests go on, and then the machine that holds a service address is cut off.
+# Three replicas, three nodes and a client come up, and requests are balanced. A node is blacklisted. Nodes and the leading replica are
+# killed while requests go on. A replica with another file is refused. Finally, the machine that holds a service address is cut off.
 
 prefix=${GALE_DEMO_PREFIX:-galedemo-}
 directory=$(realpath -m "${GALE_DEMO_DIRECTORY:-.build}")
 work=$directory/demo
 topology=("$root/e2e/topology.sh" -p "$prefix" -l "$replicas" -n "$nodes")
-moving=10.98.1.50 # the service address that step 6 lets move
-export GALE_CHECKS_TIMEOUT=1s
+moving=10.98.1.50 # the service address that the last chapter lets move
+readonly fails_max=5
+export GALE_CHECKS_TIMEOUT=1s GALE_BLACK_LIST_AFTER_FAILS=$fails_max GALE_ENFORCE_SINGLE_CONFIGURATION=true
 
 in_ns() { nsenter --net="/run/netns/$prefix$1" "${@:2}"; }
 start_in() { start "$1" "$3" nsenter --net="/run/netns/$prefix$2" "${@:4}"; } # KEY NAMESPACE LOG COMMAND...
@@ -17,8 +18,8 @@ start_in() { start "$1" "$3" nsenter --net="/run/netns/$prefix$2" "${@:4}"; } # 
 start_node_service() { # N
 	start_in "http-$1" "node-$1" "$work/node-$1/http.log" "$root/e2e/http_node.py" "node-$1" "10.98.2.$((10 + $1))" 8080
 }
-start_node() { # N : its service and its gale-node
-	start_node_service "$1"
+serves() { in_ns "node-$1" curl -fs --max-time 2 "http://10.98.2.$((10 + $1)):8080/" >/dev/null; } # N
+start_agent() { # N
 	start_in "node-$1" "node-$1" "$work/node-$1/log" "$root/bin/gale-node" --config "$work/node-$1/node.toml"
 }
 start_replica() { # N
@@ -42,7 +43,8 @@ stop() {
 }
 trap stop EXIT
 
-api() { in_ns "lb-$1" curl -fsS --max-time 2 "http://10.98.2.$1:5555$2" 2>/dev/null; } # REPLICA PATH
+url() { echo "http://127.0.0.1:5555${2:-}"; } # REPLICA [PATH]
+on_replica() { in_ns "lb-$1" "${@:2}"; }      # REPLICA COMMAND...
 
 addresses() { local n; for n; do echo "10.98.1.$n"; done; }
 requests() { in_ns client "$root/e2e/http_client.py" "$@"; }
@@ -72,14 +74,16 @@ configure() {
 		in_ns "lb-$1" sysctl -qw net.ipv4.conf.all.arp_announce=2
 	fi
 	"${topology[@]}" lb-config "$1" "$work" | sed "${edits[@]}" >"$work/lb-$1/lb.toml"
+	security cluster_key cluster.key >>"$work/lb-$1/lb.toml"
 	printf '[[services]]\nname = "%s"\nport = 8080\naddresses = [%s]\n' web '' shop "\"$moving\"" >>"$work/lb-$1/lb.toml"
 }
 
 bring_up() { # FAILOVER
 	local n
-	title "1. Three replicas, three nodes and a client, each in a network namespace"
+	chapter "Three replicas, three nodes and a client, each in a network namespace"
 	rm -rf "$work"
 	mkdir -p "$work"
+	create_key
 	"${topology[@]}" up
 	for ((n = 1; n <= replicas; n++)); do
 		mkdir -p "$work/lb-$n"
@@ -89,15 +93,15 @@ bring_up() { # FAILOVER
 	for ((n = 1; n <= nodes; n++)); do
 		mkdir -p "$work/node-$n"
 		"${topology[@]}" node-config "$n" >"$work/node-$n/node.toml"
-		start_node "$n"
+		security node_token_file node.token >>"$work/node-$n/node.toml"
 	done
-	await_cluster "10.98.1.1, .2 and .3"
+	complete_cluster "10.98.1.1, .2 and .3"
 	start_dashboard "$prefix"lb-{1..3}
 }
 
 balance() {
 	local n node each=300 got
-	title "2. The client asks each replica's public address $each times, a new connection each"
+	chapter "The client asks each replica's public address $each times, a new connection each"
 	# shellcheck disable=SC2046 # one word an address
 	requests --count $((each * replicas)) --rate 600 $(addresses 1 2 3) >"$work/balance"
 	table "$work/balance"
@@ -112,15 +116,9 @@ balance() {
 	observed "$((each * replicas)) of $((each * replicas)) answered, every node near a third through every replica"
 }
 
-show_status() {
-	title "3. The cluster as galectl shows it"
-	local command
-	for command in status nodes; do
-		printf '  %s$ galectl --api http://10.98.2.1:5555 %s%s\n' "$dim" "$command" "$plain"
-		in_ns lb-1 "$root/bin/galectl" --api http://10.98.2.1:5555 "$command" | sed 's/^/    /' || fail "galectl $command failed"
-	done
-	within 10000 same_table 1 2 3 || fail "the replicas do not show the same table"
-	observed "all three replicas forward by the same table, digest ${digest:0:16}…"
+unban_node() {
+	show_galectl 1 unban node-1
+	within 60000 routable_is "$nodes" 1 2 3 || fail "node-1 is not routable again"
 }
 
 stop_service() { kill_hard http-1; }
@@ -136,7 +134,7 @@ lose_node() { # NODE COMMAND WHAT : while requests go on; none that is begun aft
 	sleep 1
 	"$2"
 	lost=$(now_ms)
-	within 10000 routable_is $((nodes - 1)) 1 2 3 || fail "$node is still in a ring 10 s after it was lost"
+	promptly 10000 routable_is $((nodes - 1)) 1 2 3 || fail "$node is still in a ring 10 s after it was lost"
 	out=$(now_ms)
 	wait "$client" || fail "the client has ended with status $?"
 	[[ $(count "$log" 0 $((lost - 500)) failed) == 0 ]] || fail "requests failed before anything was lost"
@@ -147,7 +145,7 @@ lose_node() { # NODE COMMAND WHAT : while requests go on; none that is begun aft
 }
 
 lose_nodes() {
-	title "4. Nodes are lost in three ways, while requests go on"
+	chapter "Nodes are lost in three ways, while requests go on"
 	lose_node node-1 stop_service "only the service of node-1 is killed"
 	start_node_service 1
 	within 60000 routable_is "$nodes" 1 2 3 || fail "node-1 is not routable again"
@@ -160,7 +158,7 @@ lose_nodes() {
 kill_leader() {
 	local n client log=$work/leader-loss
 	choose_leader
-	title "5. kill -9: lb-$old, which leads, while requests go on"
+	chapter "kill -9: lb-$old, which leads, while requests go on"
 	# shellcheck disable=SC2046 # one word an address
 	requests --seconds 5 --rate 200 $(addresses 1 2 3) >"$log" &
 	client=$!
@@ -188,11 +186,15 @@ find_holder() { # REPLICA... : sets holder, once it is one of them
 	[[ " $* " == *" $holder "* ]]
 }
 has_lines() { [[ -s $2 ]] && (($(wc -l <"$2") >= $1)); } # COUNT FILE
+has_copies() { # COUNT REPLICA... : of connections to the service address
+	local n wanted="[.connections[] | select(.service == \"$moving:8080\")] | length >= $1"
+	for n in "${@:2}"; do api "$n" '/api/v1/connections?limit=100000' | jq -e "$wanted" >/dev/null || return 1; done
+}
 set_machine() { for side in pub priv; do ip -n "${prefix}switch-$side" link set "lb-$1" "$2"; done; }
 
 begin_failover() {
 	local n
-	title "6. Failover: the machine that holds a service address is cut off, under load"
+	chapter "Failover: the machine that holds a service address is cut off, under load"
 	for n in "${!pids[@]}"; do [[ $n != lb-* ]] || kill "${pids[$n]}"; done
 	for ((n = 1; n <= replicas; n++)); do
 		[[ -z ${pids[lb-$n]:-} ]] || within 30000 has_ended "lb-$n" || fail "lb-$n did not stop"
@@ -205,22 +207,23 @@ begin_failover() {
 }
 
 lose_machine() {
-	local lost cut open others=() n log=$work/machine-loss clients=()
+	local lost cut open open_ms=10000 others=() n log=$work/machine-loss clients=()
 	begin_failover
 	lost=$holder
 	for ((n = 1; n <= replicas; n++)); do ((n == lost)) || others+=("$n"); done
-	requests --count 100 --parallel 100 --rate 1000 --lines 60 --timeout 30 "$moving" >"$log.open" &
+	requests --count 100 --parallel 100 --rate 1000 --lines $((open_ms / 100)) --timeout 40 "$moving" >"$log.open" &
 	clients=($!)
+	within 20000 has_copies 100 "${others[@]}" || fail "the other replicas have no copies of the open connections"
 	requests --seconds 5 --rate 100 --parallel 1000 --timeout 20 "$moving" >"$log.new" &
 	clients+=($!)
-	within 20000 has_lines 150 "$log.new" || fail "no answers from $moving"
+	within 20000 has_lines 20 "$log.new" || fail "no answers from $moving"
 	set_machine "$lost" down
 	cut=$(now_ms)
-	within 20000 find_holder "${others[@]}" || fail "no other replica took $moving over"
+	promptly 20000 find_holder "${others[@]}" || fail "no other replica took $moving over"
 	observed "both cables of lb-$lost are unplugged: lb-$holder holds $moving after $(($(now_ms) - cut)) ms"
 	for n in "${clients[@]}"; do wait "$n" || fail "a client has ended with status $?"; done
 	set_machine "$lost" up
-	open=$(count "$log.open" 0 $((cut - 1000)) ok)
+	open=$(count "$log.open" $((cut - open_ms)) "$cut" ok)
 	[[ $(count "$log.open" 0 9e15 failed) == 0 && $open -gt 50 ]] || fail "$(count "$log.open" 0 9e15 failed) of 100 open connections ended, and $open went on"
 	observed "all $open open connections went on"
 	[[ $(count "$log.new" "$cut" 9e15 failed) == 0 && $(count "$log.new" "$cut" 9e15 ok) -gt 100 ]] ||
@@ -233,6 +236,7 @@ leave_running() { # until a signal ends the demo
 	within 60000 routable_is "$nodes" 1 2 3 || fail "not every node is routable"
 	# shellcheck disable=SC2046 # one word an address
 	start_in requests client /dev/null "$root/e2e/http_client.py" --seconds 1e9 --rate 90 $(addresses 1 2 3) "$moving"
+	create_token operator
 	trap 'exit 0' INT TERM
 	title "Left running with 90 requests a second. Ctrl-C ends it and removes the namespaces."
 	local again=(sudo env "GALE_DEMO_PREFIX=$prefix" "GALE_DEMO_DIRECTORY=$directory" "$root/e2e/demo.sh")
@@ -249,8 +253,11 @@ fi
 bring_up none
 balance
 show_status
+blacklist_node
+unban_node
 lose_nodes
 kill_leader
+refuse_configuration
 lose_machine
 if [[ ${1:-} == --once ]]; then
 	title "All of it was observed. Everything is taken down again."
