@@ -8,8 +8,10 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
-    container: debian:12 # as the libraries for ARM64
-    timeout-minutes: 90
+    container:
+      image: debian:12 # as the libraries for ARM64
+      options: --privileged --init # the tests load BPF programs, and make network namespaces
+    timeout-minutes: 120
     env:
       GALE_REGISTRY: ${{ vars.GALE_REGISTRY }}
     steps:
@@ -21,6 +23,10 @@ jobs:
           persist-credentials: false
       - run: ./build.sh deps --build
       - run: ./build.sh release
+      - name: Test the programs that were just built
+        run: |
+          .ci/run native
+          GALE_FULL=1 ./build.sh demo --once
       - run: configs/package/publish.sh .build/dist "$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}

@@ -116,11 +116,34 @@ public sealed class PackagingTests : IAsyncLifetime
     [InlineData("", 0, "repository: registry.example/some/one")]
     [InlineData("", 0, "docker://registry.example/some/one:")]
     [InlineData("GALE_REGISTRY=", 0, "--repo Some/One")]
+    [InlineData("", 0, " ./galelb-")]
+    [InlineData("GALE_REGISTRY=other.example", 1, "names another image")]
     [InlineData("tag=v99.0.0", 1, "are not those of v99.0.0")]
     [InlineData("echo >>out/gale-lb-$0-oci.tar", 1, "FAILED")]
     public async Task Publish_AfterThisChange_UploadsOnlyTheIntactFilesOfItsTag(string change, int status, string says)
     {
-        var result = await Command.RunAsync("env", "-C", _root, "sh", "-ec", $"""
+        var result = await PublishAsync(change);
+
+        result.ExitCode.Should().Be(status, "{0}", result);
+        result.ToString().Should().Contain(says);
+        result.Output.Contains("called", StringComparison.Ordinal).Should().Be(status == 0);
+    }
+
+    [Theory]
+    [InlineData("GALE_REGISTRY=", 0, "the chart is left out")]
+    [InlineData("echo '[ $3 != --no-creds ]' >>bin/skopeo", 1, "cannot be pulled without a login")]
+    public async Task Publish_WithoutAPublicImage_UploadsNoChart(string change, int status, string says)
+    {
+        var result = await PublishAsync(change);
+
+        result.ExitCode.Should().Be(status, "{0}", result);
+        result.Errors.Should().Contain(says);
+        result.Output.Should().NotContain(".tgz");
+        await Command.SucceedAsync("env", "-C", $"{_root}/out", "sha256sum", "--check", "SHA256SUMS");
+    }
+
+    private Task<CommandResult> PublishAsync(string change) =>
+        Command.RunAsync("env", "-C", _root, "sh", "-ec", $"""
             export PATH="$PWD/bin:$PATH" GITHUB_REPOSITORY=Some/One GITHUB_ACTOR=one GH_TOKEN=none GALE_REGISTRY=registry.example
             for tool in gh skopeo; do printf '#!/bin/sh\necho "called $*"\n' >bin/$tool; chmod +x bin/$tool; done
             tag=v$0
@@ -131,11 +154,6 @@ public sealed class PackagingTests : IAsyncLifetime
             {change}
             configs/package/publish.sh out $tag
             """, Repository.Version);
-
-        result.ExitCode.Should().Be(status, "{0}", result);
-        result.ToString().Should().Contain(says);
-        result.Output.Contains("called", StringComparison.Ordinal).Should().Be(status == 0);
-    }
 
     private Task<string> CommitAsync(string time) => Command.SucceedAsync(
         "env", $"GIT_COMMITTER_DATE={time}", "git", "-C", _root, "-c", "user.name=Somebody", "-c", "user.email=somebody@example.org",
