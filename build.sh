@@ -14,14 +14,29 @@ export GALE_DEMO_PREFIX=${GALE_DEMO_PREFIX:-galedemo-} GALE_E2E_PREFIX=${GALE_E2
 # The scripts read numbers and the messages of apt and dotnet. LANGUAGE would override LC_ALL.
 export LC_ALL=C.UTF-8 DOTNET_CLI_UI_LANGUAGE=en
 unset LANGUAGE
+PATH=$PATH:/usr/sbin:/sbin # su and ordinary users lack them
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true
 export DOTNET_GENERATE_ASPNET_CERTIFICATE=false
 
 usage() {
 	cat <<'USAGE'
 usage: ./build.sh VERB [arguments]
-  deps [--build]                install what is missing (Debian 12 or newer, Ubuntu 24.04 or newer; needs root); --build: without what
-                                only tests and the demo need
+  demo [--once]                 run a cluster, and let nodes and replicas fail; with sudo, it installs its tools and forwards packets
+  test [--all | NAME]           run the short tests, all tests, or those of one project; with sudo, also those that need root
+  deps                          install all compilers, test tools and linters; needs sudo
+  build                         compile gale-lb, gale-node, gale-kube and galectl into bin
+  package                       make Debian packages and a tarball in .build/packages
+  check                         before a commit: run the linters, and the unit tests that need no root
+
+./build.sh help --all lists all verbs and options. CONTRIBUTING.md describes the test suites.
+USAGE
+}
+
+full_usage() {
+	cat <<'USAGE'
+usage: ./build.sh VERB [arguments]
+  deps [--build]                install what is missing with apt (needs root), or list it where there is no apt; --build: without
+                                what only tests and the demo need
   build [--unoptimized | --for-tests | --quick]
                                 the BPF programs, bin/gale-lb, bin/gale-node, bin/gale-kube, bin/galectl; --unoptimized: sooner;
                                 --for-tests: also without gale-kube; --quick: without native code, as for the demo
@@ -93,6 +108,7 @@ source configs/build/suites.sh
 source configs/build/package.sh
 
 select_architecture "$own_architecture"
+use_dotnet
 verb=${1:-help}
 shift || true
 if [[ ${1:-} == @(--help|-h) && $verb != sim ]]; then verb=help; fi # the simulator describes its own options

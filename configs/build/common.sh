@@ -174,7 +174,8 @@ verb_clean() {
 	elif compgen -G '/run/netns/gale*' >/dev/null; then
 		echo "build.sh: namespaces of a killed run are still there; to remove them: sudo ./build.sh clean" >&2
 	fi
-	rm -rf .build bin
+	rm -rf bin
+	[[ ! -d .build ]] || find .build/ -mindepth 1 -maxdepth 1 ! -name dotnet -exec rm -rf {} + # the SDK stays
 	find src tests e2e -type d \( -name bin -o -name obj \) -prune -exec rm -rf {} +
 	show "clean" "done"
 }

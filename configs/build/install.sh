@@ -1,40 +1,32 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the parts of build.sh share their variables
 # A part of build.sh: installs the packages and tools.
 
-readonly supported="Debian 12 or newer and Ubuntu 24.04 or newer"
-
-distribution() { # prints "debian 12"; anything not supported ends here, before a change is made
-	local file=${GALE_OS_RELEASE:-/etc/os-release} id version
-	[[ -r $file ]] || die 2 "deps: cannot read $file; supported are $supported"
-	# shellcheck source=/dev/null
-	id=$(. "$file" && echo "${ID:-}")
-	# shellcheck source=/dev/null
-	version=$(. "$file" && echo "${VERSION_ID:-}")
-	case $id in
-	debian) [[ $version =~ ^[0-9]+$ ]] && ((version >= 12)) && echo "debian $version" && return ;;
-	ubuntu) [[ $version =~ ^([0-9]+)\.([0-9]+)$ ]] && ((BASH_REMATCH[1] * 100 + 10#${BASH_REMATCH[2]} >= 2404)) &&
-		echo "ubuntu $version" && return ;;
-	esac
-	die 2 "deps: this is ${id:-unknown} ${version:-without a version}; supported are $supported (nothing was installed)"
-}
-
-is_installed() { [[ $(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null) == installed ]]; }
+has_apt() { apt-get --version &>/dev/null; }
 # Not by a pipe into grep -q: it ends at the first match, and whoever still writes then fails the pipeline.
 has_candidate() { [[ $(apt-cache policy "$1" 2>/dev/null) == *'Candidate: '[!\(]* ]]; }
-lists_are_fresh=false
-first_candidate() { # PACKAGE... : the first that the distribution has; the first of all while an image's lists may be empty
+first_candidate() { # PACKAGE... : the first that apt has, or else the first of all
 	local package
 	for package; do has_candidate "$package" && echo "$package" && return; done
-	$lists_are_fresh || { echo "$1" && return; }
-	die 1 "deps: this distribution has none of: $*"
+	echo "$1"
 }
 
 # The distribution's compiler. CLANG applies only to the packet programs.
 installed_clang() { CLANG='' bpf/clang.sh; }
 
-# A later SDK can build, but tools and tests need the runtime 10.
-has_dotnet() {
-	[[ $'\n'$(dotnet --list-sdks 2>/dev/null) == *$'\n'[1-9][0-9].* && $(dotnet --list-runtimes) == *'Microsoft.AspNetCore.App 10.'* ]]
+has_dotnet() { # [PROGRAM] : whether it has an SDK that global.json accepts
+	local dotnet=${1:-dotnet}
+	[[ $'\n'$("$dotnet" --list-sdks 2>/dev/null) == *$'\n'10.0.* && $("$dotnet" --list-runtimes) == *'Microsoft.AspNetCore.App 10.'* ]]
+}
+
+# sudo takes an SDK in the user's home directory out of PATH.
+users_dotnet() { echo "${DOTNET_ROOT:-$(getent passwd "${SUDO_UID:-$EUID}" | cut -d: -f6)/.dotnet}"; }
+
+# Prefers the SDK in PATH, then the user's, and then the one that install_dotnet has put into this clone.
+use_dotnet() {
+	local directory
+	for directory in "$(users_dotnet)" "$dotnet_home"; do
+		if has_dotnet "$directory/dotnet" && ! has_dotnet; then export PATH=$directory:$PATH DOTNET_ROOT=$directory; fi
+	done
 }
 
 # Ubuntu's bpftool is a script that fails without the tools of the running kernel. Those of any other kernel work too.
@@ -51,61 +43,100 @@ use_bpftool() {
 	if tool=$(find_bpftool) && [[ $tool != "$(command -v bpftool)" ]]; then PATH=${tool%/*}:$PATH; fi
 }
 
-readonly build_packages=(libbpf-dev libelf-dev zlib1g-dev curl ca-certificates binutils xz-utils)
-readonly test_packages=(iproute2 ethtool iputils-ping nftables tcpdump procps util-linux mount e2fsprogs python3 python3-grpcio python3-protobuf
-	python3-scapy protobuf-compiler jq zsh ansible-core rpm cpio)
 # Another version may format otherwise. Debian 12 and 13 and Ubuntu 24.04 package this one.
 readonly clang_format=clang-format-19
 
-missing_packages() { # build|loopback|demo|test : each needs what the one before needs, and more
-	local package clang version wanted=("${build_packages[@]}")
+# Each entry is a tool as has_tool takes it, followed by its Debian package if that has another name.
+readonly compile_tools=(clang awk:mawk bpf/bpf_helpers.h:libbpf-dev linux/bpf.h:linux-libc-dev libbpf.so.1:libbpf1 libicu curl
+	ca-certificates)
+readonly native_tools=(libelf.h:libelf-dev zlib.h:zlib1g-dev readelf:binutils xz:xz-utils)
+readonly demo_tools=(jq python3)
+readonly namespace_tools=(ip:iproute2 tc:iproute2 ethtool sysctl:procps nsenter:util-linux mount)
+readonly suite_tools=(ping:iputils-ping nft:nftables bpftool tcpdump mkfs.ext4:e2fsprogs python3/grpc:python3-grpcio
+	python3/google.protobuf:python3-protobuf python3/scapy:python3-scapy protoc:protobuf-compiler zsh ansible-playbook:ansible-core
+	rpmbuild:rpm cpio git)
+readonly lint_tools=(shellcheck yamllint ansible-lint flake8 mypy npm)
+
+has_library() { [[ $(ldconfig -p 2>/dev/null) == *"$1"* ]]; }
+
+has_tool() { # PROGRAM|HEADER|LIBRARY|python3/MODULE
 	case $1 in
-	loopback) wanted+=(jq python3) ;;
-	demo | test) wanted+=("${test_packages[@]}") ;;
+	clang) installed_clang ;;
+	bpftool) find_bpftool ;;
+	ca-certificates) command -v update-ca-certificates update-ca-trust ;;
+	libicu) has_library libicuuc.so || (ulimit -c 0 && dotnet --version) ;; # the SDK needs it, unless it has its own
+	python3) has_tool python3/asyncio ;;
+	python3/*) /usr/bin/python3 -c "import importlib.util, sys; sys.exit(not importlib.util.find_spec('${1#*/}'))" ;;
+	*.h) [[ -f /usr/include/$1 || -f /usr/local/include/$1 ]] ;;
+	*.so.*) has_library "$1" ;;
+	*) command -v "$1" ;;
+	esac &>/dev/null
+}
+
+missing_tools() { # build|demo|test|suites|all
+	local entry wanted=("${compile_tools[@]}")
+	case $1 in
+	build) wanted+=("${native_tools[@]}") ;;
+	demo)
+		wanted+=("${demo_tools[@]}")
+		((EUID != 0)) || wanted+=("${namespace_tools[@]}")
+		;;
+	test)
+		wanted+=("${demo_tools[@]}" xz:xz-utils)
+		((EUID != 0)) || wanted+=("${namespace_tools[@]}" ping:iputils-ping)
+		;;
+	suites | all) wanted+=("${native_tools[@]}" "${demo_tools[@]}" "${namespace_tools[@]}" "${suite_tools[@]}") ;;
 	esac
-	for package in "${wanted[@]}"; do is_installed "$package" || echo "$package"; done
-	if [[ $1 == test ]]; then
-		for package in shellcheck yamllint ansible-lint flake8 mypy; do is_installed "$package" || echo "$package"; done
-		command -v npm >/dev/null || echo npm
+	if [[ $1 == all ]]; then
+		wanted+=("${lint_tools[@]}")
 		# Where a distribution lacks this version, `lint` skips the formatting of C.
-		is_installed "$clang_format" || ! has_candidate "$clang_format" || echo "$clang_format"
+		if has_candidate "$clang_format"; then wanted+=("$clang_format"); fi
 		# The smallest browser for tests of the dashboard (100 MB). Without one they are skipped.
-		command -v chromium-headless-shell chromium google-chrome >/dev/null || ! has_candidate chromium-headless-shell || echo chromium-headless-shell
+		command -v chromium google-chrome >/dev/null || ! has_candidate chromium-headless-shell || wanted+=(chromium-headless-shell)
 	fi
-	[[ $1 == @(build|loopback) ]] || find_bpftool >/dev/null || first_candidate bpftool linux-tools-generic
-	if ! clang=$(installed_clang 2>/dev/null); then
-		first_candidate clang-19 clang-18 clang
-		first_candidate llvm-19 llvm-18 llvm
-		return
-	fi
-	version=$("$clang" -dumpversion | cut -d. -f1)
-	command -v "llvm-strip-$version" llvm-strip >/dev/null || first_candidate "llvm-$version" llvm
+	for entry in "${wanted[@]}"; do has_tool "${entry%:*}" || echo "$entry"; done
+}
+
+missing_packages() { # PURPOSE : as for missing_tools
+	local entry
+	for entry in $(missing_tools "$1"); do
+		case $entry in
+		clang) first_candidate clang-19 clang-18 clang ;;
+		bpftool) first_candidate bpftool linux-tools-generic ;;
+		libicu) apt-cache pkgnames libicu | sed -n '/^libicu[0-9][0-9]*$/p' ;;
+		*) echo "${entry#*:}" ;;
+		esac
+	done | sort -u
+}
+
+describe_missing() { # PURPOSE : one indented line for each tool
+	missing_tools "$1" | sed -E 's/^clang$/clang 18 or newer/; s/:(.*)/ (Debian has it in \1)/; s/^/    /'
+	has_dotnet || echo "    the .NET SDK 10.0"
 }
 
 apt_install() { DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "$@"; }
 
 # The vendor's own script, as its page for Debian describes it; another address, of a mirror say, by the environment.
-readonly dotnet_script=${DOTNET_INSTALL_SCRIPT:-https://dot.net/v1/dotnet-install.sh} dotnet_home=/usr/local/share/dotnet
+readonly dotnet_script=${DOTNET_INSTALL_SCRIPT:-https://dot.net/v1/dotnet-install.sh} dotnet_home=$root/.build/dotnet
 readonly dotnet_version=10.0.401
 
 die_without_dotnet() {
 	die 1 "deps: the .NET SDK could not be downloaded. Unpack dotnet-sdk-$dotnet_version-$rid.tar.gz of its vendor into $dotnet_home," \
-		"run ln -s $dotnet_home/dotnet /usr/local/bin/, and try again. Or set DOTNET_INSTALL_SCRIPT to another address of the script"
+		"and try again. Or set DOTNET_INSTALL_SCRIPT to another address of the script"
 }
 
-install_dotnet() { # ID VERSION
-	local script=$root/.build/dotnet-install.sh libraries
-	if has_candidate dotnet-sdk-10.0; then
+install_dotnet() {
+	local script=$root/.build/dotnet-install.sh
+	# The distribution's package could hide or replace another version that the user has.
+	if ! command -v dotnet "$(users_dotnet)/dotnet" >/dev/null && has_candidate dotnet-sdk-10.0; then
 		step ".NET SDK 10 from the distribution" deps-dotnet apt_install dotnet-sdk-10.0
 		return
 	fi
-	echo "  $1 $2 does not package the .NET SDK: $dotnet_script puts it into $dotnet_home, /usr/local/bin/dotnet refers to it"
-	mapfile -t libraries < <(apt-cache pkgnames libicu | grep -E '^libicu[0-9]+$')
-	step "what the .NET SDK needs" deps-dotnet-libraries apt_install libssl3 libstdc++6 tzdata "${libraries[@]}"
+	echo "  $dotnet_script puts the .NET SDK into $dotnet_home. Only build.sh uses it."
 	step "the vendor's script" deps-dotnet-script curl -fsSL --retry 3 -o "$script" "$dotnet_script" || die_without_dotnet
 	step ".NET SDK 10 from its vendor" deps-dotnet bash "$script" --version "$dotnet_version" --install-dir "$dotnet_home" ||
 		die_without_dotnet
-	ln -sfn "$dotnet_home/dotnet" /usr/local/bin/dotnet
+	use_dotnet
 	has_dotnet || die 1 "deps: $dotnet_script ran, but there is no .NET 10 SDK in $dotnet_home; its output is in .build/logs/deps-dotnet.log"
 }
 
@@ -147,19 +178,19 @@ install_bird() {
 
 # The short case of the guides.
 install_redis() {
-	if [[ -f .build/bench/guide-redis/packages ]] || ((EUID != 0)); then return; fi
+	if [[ -f .build/bench/guide-redis/packages ]] || ((EUID != 0)) || ! has_apt; then return; fi
 	step "Redis" deps-redis e2e/guides/run.sh redis --unpack
 }
 
 # Real servers behind the PROXY protocol.
 install_servers() {
-	if [[ -f .build/bench/servers/packages ]] || ((EUID != 0)); then return; fi
+	if [[ -f .build/bench/servers/packages ]] || ((EUID != 0)) || ! has_apt; then return; fi
 	source bench/packages.sh
 	step "nginx, HAProxy and Postfix" deps-servers unpack_packages servers nginx haproxy postfix
 }
 
 install_all() {
-	install_deps test
+	install_deps all
 	install_validator
 	install_promtool
 	install_bird
@@ -175,24 +206,21 @@ verb_deps() {
 	esac
 }
 
-install_deps() { # build|loopback|demo|test
-	local os wanted missing purpose=$1 option=""
-	if [[ $purpose == build ]]; then option=" --build"; fi
-	os=$(distribution) || exit $?
-	wanted=$(missing_packages "$purpose") || exit $?
-	if [[ -z $wanted ]] && has_dotnet; then
+install_deps() { # PURPOSE : as for missing_tools
+	local missing packages again=$verb
+	[[ $1 != build ]] || again="deps --build"
+	missing=$(describe_missing "$1")
+	if [[ -z $missing ]]; then
 		show "dependencies" "all present"
 		return
 	fi
-	has_dotnet || wanted+=" and the .NET 10 SDK"
-	((EUID == 0)) || die 1 "deps: missing: ${wanted//$'\n'/ }; run: sudo ./build.sh deps$option"
-	step "package lists" deps-update apt-get update
-	lists_are_fresh=true
-	wanted=$(missing_packages "$purpose") || exit $? # candidates may differ with fresh lists
-	if [[ -n $wanted ]]; then
-		mapfile -t missing <<<"$wanted"
-		step "install ${#missing[@]} packages" deps-install apt_install "${missing[@]}"
-	fi
-	# shellcheck disable=SC2086 # two words: id and version
-	has_dotnet || install_dotnet $os
+	has_apt || die 1 "$verb: this machine has no apt. Install these with its package manager, and try again:"$'\n'"$missing"
+	((EUID == 0)) || die 1 "$verb: these are missing; sudo ./build.sh $again installs them:"$'\n'"$missing"
+	step "package lists" deps-update apt-get update ||
+		echo "build.sh: not all package lists could be updated; the installation goes on with those that apt has" >&2
+	mapfile -t packages < <(missing_packages "$1")
+	if ((${#packages[@]})); then step "install ${#packages[@]} packages" deps-install apt_install "${packages[@]}"; fi
+	has_dotnet || install_dotnet
+	missing=$(describe_missing "$1")
+	[[ -z $missing ]] || die 1 "$verb: apt has not provided these. Install them in another way, and try again:"$'\n'"$missing"
 }

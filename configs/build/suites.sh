@@ -200,8 +200,12 @@ verb_demo() {
 		esac
 		shift
 	done
-	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then need_root "demo --kubernetes"; fi
-	if ((EUID == 0)); then install_deps demo; else install_deps loopback; fi
+	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then
+		need_root "demo --kubernetes"
+		install_deps suites
+	else
+		install_deps demo
+	fi
 	build_all quick
 	if ! may_forward bin/gale-lb; then
 		[[ ${demo[0]} == e2e/demo.sh ]] || die 1 "demo: --kubernetes needs network namespaces and BPF, but $obstacle"
@@ -214,7 +218,7 @@ verb_demo() {
 
 verb_guides() {
 	need_root guides
-	install_deps demo
+	install_deps suites
 	spawn e2e/guides/run.sh --unpack "$@" # rejects wrong arguments before the build
 	build_all release
 	spawn e2e/guides/run.sh "$@"
@@ -224,7 +228,7 @@ verb_kubernetes() {
 	if [[ " $* " != *" --list "* ]]; then
 		e2e/kubernetes/run.sh test --list "$@" >/dev/null # rejects wrong arguments before the build
 		need_root kubernetes
-		install_deps demo
+		install_deps suites
 		build_all release
 	fi
 	use_bpftool

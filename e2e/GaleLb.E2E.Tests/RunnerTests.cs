@@ -3,16 +3,8 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Tests that the runners fail when what they check is broken. A copy of the scripts gets stand-ins for what they call.</summary>
-public sealed class RunnerTests : IAsyncLifetime
+public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
 {
-    private readonly string _root = Repository.Scratch(nameof(RunnerTests));
-
-    public Task InitializeAsync() => Command.SucceedAsync(
-        "env", "-C", Repository.Root, "cp", "-r", "--parents", "build.sh", "configs/build", "tests/run.py", "tests/nightly.py",
-        "ansible/lint.sh", "Directory.Build.props", "Directory.Packages.props", ".editorconfig", "GaleLb.sln", _root);
-
-    public Task DisposeAsync() => Task.CompletedTask;
-
     [Theory]
     [InlineData("report passed; report skipped", 0, "1 passed, 0 failed, 1 skipped")]
     [InlineData("report passed; report failed", 1, "1 passed, 1 failed, 0 skipped")]
@@ -89,37 +81,6 @@ public sealed class RunnerTests : IAsyncLifetime
         (await RunAsync($"{call} help")).Output.Should().StartWith("usage:");
 
     [Theory]
-    [InlineData("10.0.100", "10.0.1", 0)]
-    [InlineData("11.0.100", "10.0.1", 0)]
-    [InlineData("11.0.100", "11.0.0", 1)]
-    [InlineData("9.0.100", "10.0.1", 1)]
-    public async Task Deps_WithThisSdk_NeedsTheRuntimeTen(string sdk, string runtime, int status)
-    {
-        await WriteScriptAsync("tools/dotnet", $"[ $1 = --list-sdks ] && echo {sdk} || echo Microsoft.AspNetCore.App {runtime}");
-
-        (await RunAsync("source configs/build/install.sh; has_dotnet")).Should().Be(new CommandResult(status, "", ""));
-    }
-
-    [Fact]
-    public async Task Deps_WhenTheSdkCannotBeDownloaded_SaysHowToSupplyIt()
-    {
-        await WriteScriptAsync("vendor", "echo \"asked for $1 $2\"; exit 1");
-
-        var result = await RunAsync("""
-            set -e
-            root=$PWD logs=.build rid=linux-x64
-            for part in common install; do source configs/build/$part.sh; done
-            apt-cache() { :; }
-            apt-get() { :; }
-            curl() { cp vendor "$5"; }
-            install_dotnet debian 13
-            """);
-
-        result.ExitCode.Should().Be(1);
-        result.Errors.Should().Contain("asked for --version 10.0.").And.Contain("Unpack dotnet-sdk-10.0.");
-    }
-
-    [Theory]
     [InlineData("2.4", 0)]
     [InlineData("2.34", 0)]
     [InlineData("2.35", 1)]
@@ -140,10 +101,4 @@ public sealed class RunnerTests : IAsyncLifetime
 
         result.Output.Should().Be("4321\n0\n");
     }
-
-    private async Task WriteScriptAsync(string name, string text) => (await Command.RunWithInputAsync(
-        Eventually.Patience, $"#!/bin/sh\n{text}\n", "install", "-D", "/dev/stdin", Path.Combine(_root, name))).ExitCode.Should().Be(0);
-
-    private Task<CommandResult> RunAsync(string script) => Command.RunAsync(
-        "env", "-i", "-C", _root, $"PATH={_root}/tools:/usr/bin:/usr/sbin", $"GALE_DEMO_PREFIX={Topology.Prefix}", "bash", "-c", script);
 }
