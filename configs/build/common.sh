@@ -108,14 +108,17 @@ interrupted() { # STATUS
 	exit "$status"
 }
 
+# The compilers of .NET run too briefly to gain from most recompilation, or from a background collector. W^X slows their start.
+compiler_settings=(DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=4000 DOTNET_gcConcurrent=0 DOTNET_EnableWriteXorExecute=0)
+
 # step LABEL LOG COMMAND... : one line a step; the command's output goes to the log, its end to the screen if it fails.
 step() {
 	local label=$1 log=$logs/$2.log start status=0
 	shift 2
 	mkdir -p "$logs"
 	start=$(clocks)
-	# The compilers of .NET run too briefly to gain from code that is optimized by its profile. W^X slows their start.
-	DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 spawn "$@" >"$log" 2>&1 </dev/null || status=$?
+	[[ $1 != dotnet ]] || set -- env "${compiler_settings[@]}" "$@"
+	spawn "$@" >"$log" 2>&1 </dev/null || status=$?
 	if ((status != 0)); then
 		show "$label" "FAILED after $(time_since "$start")"
 		tail -n 40 "$log" >&2

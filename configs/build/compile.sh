@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the parts of build.sh share their variables
 # A part of build.sh: builds the programs and the tests.
 
-readonly shared_inputs=(Directory.Build.props Directory.Packages.props .editorconfig)
+readonly shared_inputs=(Directory.Build.props Directory.Packages.props global.json .editorconfig)
 
 case $HOSTTYPE in
 x86_64) readonly own_architecture=amd64 ;;
@@ -34,39 +34,75 @@ build_bpf() {
 	mark_fresh bpf "$now"
 }
 
-# publish PROJECT BINARY KIND : KIND is release, unoptimized (native code that is compiled sooner, for tests), or quick (no native code,
+declare -rA project_of=([gale-lb]=src/GaleLb.LoadBalancer [gale-node]=src/GaleLb.Node [gale-kube]=src/GaleLb.Kube [galectl]=src/GaleLb.Cli)
+
+# write_solution_filter FILE PROJECT_DIRECTORY... : for a file in .build. With it, one run of dotnet builds all these projects.
+write_solution_filter() {
+	local project files=() list
+	for project in "${@:2}"; do files+=("$project"/*.csproj); done
+	printf -v list '"%s",' "${files[@]}"
+	mkdir -p .build
+	printf '{ "solution": { "path": "../GaleLb.sln", "projects": [%s] } }\n' "${list%,}" >"$1"
+}
+
+program_digest() { # KIND PROGRAM
+	local inputs
+	mapfile -t inputs < <(closure "${project_of[$2]}")
+	digest "$2 $1${CLANG:-}" "${inputs[@]}" "${shared_inputs[@]}" src/*.props src/Executable proto bpf
+}
+program_stamp() { echo "$1${sysroot:+-$architecture}"; } # PROGRAM
+
+is_published() { # KIND PROGRAM : a better kind will do
+	local kind
+	[[ -x $bin/$2 ]] || return 1
+	for kind in release unoptimized quick; do
+		is_fresh "$(program_stamp "$2")" "$(program_digest "$kind" "$2")" && return
+		[[ $kind != "$1" ]] || return 1
+	done
+}
+
+# publish KIND PROGRAM... : KIND is release, unoptimized (native code that is compiled sooner, for tests), or quick (no native code,
 # for the demo and single tests: starts more slowly and is larger)
 publish() {
-	# Only lint runs the analyzers.
-	local project=$1 binary=$2 kind=$3 inputs now out=$root/.build/publish/$2${sysroot:+-$architecture} linker
-	local stamp=${out##*/} options=(-p:RunAnalyzers=false "${cross_options[@]}")
-	mapfile -t inputs < <(closure "$project")
-	inputs+=("${shared_inputs[@]}" src/*.props src/Executable proto)
-	if [[ -d bpf ]]; then inputs+=(bpf); fi
-	now=$(digest "$binary $kind${CLANG:-}" "${inputs[@]}")
-	[[ -x $bin/$binary ]] && is_fresh "$stamp" "$now" && return
-	if [[ $kind != release ]]; then
-		# A better kind will do.
-		[[ -x $bin/$binary ]] && is_fresh "$stamp" "$(digest "$binary release${CLANG:-}" "${inputs[@]}")" && return
-		[[ -x $bin/$binary ]] && is_fresh "$stamp" "$(digest "$binary unoptimized${CLANG:-}" "${inputs[@]}")" && return
-		out+=-$kind
-	fi
-	if [[ $kind == unoptimized ]]; then options+=(-p:OptimizeNative=false -p:NativeDebugSymbols=false); fi
+	local kind=$1 name outdated=() out
+	local -A digests
+	for name in "${@:2}"; do
+		is_published "$kind" "$name" || outdated+=("$name") digests[$name]=$(program_digest "$kind" "$name")
+	done
+	if [[ $kind == quick ]] && ((${#outdated[@]})); then compile_quick "${outdated[@]}"; fi
+	for name in "${outdated[@]}"; do
+		out=$root/.build/publish/$(program_stamp "$name")
+		[[ $kind == release ]] || out+=-$kind
+		if [[ $kind == quick ]]; then
+			install -D "${project_of[$name]}/bin/Release/net10.0/$rid/publish/$name" "$out/$name"
+		else
+			compile_native "$kind" "$name" "$out"
+		fi
+		mkdir -p "$bin"
+		# Renamed into place: a running gale-lb keeps the file it was started from.
+		cp "$out/$name" "$bin/.$name.new"
+		if [[ $kind == release ]]; then add_symbols "$out/$name.dbg" "$bin/.$name.new"; fi
+		mv "$bin/.$name.new" "$bin/$name"
+		mark_fresh "$(program_stamp "$name")" "${digests[$name]}"
+	done
+}
+
+compile_quick() { # PROGRAM...
+	local name projects=() filter=.build/programs.slnf
+	for name; do projects+=("${project_of[$name]}"); done
+	write_solution_filter "$filter" "${projects[@]}"
+	# Restored as for a release, since lock files name what that needs.
+	step "NuGet packages" restore dotnet restore "$filter" "-p:RuntimeIdentifier=$rid" -v quiet
+	step "$*" publish dotnet publish "$filter" -c Release -r "$rid" -v quiet --no-restore -p:PublishTrimmed=false
+}
+
+compile_native() { # KIND PROGRAM DIRECTORY
+	local linker options=("${cross_options[@]}")
+	if [[ $1 == unoptimized ]]; then options+=(-p:OptimizeNative=false -p:NativeDebugSymbols=false); fi
 	linker=$(installed_clang)
-	if [[ $kind == quick ]]; then
-		# Restored as for a release, since lock files name what that needs.
-		step "packages of $binary" "restore-$binary" dotnet restore "$project" "-p:RuntimeIdentifier=$rid" -v quiet
-		options+=(--no-restore -p:PublishTrimmed=false)
-	fi
-	step "$bin/$binary" "publish-$binary" \
-		dotnet publish "$project" -c Release -r "$rid" -o "$out" -v quiet "-p:CppCompilerAndLinker=$linker" "${options[@]}"
-	check_portable "$out/$binary"
-	mkdir -p "$bin"
-	# Renamed into place: a running gale-lb keeps the file it was started from.
-	cp "$out/$binary" "$bin/.$binary.new"
-	if [[ $kind == release ]]; then add_symbols "$out/$binary.dbg" "$bin/.$binary.new"; fi
-	mv "$bin/.$binary.new" "$bin/$binary"
-	mark_fresh "$stamp" "$now"
+	step "$bin/$2" "publish-$2" \
+		dotnet publish "${project_of[$2]}" -c Release -r "$rid" -o "$3" -v quiet "-p:CppCompilerAndLinker=$linker" "${options[@]}"
+	check_portable "$3/$2"
 }
 
 # The packages promise to run with the C library of RHEL 9, wherever they were built.
@@ -94,34 +130,37 @@ verb_build() {
 	--for-tests) build_all unoptimized ;;
 	--unoptimized | --quick)
 		build_all "${1#--}"
-		publish src/GaleLb.Kube gale-kube quick
+		publish quick gale-kube
 		;;
 	*) die 2 "build: unknown argument $*; --arch, --unoptimized, --for-tests and --quick are known" ;;
 	esac
 }
 
-declare -rA project_of=([gale-lb]=LoadBalancer [gale-node]=Node [gale-kube]=Kube [galectl]=Cli)
-
 build_all() { # KIND [PROGRAM...] : KIND is as for publish
-	local name names=(gale-lb gale-node galectl)
+	local names=(gale-lb gale-node galectl)
 	if [[ $1 == release ]]; then names+=(gale-kube); fi
 	if (($# > 1)); then names=("${@:2}"); fi
 	has_dotnet || die 1 "the .NET 10 SDK is missing; run: sudo ./build.sh deps"
 	build_bpf
-	for name in "${names[@]}"; do publish "src/GaleLb.${project_of[$name]}" "$name" "$1"; done
+	publish "$1" "${names[@]}"
 	show "build" "up to date"
 }
 
 solution_digest() { digest tests src proto tests e2e bench bpf GaleLb.sln "${shared_inputs[@]}"; }
 
 build_tests() { # [PROJECT_DIRECTORY...] : those, or all
-	local project now options=(-c Release -v quiet -p:RunAnalyzers=false)
+	local now options=(-c Release -v quiet)
 	now=$(solution_digest)
 	is_fresh tests "$now" && return
-	if (($#)); then
-		for project; do step "build $(basename "$project")" build dotnet build "$project" "${options[@]}"; done
-		return
-	fi
-	step "all projects and tests" build dotnet build GaleLb.sln "${options[@]}"
-	mark_fresh tests "$now"
+	case $# in
+	0)
+		step "all projects and tests" build dotnet build GaleLb.sln "${options[@]}"
+		mark_fresh tests "$now"
+		;;
+	1) step "build ${1##*/}" build dotnet build "$1" "${options[@]}" ;;
+	*)
+		write_solution_filter .build/tests.slnf "$@"
+		step "build $# test projects" build dotnet build .build/tests.slnf "${options[@]}"
+		;;
+	esac
 }

@@ -74,7 +74,7 @@ check_playbooks() { ansible/lint.sh; } # as a whole, since roles include each ot
 playbooks() { find ansible -type f; }
 check_c() { "$clang_format" --dry-run -Werror "$@"; }
 # White space and long lines alone, since the build itself fails by style and analyzers.
-check_cs() { check_lengths "$@" && dotnet format whitespace . --folder --verify-no-changes --include "$@"; }
+check_cs() { check_lengths "$@" && env "${compiler_settings[@]}" dotnet format whitespace . --folder --verify-no-changes --include "$@"; }
 # Generated files, and texts between """, have lines of any length.
 check_lengths() {
 	awk -v most=140 '

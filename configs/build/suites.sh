@@ -178,7 +178,7 @@ verb_kernels() {
 		select_architecture arm64
 		build_all release
 		step "packet tests" build-kernels dotnet publish tests/GaleLb.Bpf.Tests -c Release -r "$rid" --self-contained -v quiet \
-			-o .build/arm64/tests -p:IsPublishable=true -p:UseAppHost=true -p:RunAnalyzers=false "${cross_options[@]}"
+			-o .build/arm64/tests -p:IsPublishable=true -p:UseAppHost=true "${cross_options[@]}"
 	else
 		step "packet tests" build-kernels dotnet build tests/GaleLb.Bpf.Tests -c Release -v quiet
 	fi
@@ -212,7 +212,7 @@ verb_demo() {
 		echo "  The demo runs on loopback and forwards no packets, because $obstacle."
 		demo+=(--loopback)
 	fi
-	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then publish src/GaleLb.Kube gale-kube quick; fi
+	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then publish quick gale-kube; fi
 	spawn "${demo[@]}" "${once[@]}"
 }
 
