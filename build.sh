@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# build.sh - everything one does with this repository. `./build.sh help` lists the verbs; docs/HACKING.md explains them.
+# build.sh - everything one does with this repository. `./build.sh help --all` lists the verbs; docs/HACKING.md explains them.
 [ -n "${BASH_VERSION:-}" ] || exec bash "$0" "$@"
 set -euo pipefail
 unset CDPATH
@@ -49,8 +49,9 @@ usage: ./build.sh VERB [arguments]
   native                        release builds of all programs, tests of their packages, and a short end-to-end run; needs root
   advisories                    fails if a NuGet package has a known vulnerability
   check                         before a commit: lint, and the unit tests that need no root
-  test [NAME...] [--filter F]   every test, or the tests of the projects whose name contains a NAME; it skips those that this
-                                machine does not allow, unless GALE_FULL=1 is set.
+  test [--all | --rest]         the short tests of each project, and the demo; --all: also slow and end-to-end tests; --rest: only those.
+                                It skips the tests that this machine does not allow, unless GALE_FULL=1 is set
+  test [NAME...] [--filter F]   all tests of the projects whose name contains a NAME
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
                                 --shuffle: in a random order, which GALE_SHUFFLE_SEED repeats
   coverage [NAME...] [COMMIT]   the conditions in src that no unit test takes both ways; with NAME, those of one project and its own
@@ -61,7 +62,7 @@ usage: ./build.sh VERB [arguments]
   paused [NAME...]              the tests that need no root, while their processes are stopped for 3 s at random moments
   elsewhere VERB [arguments]    that command in a copy without git, in a closed directory with blanks, and in German; needs root
   nightly [--list] [--part K/N] [TEXT...]
-                                every command of CONTRIBUTING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
+                                each suite of CONTRIBUTING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
   demo [--once]                 three replicas, three nodes and a client in network namespaces; without root or BPF, on loopback
   demo --kubernetes [--once]    a Service of a real cluster, through a rolling update and a failover; needs root
   e2e [FILTER]                  the tests against real processes; needs root
@@ -111,7 +112,10 @@ select_architecture "$own_architecture"
 use_dotnet
 verb=${1:-help}
 shift || true
-if [[ ${1:-} == @(--help|-h) && $verb != sim ]]; then verb=help; fi # the simulator describes its own options
+if [[ ${1:-} == @(--help|-h) && $verb != sim ]]; then # the simulator describes its own options
+	verb=help
+	set -- --all
+fi
 trap leave EXIT
 trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
@@ -120,7 +124,7 @@ deps | build | package | lint | advisories | check | test | coverage | mutants |
 	release | native | elsewhere | kubernetes | sim | slips | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
-help | -h | --help) usage ;;
+help | -h | --help) if (($#)); then full_usage; else usage; fi ;;
 *)
 	usage >&2
 	die 2 "unknown verb $verb"

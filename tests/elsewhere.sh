@@ -19,7 +19,9 @@ find . -type f -print0 | xargs -0 sha256sum >"$top/sums"
 list_outside() { find "$top/home" -path "$copy" -prune -o -print | sort; }
 outside=$(list_outside)
 
-env -u LC_ALL LOCPATH="$top" LANG=de_DE.UTF-8 LANGUAGE=de SUDO_UID="$(id -u nobody)" SUDO_GID="$(id -g nobody)" ./build.sh "$@"
+command=(./build.sh "$@")
+[[ $* != test ]] || command=(tests/series.sh test "test --rest")
+env -u LC_ALL LOCPATH="$top" LANG=de_DE.UTF-8 LANGUAGE=de SUDO_UID="$(id -u nobody)" SUDO_GID="$(id -g nobody)" "${command[@]}"
 
 sha256sum --quiet -c "$top/sums" || fail "build.sh has changed files of the sources"
 ! grep -F "$top" /proc/mounts || fail "build.sh has left these mounts"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs every command that CONTRIBUTING.md lists, as it is written there. ./build.sh nightly calls it.
+"""Runs each command in the table of CONTRIBUTING.md, as it is written there. ./build.sh nightly calls it.
 
 A command passes if it ends with status 0 and changes no file of the repository. None is repeated. The output of each one, and the logs
 and captures of those that fail, stay in .build/nightly. The last line counts commands that passed or failed, and skipped tests.
@@ -19,22 +19,21 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 KEPT = ROOT / ".build/nightly"
-COMMAND = re.compile(r"(sudo )?([A-Z_0-9]+=\S+ )*(\./build\.sh \S|bpf/cases/generate\.py)")
+ROW = re.compile(r"^\| `([^`]+)` \|", re.MULTILINE)
 DEMO_WAITS = "Left running"  # the demo has shown everything, and waits for Ctrl-C
 TOTALS = re.compile(r"^\d+ passed, \d+ failed, (\d+) skipped$", re.MULTILINE)
 HUNG_MINUTES = float(os.environ.get("GALE_NIGHTLY_MINUTES", "120"))
 
 
 def listed_commands(text: str) -> list[str]:
-    """Returns the commands of indented blocks and of code spans, without optional arguments, and one for each benchmark."""
+    """Returns the first column of the table under "Tests", without optional arguments, and one command for each benchmark."""
     found: list[str] = []
-    for line in text.splitlines():
-        candidates = [line.partition(" #")[0].strip()] if line.startswith("    ") and "`" not in line else re.findall("`([^`]+)`", line)
-        for command in (re.sub(r" \[[^]]*]", "", candidate) for candidate in candidates if COMMAND.match(candidate)):
-            if command.endswith(" bench NAME"):
-                found += [command.replace("NAME", script.parent.name) for script in sorted(ROOT.glob("bench/*/run.sh"))]
-            elif not command.endswith(" nightly"):
-                found.append(command)
+    for cell in ROW.findall(text.partition("## Tests\n")[2].partition("\n## ")[0]):
+        command = re.sub(r" \[[^]]*]", "", cell)
+        if command.endswith(" bench NAME"):
+            found += [command.replace("NAME", script.parent.name) for script in sorted(ROOT.glob("bench/*/run.sh"))]
+        else:
+            found.append(command)
     return list(dict.fromkeys(found))
 
 

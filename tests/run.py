@@ -26,6 +26,8 @@ RESULTS = ROOT / ".build/test-results"
 REPORTS = RESULTS / f"reports-{os.getpid()}"  # of this run alone
 LOGS = ROOT / ".build/logs"
 SKIPPED = LOGS / "skipped.log"
+SLOW = LOGS / "slow.log"
+SLOW_SECONDS = 4
 SKIPS_SHOWN = 10  # for each reason
 TIMES = ROOT / ".build/test-times.json"  # how many seconds each project and each class took in the last complete run
 USUAL: dict[str, float] = {  # before the first one
@@ -162,6 +164,7 @@ class Project:
                 self.running[name] = event["method"]
             else:
                 self.running.pop(name, None)
+                durations[event["method"]] += event.get("seconds", 0)
                 if what == "failed":
                     self.fail(name, event["text"], event["method"])
                 else:
@@ -185,6 +188,7 @@ class Project:
 
 failures: list[tuple[str, str]] = []  # the name of each test, and the command that repeats it
 skips: dict[str, list[str]] = collections.defaultdict(list)  # the names of tests, by the reason
+durations: dict[str, float] = collections.defaultdict(float)  # the seconds of each method, with all its cases
 said: set[str] = set()
 output = threading.Lock()
 
@@ -203,6 +207,11 @@ def show_skips() -> None:
             say(f"Skipped {len(names)} tests, which {SKIPPED.relative_to(ROOT)} lists: {reason}")
         else:
             say("\n".join([f"Skipped: {reason}", *(f"    {name:.200}" for name in sorted(names))]))
+
+
+def write_slow_methods() -> None:
+    slow = sorted(((seconds, method) for method, seconds in durations.items() if seconds > SLOW_SECONDS), reverse=True)
+    SLOW.write_text("".join(f"{seconds:6.1f} s {method}\n" for seconds, method in slow))
 
 
 def show_status(projects: list[Project], began: float) -> None:
@@ -225,6 +234,7 @@ def read_options() -> argparse.Namespace:
     usage.add_argument("--verb", default="test", help="the command of build.sh that runs")
     usage.add_argument("--filter", default="", help="an expression of dotnet test --filter")
     usage.add_argument("--partial", action="store_true", help="only some tests are wanted: a project may have none of them")
+    usage.add_argument("--short", action="store_true", help="the filter leaves out slow tests: list the slow methods that remain")
     usage.add_argument("--first", action="append", default=[], metavar="PROJECT=COMMAND",
                        help="a shell command on which a project waits; if it fails, so does the project")
     usage.add_argument("--pause", type=float, default=0, metavar="SECONDS",
@@ -276,7 +286,9 @@ def main() -> None:
     show_skips()
     if failures:
         say("\n".join(["Failed:", *(f"    {name}: {again}" for name, again in failures)]))
-    if not options.partial and not options.pause:
+    if options.short:
+        write_slow_methods()
+    elif not options.partial and not options.pause:
         complete = [project for project in projects if not project.counts["failed"]]
         times = {project.name: project.ended - project.started for project in complete}
         times |= {name: ended - began for project in complete for name, (began, ended) in project.classes.items()}

@@ -5,6 +5,9 @@
 no_campaigns='Category!=Soak&Category!=Faults&Category!=Routing&Category!=Release&Category!=Pictures&Category!=Search&Category!=Long'
 no_campaigns+='&Category!=Slips'
 
+# Each test matches exactly one of these. All end-to-end tests are Extended.
+readonly short_tests='(Category!=Extended|Category=Short)' other_tests='Category=Extended&Category!=Short'
+
 runner=() # what goes before the runner of tests
 
 # use_memory DIRECTORY : the replicas of tests sync all the time, and a disk that compilers write to may take seconds for that. leave() ends it.
@@ -43,8 +46,8 @@ named_projects() {
 	return 0
 }
 
-verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
-	local names=() selected=() filter="$no_campaigns&Category!=Packages" programs=--for-tests options=()
+verb_test() { # [NAME...] [--all | --rest] [--filter FILTER] [--shuffle]
+	local names=() selected=() filter="$no_campaigns&Category!=Packages" programs=--for-tests options=() part=''
 	while (($#)); do
 		case $1 in
 		--filter)
@@ -53,15 +56,24 @@ verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
 			[[ $2 != *Category=* ]] || filter=$2 programs=--unoptimized
 			shift
 			;;
+		--all | --rest)
+			[[ -z $part ]] || die 2 "test: takes only one of --all and --rest"
+			part=${1#--}
+			;;
 		--shuffle)
 			export GALE_SHUFFLE_SEED=${GALE_SHUFFLE_SEED:-$RANDOM}
 			echo "GALE_SHUFFLE_SEED=$GALE_SHUFFLE_SEED"
 			;;
-		-*) die 2 "test: unknown option $1; --filter and --shuffle are known" ;;
+		-*) die 2 "test: unknown option $1; --all, --rest, --filter and --shuffle are known" ;;
 		*) names+=("$1") ;;
 		esac
 		shift
 	done
+	local selects=$((${#names[@]} + ${#options[@]}))
+	if [[ -z $part ]] && ((!selects)); then
+		test_short "$filter&$short_tests"
+		return
+	fi
 	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests e2e/*.Tests)
 	((${#selected[@]})) || die 2 "test: no test project's name contains: ${names[*]}"
 	if ((EUID == 0 && ${#names[@]} == 0)); then
@@ -90,8 +102,32 @@ verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
 	fi
 	# A replica with a small flow table starts sooner. Long tests, native and e2e keep the default size.
 	[[ $filter == *Category=* ]] || export GALE_FLOWS=16384
+	if [[ $part == rest ]]; then filter="($filter)&$other_tests" options=(--partial); fi
 	run_tests "${options[@]}" --filter "$filter" --first "e2e/GaleLb.E2E.Tests=./build.sh build $programs" "${selected[@]}"
+	if [[ $part == all ]] && ((!selects)); then test_demo; fi
 	totals
+}
+
+test_short() { # FILTER
+	install_deps test
+	build_all quick
+	build_tests tests/*.Tests
+	may_forward bin/gale-lb || export GALE_WITHOUT_ROOT=$obstacle
+	run_tests --short --filter "$1" tests/*.Tests
+	test_demo
+	echo "sudo ./build.sh test --all adds the slow tests, more tests in network namespaces, and the end-to-end tests with native programs."
+	totals
+}
+
+# Runs the demo as one test. Its own namespaces, files and port leave a running demo alone.
+test_demo() {
+	local label="the demo, with real processes" demo=(e2e/demo.sh --once)
+	if [[ -n ${GALE_WITHOUT_ROOT:-} ]]; then label="the demo on loopback, without forwarding" demo+=(--loopback); fi
+	if GALE_DEMO_PREFIX=${GALE_E2E_PREFIX}0- GALE_DEMO_DIRECTORY=.build/e2e GALE_DEMO_LISTEN=127.0.0.1:0 step "$label" demo "${demo[@]}"; then
+		passed=$((passed + 1))
+	else
+		failed=$((failed + 1))
+	fi
 }
 
 verb_native() {

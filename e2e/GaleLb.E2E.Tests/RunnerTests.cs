@@ -30,6 +30,41 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
     }
 
     [Theory]
+    [InlineData("", 0, "6 passed, 0 failed")]
+    [InlineData("", 1, "5 passed, 1 failed")]
+    [InlineData("--all", 1, "5 passed, 1 failed")]
+    [InlineData("--rest", 1, "5 passed, 0 failed")]
+    [InlineData("X", 1, "5 passed, 0 failed")]
+    public async Task Test_WithTheseArguments_CountsTheDemoOnlyInAWholeRun(string arguments, int demoStatus, string totals)
+    {
+        await WriteScriptAsync("e2e/demo.sh", $"exit {demoStatus}");
+
+        var result = await RunAsync($$"""
+            mkdir tests/GaleLb.X.Tests
+            printf '%s() { :; }\n' install_all install_deps build_all build_tests may_forward >>configs/build/package.sh
+            echo 'run_tests() { passed=5; }' >>configs/build/package.sh
+            ./build.sh test {{arguments}}
+            """);
+
+        result.Output.Should().EndWith($"{totals}, 0 skipped\n", "{0}", result);
+    }
+
+    [RootTheory]
+    [InlineData("test", ":", 0, "4 passed, 0 failed, 2 skipped")]
+    [InlineData("", ":", 0, "8 passed, 0 failed, 4 skipped")]
+    [InlineData("test", "[ $# = 2 ] || exit 2", 1, "2 passed, 1 failed, 1 skipped")]
+    [InlineData("test", "echo 1 passed, 3 failed, 0 skipped; exit 1", 1, "2 passed, 6 failed, 0 skipped")]
+    public async Task Ci_WithThisBuildScript_RunsBothPartsAndAddsUpTheirTotals(string commands, string script, int status, string totals)
+    {
+        await WriteScriptAsync("build.sh", $"echo \"called $*\"; {script}; echo 2 passed, 0 failed, 1 skipped");
+
+        var result = await RunAsync($".ci/run {commands}");
+
+        result.ExitCode.Should().Be(status, "{0}", result);
+        result.Output.Should().ContainAll("called test\n", "called test --rest").And.EndWith($"\n{totals}\n");
+    }
+
+    [Theory]
     [InlineData("true", 0, "2 passed, 0 failed")]
     [InlineData("false", 1, "1 passed, 1 failed")]
     [InlineData("no-such-linter", 1, "there is no no-such-linter")]
@@ -67,7 +102,10 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
         await WriteScriptAsync("build.sh", $"idle() {{ for _ in $(seq 3000); do sleep 0.1; done; }}\n{demo}");
         await WriteScriptAsync("tools/git", "cat CONTRIBUTING.md");
 
-        var result = await RunAsync($"echo '    sudo ./build.sh demo' >CONTRIBUTING.md; GALE_NIGHTLY_MINUTES={minutes} tests/nightly.py");
+        var result = await RunAsync($"""
+            printf '%s\n' '## Tests' 'Try `sudo ./build.sh example`.' '| `sudo ./build.sh demo [X]` | `./build.sh other` |' >CONTRIBUTING.md
+            GALE_NIGHTLY_MINUTES={minutes} tests/nightly.py
+            """);
 
         result.ExitCode.Should().Be(status, "{0}", result);
         result.Output.Should().Contain(says);

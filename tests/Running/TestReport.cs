@@ -73,15 +73,17 @@ internal sealed class TestReport : LongLivedMarshalByRefObject, IMessageSink, ID
                 line => line.Contains(":line ", StringComparison.Ordinal) && !line.Contains(" Xunit.", StringComparison.Ordinal))])));
 
     private void Write(string what, ITestMessage message, string text = "") =>
-        Write(what, message.Test.DisplayName, $"{message.TestClass.Class.Name}.{message.TestMethod.Method.Name}", text);
+        Write(
+            what, message.Test.DisplayName, $"{message.TestClass.Class.Name}.{message.TestMethod.Method.Name}", text,
+            seconds: (message as ITestResultMessage)?.ExecutionTime ?? 0);
 
-    private void Write(string what, string name = "", string method = "", string text = "", int count = 0)
+    private void Write(string what, string name = "", string method = "", string text = "", int count = 0, decimal seconds = 0)
     {
         if (_file is not null)
         {
             lock (_file)
             {
-                _file.WriteLine(JsonSerializer.Serialize(new { what, name, method, text, count }));
+                _file.WriteLine(JsonSerializer.Serialize(new { what, name, method, text, count, seconds }));
             }
         }
     }

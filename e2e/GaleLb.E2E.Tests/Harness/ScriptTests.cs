@@ -8,7 +8,7 @@ public abstract class ScriptTests(string directory) : IAsyncLifetime
     public Task InitializeAsync() => Command.SucceedAsync(
         "env", "-C", Repository.Root, "cp", "-r", "--parents", "build.sh", "configs/build", "tests/run.py", "tests/nightly.py",
         "ansible/lint.sh", "Directory.Build.props", "Directory.Packages.props", ".editorconfig", "GaleLb.sln", "global.json",
-        _root);
+        "tests/series.sh", ".ci/run", _root);
 
     public Task DisposeAsync() => Task.CompletedTask;
 

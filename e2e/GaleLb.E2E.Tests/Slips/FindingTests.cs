@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace GaleLb.E2E.Tests.Slips;
 
-/// <summary>The slip that is part of <c>./build.sh test</c>. It asserts no duration.</summary>
+/// <summary>The slip that is part of <c>./build.sh test --all</c>. It asserts no duration.</summary>
 [Trait(ParallelTestFramework.First, "")]
 public sealed class FindingTests(SlipFixture fixture, ITestOutputHelper output) : SlipTests(fixture, output), IClassFixture<SlipFixture>
 {
