@@ -331,7 +331,7 @@ public sealed class ConfigurationRuleTests
             Interfaces
                 + "[load_balancer_quorum]\naddresses = [{ip='10.0.0.1',port=9090},{ip='10.0.0.1',port=9091},{ip='10.0.0.3',port=9090}]");
 
-        result.Warnings.Select(w => w.Key).Should().Equal("load_balancer_quorum.addresses[1]", "load_balancer_quorum.addresses[1].port");
+        result.Warnings.Select(w => w.Key).Should().Equal(["load_balancer_quorum.addresses[1]"], "each of them listens on its own port");
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
 using GaleLb.Configuration.Toml;
@@ -93,7 +94,7 @@ internal static class LoadBalancerRules
         Dictionary<string, int> seen = new(StringComparer.Ordinal);
         for (int i = 0; i < addresses.Length; i++)
         {
-            if (!seen.TryAdd(addresses[i].Ip.ToString(), i))
+            if (!IPAddress.IsLoopback(addresses[i].Ip) && !seen.TryAdd(addresses[i].Ip.ToString(), i))
             {
                 quorum.Warn(key, i,
                     $"{addresses[i].Ip} is also the address of entry {seen[addresses[i].Ip.ToString()] + 1}; "
@@ -126,7 +127,8 @@ internal static class LoadBalancerRules
         SectionValues quorum, ConfigurationKey key, ImmutableArray<ReplicaAddress> addresses, InterfaceSections interfaces)
     {
         ushort port = interfaces.Private.LoadBalancerPort;
-        int other = addresses.ToList().FindIndex(a => a.Port != port);
+        // Replicas that share an address each have their own load_balancer_port.
+        int other = addresses.ToList().FindIndex(a => a.Port != port && addresses.Count(b => b.Ip.Equals(a.Ip)) == 1);
         if (other >= 0)
         {
             quorum.Warn(

@@ -104,7 +104,8 @@ public static class ConfigValue
         {
             sources = OwnSources(privateLink, network);
             return !sources.IsEmpty ? sources : throw new DataPlaneException(
-                $"interface {privateLink.Name} has no address to reach nodes from; add one to it, or set source_addresses");
+                $"interface {privateLink.Name} has no address to reach nodes from; add one to it, or set source_addresses. "
+                + HostRequirements.WithoutForwarding);
         }
 
         foreach (IPAddress source in sources)

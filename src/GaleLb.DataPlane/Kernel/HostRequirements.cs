@@ -8,6 +8,9 @@ namespace GaleLb.DataPlane.Kernel;
 /// <summary>Checks whether this kernel and this process can load the packet programs.</summary>
 public static class HostRequirements
 {
+    /// <summary>Ends the errors of a replica whose machine cannot forward.</summary>
+    internal const string WithoutForwarding = "To try GaleLB without forwarding, set xdp_mode = \"off\" in [data_plane]";
+
     /// <summary>The oldest supported kernel (docs/decisions/0003): bpf_redirect_neigh was added in 5.10.</summary>
     public static readonly Version KernelFloor = new(5, 10);
 
@@ -26,6 +29,19 @@ public static class HostRequirements
     /// <param name="needsBtf">False for the program of nodes.</param>
     /// <exception cref="DataPlaneException">Names what is missing, and the remedy.</exception>
     public static void Check(bool needsBtf) => LoadTrial(needsBtf).Dispose();
+
+    /// <summary>Checks the machine of a replica, which can also run without packet programs.</summary>
+    public static void CheckForReplica()
+    {
+        try
+        {
+            Check(needsBtf: true);
+        }
+        catch (DataPlaneException e)
+        {
+            throw new DataPlaneException($"{e.Message}. {WithoutForwarding}", e);
+        }
+    }
 
     /// <summary>
     /// Checks the machine like the start of a balancer, and prints the result. Returns the exit code. The start tries the qdisc and the
@@ -67,10 +83,7 @@ public static class HostRequirements
         Version version = ParseRelease(release);
         Version floor = processor == Architecture.Arm64 ? Arm64Floor : KernelFloor;
         if (version < floor)
-        {
-            throw new DataPlaneException(
-                $"the kernel version is {release}; the data plane needs {floor} or newer (or xdp_mode = \"off\")");
-        }
+            throw new DataPlaneException($"the kernel version is {release}; the data plane needs {floor} or newer");
 
         ulong effective = EffectiveCapabilities(processStatus);
         List<string> missing = [];

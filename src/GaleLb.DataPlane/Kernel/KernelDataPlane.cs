@@ -73,7 +73,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _time = time;
         List<string> warnings = [], remarks = [];
 
-        HostRequirements.Check(needsBtf: true);
+        HostRequirements.CheckForReplica();
         NetworkSnapshot whole;
         using (NetlinkSocket netlink = NetlinkSocket.Open())
             whole = NetworkSnapshot.Read(netlink);
@@ -89,7 +89,8 @@ public sealed partial class KernelDataPlane : IDataPlane
         if (_binding.SelfAddresses.IsEmpty)
         {
             throw new DataPlaneException(
-                $"interface {string.Join(" or ", options.PublicInterfaces)} has no address for clients to connect to; add one to it");
+                $"interface {string.Join(" or ", options.PublicInterfaces)} has no address for clients to connect to; add one to it. "
+                + HostRequirements.WithoutForwarding);
         }
 
         _pins = PinDirectory.Open(options.PinDirectory, rollback);

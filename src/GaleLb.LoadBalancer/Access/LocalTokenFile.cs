@@ -29,7 +29,8 @@ internal sealed class LocalTokenFile : IAsyncDisposable
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            _failure = $"galectl on this machine cannot change anything without a token, since {_path} cannot be written: {error.Message}";
+            _failure = $"galectl on this machine cannot change anything without a token, since {_path} cannot be written "
+                + $"(GALE_RUNTIME_DIRECTORY gives both programs another directory): {error.Message}";
         }
     }
 

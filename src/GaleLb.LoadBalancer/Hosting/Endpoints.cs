@@ -45,16 +45,16 @@ internal sealed record Endpoints(
             peer.Add((ushort)self.Port);
         }
         ImmutableArray<IPEndPoint> api = [new(IPAddress.Loopback, ports.ApiPort)];
-        bool clientsOnThisSide = options.OneInterface;
-        if (clientsOnThisSide && options.Security is { ApiTokenFile: null, ClusterKeyFile: null })
+        bool wouldBeOpenToClients = options.OneInterface && options.Security is { ApiTokenFile: null, ClusterKeyFile: null };
+        if (!wouldBeOpenToClients)
+        {
+            api = [.. api.Union(On(privateSide.Addresses.Select(a => a.Address), ports.ApiPort))];
+        }
+        else if (!IPAddress.IsLoopback(self.Address))
         {
             warnings.Add(
                 "clients and operators share one interface, and [security] api_token_file is not set: the REST API listens on loopback "
                 + "only");
-        }
-        else
-        {
-            api = [.. api, .. On(privateSide.Addresses.Select(a => a.Address), ports.ApiPort)];
         }
         List<Finding> remarks = [.. Finding.Each(FindingCode.ListenerRemark, warnings)];
         if (!options.Security.HasTls)

@@ -109,7 +109,8 @@ internal static class ApiServer
     /// <summary>Adds a problem document to responses for which routing sets only a status.</summary>
     private static Problem? Unexplained(HttpContext context) => context.Response.StatusCode switch
     {
-        StatusCodes.Status404NotFound => new Problem(StatusCodes.Status404NotFound, "Not found", $"There is no {context.Request.Path}."),
+        StatusCodes.Status404NotFound => new Problem(
+            StatusCodes.Status404NotFound, "Not found", $"There is no {context.Request.Path}. The status is at /api/v1/status."),
         StatusCodes.Status405MethodNotAllowed => new Problem(
             StatusCodes.Status405MethodNotAllowed, "Method not allowed",
             $"{context.Request.Path} supports {context.Response.Headers.Allow}, not {context.Request.Method}."),
