@@ -9,7 +9,7 @@ namespace GaleLb.E2E.Tests;
 public sealed class StateVersionTests : BareReplicaTests
 {
     private const string OfTheOlderRelease = "GALE_STATE_VERSION_MAX=1";
-    private const uint Newest = 9;
+    private const uint Newest = State.ClusterState.StateVersionMax;
     private static readonly TimeSpan LongEnoughToRaise = TimeSpan.FromSeconds(3);
 
     private int _writes;
