@@ -1,6 +1,4 @@
-using System.IO.Compression;
 using System.Net;
-using GaleLb.Architecture.Tests;
 using GaleLb.State;
 using GaleLb.State.Backups;
 using GaleLb.State.Blocks;
@@ -110,21 +108,19 @@ public sealed class BackupCommandTests : IDisposable
     [InlineData(6, "services: 4, nodes: 2")]
     [InlineData(7, "services: 3, nodes: 2")]
     [InlineData(8, "services: 10, nodes: 4")]
+    [InlineData(9, "services: 12, nodes: 4")]
     public void Restore_FixtureOfFormat1_GivesANewClusterAllOfIt(uint version, string content)
     {
-        string path = Path.Combine(Repository.Root, "e2e", "data", $"backup-1-state-{version}.gz");
-        using GZipStream unpacked = new(File.OpenRead(path), CompressionMode.Decompress);
-        using MemoryStream file = new();
-        unpacked.CopyTo(file);
+        byte[] file = ReleasedData.ReadBackup(version);
         using ReplicaDirectory fresh = ReplicaDirectory.WithNineEntries();
         fresh.Append(EntryKind.Command, CommandCodec.Encode(
             new(new RaiseStateVersion(ClusterState.StateVersionMax)), CommandCodec.LastUntagged));
 
-        Backup fixture = Backup.Decode(file.ToArray());
+        Backup fixture = Backup.Decode(file);
         fresh.Append(EntryKind.Command, CommandCodec.Encode(new(RestoreState.Of(fixture.State, force: true)), CommandCodec.LastUntagged));
 
         fixture.State.StateVersion.Should().Be(version);
-        fixture.Encode().AsSpan().SequenceEqual(file.ToArray()).Should().BeTrue("nothing is lost in reading");
+        fixture.Encode().AsSpan().SequenceEqual(file).Should().BeTrue("nothing is lost in reading");
         ClusterState restored = fresh.States[^1];
         restored.Events[^1].Cause.Should().Contain(content);
         restored.Services.Values.Select(s => s.Definition).Should().Equal(fixture.State.Services.Values.Select(s => s.Definition));

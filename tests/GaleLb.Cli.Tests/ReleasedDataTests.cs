@@ -1,6 +1,8 @@
-using System.Diagnostics;
 using System.Text.Json;
-using GaleLb.Architecture.Tests;
+using GaleLb.Executable;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.State;
+using GaleLb.State.Backups;
 
 namespace GaleLb.Cli.Tests;
 
@@ -9,31 +11,43 @@ namespace GaleLb.Cli.Tests;
 /// </summary>
 public sealed class ReleasedDataTests : IDisposable
 {
-    private readonly string _directory = Directory.CreateTempSubdirectory("galelb-released-").FullName;
+    private readonly ReleasedData _data = new();
 
-    public static TheoryData<string> Releases =>
-        [.. Directory.GetFiles(Data, "*.tar.xz").Select(f => Path.GetFileName(f)[..^".tar.xz".Length])];
+    public static TheoryData<string> Releases => [.. ReleasedData.Names];
 
-    private static string Data { get; } = Path.Combine(Repository.Root, "e2e", "data");
-
-    public void Dispose() => Directory.Delete(_directory, recursive: true);
+    public void Dispose() => _data.Dispose();
 
     [Theory]
     [MemberData(nameof(Releases))]
     public async Task Replay_DataOfARelease_HasTheStateAndDigestsThatItHad(string release)
     {
-        using (Process unpack = Process.Start("tar", ["-C", _directory, "-xJf", Path.Combine(Data, release + ".tar.xz")]))
-        {
-            await unpack.WaitForExitAsync();
-            unpack.ExitCode.Should().Be(0);
-        }
-
-        GalectlRun run = await GalectlRun.OfAsync("replay", Path.Combine(_directory, "data"), "-o", "json");
+        GalectlRun run = await GalectlRun.OfAsync("replay", _data.Unpack(release), "-o", "json");
 
         run.ExitCode.Should().Be(0, run.Error);
         using JsonDocument now = JsonDocument.Parse(run.Output), then = JsonDocument.Parse(
-            await File.ReadAllTextAsync(Path.Combine(Data, release + ".json")));
+            await File.ReadAllTextAsync(ReleasedData.PathOf(release + ".json")));
         Differences(then.RootElement, now.RootElement, "$").Should().BeEmpty();
+    }
+
+    /// <summary>Digests of the state do not show fields that are exchanged in both reading and writing.</summary>
+    [Theory]
+    [InlineData(9, "log")]
+    [InlineData(9, "snapshot")]
+    [InlineData(9, "backup")]
+    public void Tokens_OfARelease_KeepTheirRolesUnlessRevoked(uint version, string source)
+    {
+        ClusterKey key = ClusterKey.Read(ReleasedData.PathOf("test-only.key"));
+        ClusterState state = source == "backup"
+            ? Backup.Decode(ReleasedData.ReadBackup(version)).State
+            : _data.ReadLog($"state-{version}-{source}").ReplayCluster();
+        ClusterTokens tokens = new(key, () => null, () => state.Access, () => true);
+
+        string[] issued = File.ReadAllLines(ReleasedData.PathOf($"state-{version}.tokens"));
+
+        issued.Select(token => tokens.Find(token)?.Role ?? "refused")
+            .Should().Equal("node", "reader", "operator", "group:team pools:public nodes:10.98.2.0/24 allow:local", "refused");
+        issued.Select(token => ClusterToken.AuthorityOf(token, source)?.Thumbprint).Should().AllBe(key.Authority.Thumbprint);
+        state.Access.SecuredBy.Should().Be(key.Id);
     }
 
     /// <summary>

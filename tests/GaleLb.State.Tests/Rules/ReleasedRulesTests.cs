@@ -8,13 +8,14 @@ namespace GaleLb.State.Tests.Rules;
 /// <summary>A replica of a later release must compute the same states and tables from the log of a released state version.</summary>
 public sealed class ReleasedRulesTests
 {
-    /// <summary>Release b167706e computes these digests. Another one means that a rule has changed without a new state version.</summary>
+    /// <summary>Release f58765fa computes these digests. Another one means that a rule has changed without a new state version.</summary>
     [Theory]
     [InlineData(3, 1_000, "febaefd3fbd79dea")]
     [InlineData(5, 1_000, "8212aba8d902e2ce")]
     [InlineData(6, 3_000, "d4151024a011caa4")]
     [InlineData(7, 15_000, "970b9fc68c0abc0a")]
     [InlineData(8, 15_000, "16b1b19f6cd5884b")]
+    [InlineData(9, 15_000, "7fb12ee80e8d38da")]
     public void Apply_MixedLog_GivesTheRecordedStates(uint version, int entries, string digest)
     {
         using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
