@@ -64,6 +64,7 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Backup_TooLargeForAnEntry_IsSavedAndNamesTheOfflineRestore()
     {
         ClusterState state = WithRandomBlocks(count: 18_000);

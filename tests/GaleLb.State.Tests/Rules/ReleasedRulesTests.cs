@@ -16,6 +16,7 @@ public sealed class ReleasedRulesTests
     [InlineData(7, 15_000, "970b9fc68c0abc0a")]
     [InlineData(8, 15_000, "16b1b19f6cd5884b")]
     [InlineData(9, 15_000, "7fb12ee80e8d38da")]
+    [Trait("Category", "Extended")]
     public void Apply_MixedLog_GivesTheRecordedStates(uint version, int entries, string digest)
     {
         using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
