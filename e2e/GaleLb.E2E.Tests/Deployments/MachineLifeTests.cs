@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Deployments;
 
@@ -101,6 +102,12 @@ public sealed class MachineLifeTests
     /// <summary>One new machine gets the address of a dead one, and another that of the machine that stops in order.</summary>
     private static async Task ReplaceAsync(ReadmeCluster cluster, NodeMachine last, NodeMachine[] dead)
     {
+        // Linux ignores the ARP broadcast of a new machine for this long after each change of its entry. The default is a second.
+        foreach (var replica in ReadmeCluster.Replicas)
+        {
+            (await Command.InAsync(Topology.Replica(replica), "sysctl", "-w", "net.ipv4.neigh.eth0.locktime=6000")).ExitCode.Should().Be(0);
+        }
+
         foreach (var machine in dead)
         {
             await cluster.GalectlAsync($"node remove {machine.Name}");

@@ -95,6 +95,9 @@ public static class NetlinkRequests
         return Message(NetlinkType.NewNeighbour, Request | Acknowledge | Create, NeighbourPayload(key, Use));
     }
 
+    public static byte[] DeleteNeighbour(NeighbourKey key) =>
+        Message(NetlinkType.DeleteNeighbour, Request | Acknowledge, NeighbourPayload(key, flags: 0));
+
     /// <summary>Makes the kernel probe a valid neighbour entry at once. Packets go on using the entry meanwhile.</summary>
     public static byte[] ProbeNeighbour(NeighbourKey key) =>
         Message(NetlinkType.NewNeighbour, Request | Acknowledge, NeighbourPayload(key, flags: 0, NeighbourState.Probe));

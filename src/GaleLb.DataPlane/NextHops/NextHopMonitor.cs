@@ -117,6 +117,8 @@ public sealed class NextHopMonitor : IDisposable
                 _table.SetRoute(node.Index, Route.Ask(_requests.Request, node.Address));
 
             DecideAndWrite(probe: !fresh.IsEmpty);
+            foreach (NeighbourKey key in _table.TakeDoubtfulNeighbours())
+                ResolveAgain(key);
         }
 
         _taken = nodes;
@@ -307,6 +309,21 @@ public sealed class NextHopMonitor : IDisposable
             return;
         foreach (NeighbourKey key in probes)
             Probe(key);
+    }
+
+    /// <summary>Makes the kernel ask all machines for an address. Forwarded packets keep their next hop meanwhile.</summary>
+    private void ResolveAgain(NeighbourKey key)
+    {
+        try
+        {
+            _requests.Request(NetlinkRequests.DeleteNeighbour(key), (in NetlinkMessage _) => { }, $"forget the neighbour {key.Address}");
+        }
+        catch (BpfException e) when (e.Errno is Errno.ENOENT or Errno.ENODEV)
+        {
+            // The entry or its interface has just been removed.
+        }
+
+        Probe(key);
     }
 
     private void Probe(NeighbourKey key)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Netlink;
@@ -23,6 +24,12 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     private readonly Dictionary<NeighbourKey, Neighbour> _neighbours = [];
     private readonly HashSet<InterfaceAddress> _addresses = [];
     private readonly SortedDictionary<ushort, Entry> _entries = [];
+
+    /// <summary>The addresses of new and returning nodes, until <see cref="TakeDoubtfulNeighbours"/>.</summary>
+    private readonly HashSet<IPAddress> _arrivals = [];
+
+    /// <summary>The first nodes are no arrivals, because they may have been in use before this process.</summary>
+    private bool _hasHadNodes;
     private bool _networkChanged;
 
     /// <summary>Null if a node or its problem has changed since <see cref="Snapshot"/>.</summary>
@@ -58,6 +65,9 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     public ImmutableArray<NodeRow> SetNodes(ImmutableArray<NodeRow> nodes)
     {
         _status = null;
+        if (_hasHadNodes)
+            NoteArrivals(nodes);
+        _hasHadNodes |= !nodes.IsEmpty;
         HashSet<ushort> present = [];
         foreach (NodeRow node in nodes)
         {
@@ -75,6 +85,21 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
         foreach (ushort index in _entries.Keys.Where(i => !present.Contains(i)).ToArray())
             _entries.Remove(index);
         return [.. _entries.Values.Where(e => e.Route is null).Select(e => e.Node)];
+    }
+
+    /// <summary>
+    /// Returns the neighbour entries of nodes that have arrived since the last call. They may have the MAC address of a former machine,
+    /// which the kernel would go on using for up to a minute. The entries of replicas are always in use, and therefore current.
+    /// </summary>
+    public ImmutableArray<NeighbourKey> TakeDoubtfulNeighbours()
+    {
+        if (_arrivals.Count == 0)
+            return [];
+        _arrivals.ExceptWith((Replicas ?? OtherReplicas.None).Addresses.Select(replica => replica.Address));
+        IEnumerable<Neighbour> learned = _neighbours.Values.Where(neighbour => neighbour is { IsUsable: true, IsFixed: false });
+        ImmutableArray<NeighbourKey> doubtful = [.. learned.Select(known => known.Key).Where(key => _arrivals.Contains(key.Address))];
+        _arrivals.Clear();
+        return doubtful;
     }
 
     public void SetSources(NatSources present)
@@ -222,6 +247,17 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
                 Mac = resolutions[node.Index] is { Problem: null, L2Obstacle: null } near ? near.Value.DestinationMac : null,
             })];
         });
+    }
+
+    /// <summary>Notes the addresses that come into use.</summary>
+    private void NoteArrivals(ImmutableArray<NodeRow> nodes)
+    {
+        _arrivals.UnionWith(nodes.Where(node => node.Flows == NodeFlows.Keep && !WasInUse(node)).Select(node => node.Address));
+        if (_arrivals.Count > 0)
+            _arrivals.ExceptWith(nodes.Where(node => !node.IsFormer && WasInUse(node)).Select(node => node.Address));
+
+        bool WasInUse(NodeRow node) =>
+            _entries.GetValueOrDefault(node.Index.Value)?.Node is { Flows: NodeFlows.Keep } former && former.Generation == node.Generation;
     }
 
     private static NextHopStatus StatusOf(NodeRow node, NextHopResolution resolution) =>

@@ -49,6 +49,39 @@ public sealed class NextHopMonitorTests
         Wait.Until(() => monitor.Failure is null, "nothing more to warn of");
     }
 
+    [RootTheory]
+    [InlineData("new", true)]
+    [InlineData("replaces another", true)]
+    [InlineData("returns", true)]
+    [InlineData("stays", false)]
+    [InlineData("in the first table", false)]
+    [InlineData("shares a machine", false)]
+    [InlineData("on a replica", false)]
+    [InlineData("fixed", false)]
+    public void SetNodes_KernelMayKnowAFormerMachine_AsksForTheMacAddressAgain(string node, bool asks)
+    {
+        using NetworkNamespace space = Space();
+        NodeRow row = Tables.Node(3, IPAddress.Parse("10.74.0.50")), other = Tables.Node(4, row.Address);
+        space.Ip($"neigh add {row.Address} lladdr 02:00:00:00:00:50 dev priv0 nud {(node == "fixed" ? "permanent" : "reachable")}");
+        using NextHopMonitor monitor = Start(space);
+        if (node == "on a replica")
+            monitor.SetReplicas(new OtherReplicas([new ReplicaAddress("lb-2", row.Address, IsIntroduced: true)], []));
+        monitor.SetNodes(node switch
+        {
+            "returns" => [row with { Flows = NodeFlows.KeepConnections }],
+            "stays" => [row],
+            "in the first table" => [],
+            "replaces another" or "shares a machine" => [other],
+            _ => Nodes,
+        });
+
+        monitor.SetNodes([row, node == "shares a machine" ? other : Nodes[0]]);
+
+        Shell.Run("ip", "-n", space.Name, "neigh", "show", $"{row.Address}")
+            .Should().MatchRegex(asks ? "INCOMPLETE|FAILED" : "02:00:00:00:00:50");
+        _written[3].DestinationMac.Should().Be(new MacAddress(2, 0, 0, 0, 0, 0x50), "packets keep their next hop until there is an answer");
+    }
+
     /// <summary>The kernel reports changes of routes, but not of routing rules.</summary>
     [RootFact]
     public void Route_ThatChangesUnannounced_IsFoundThoughANodeIsDead()
