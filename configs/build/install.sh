@@ -121,8 +121,8 @@ readonly dotnet_script=${DOTNET_INSTALL_SCRIPT:-https://dot.net/v1/dotnet-instal
 readonly dotnet_version=10.0.401
 
 die_without_dotnet() {
-	die 1 "deps: the .NET SDK could not be downloaded. Unpack dotnet-sdk-$dotnet_version-$rid.tar.gz of its vendor into $dotnet_home," \
-		"and try again. Or set DOTNET_INSTALL_SCRIPT to another address of the script"
+	die 1 "deps: the .NET SDK could not be downloaded. Unpack dotnet-sdk-$dotnet_version-$rid.tar.gz of its vendor into" \
+		"$(users_dotnet), and try again. Or set DOTNET_INSTALL_SCRIPT to another address of the script"
 }
 
 install_dotnet() {

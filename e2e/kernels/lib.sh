@@ -3,6 +3,8 @@
 # line "PASSED FAILED SKIPPED NAME" on the second serial port. The caller has set root.
 set -uo pipefail
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8
+# The SDK may be in the clone or in a home directory.
+[[ ! -e $root/.build/kernels/sdk ]] || PATH=$(realpath "$root/.build/kernels/sdk"):$PATH
 export TMPDIR=/run DOTNET_EnableDiagnostics=0 DOTNET_TieredPGO=0 DOTNET_CLI_TELEMETRY_OPTOUT=1
 results=/dev/ttyS1 prefix=gale- work=/run/gale
 topology=("$root/e2e/topology.sh" -p "$prefix" -l 1 -n 2 -w)

@@ -248,6 +248,8 @@ places=${GALE_KERNELS_AT_ONCE:-$(count_places)}
 [[ $architecture == amd64 ]] || places=1 # The guests would share their namespaces.
 need_tools
 update_lists
+mkdir -p "$build"
+ln -sfn "$(dirname "$(realpath "$(command -v dotnet)")")" "$build/sdk" # for lib.sh
 (($# == 0)) || mapfile -t versions < <(printf '%s\n' "$@" | awk '!seen[$0]++')
 if [[ $guest == compilers.sh ]]; then compile_with_each; fi
 for ((first = 0; first < ${#versions[@]}; first += places)); do
