@@ -11,6 +11,7 @@ topology=("$root/e2e/topology.sh" -p "$prefix" -l "$replicas" -n "$nodes")
 moving=10.98.1.50 # the service address that the last chapter lets move
 readonly fails_max=5
 export GALE_CHECKS_TIMEOUT=1s GALE_BLACK_LIST_AFTER_FAILS=$fails_max GALE_ENFORCE_SINGLE_CONFIGURATION=true
+export GALE_NODE_CHECK_TIMEOUT=10s # A busy machine must fail no check. A killed service refuses at once.
 
 in_ns() { nsenter --net="/run/netns/$prefix$1" "${@:2}"; }
 start_in() { start "$1" "$3" nsenter --net="/run/netns/$prefix$2" "${@:4}"; } # KEY NAMESPACE LOG COMMAND...
