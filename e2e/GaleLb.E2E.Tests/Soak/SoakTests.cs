@@ -20,7 +20,7 @@ public sealed class SoakTests
         var first = (int)Campaign.Setting("GALE_SOAK_SEED", 1);
         var end = DateTime.UtcNow.AddMinutes(Campaign.Setting("GALE_SOAK_MINUTES", 10));
         var directory = Repository.Scratch("soak");
-        var lanes = events is [] ? (int)Campaign.Setting("GALE_E2E_LANES", Environment.ProcessorCount) : 1;
+        var lanes = events is [] ? (int)Campaign.Setting("GALE_E2E_LANES", Math.Min(Environment.ProcessorCount, Lane.Count)) : 1;
         await Task.WhenAll(Enumerable.Range(1, lanes).Select(lane => Task.Run(async () =>
         {
             Lane.Enter(lane);
