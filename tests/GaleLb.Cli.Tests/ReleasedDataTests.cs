@@ -19,6 +19,7 @@ public sealed class ReleasedDataTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Releases))]
+    [Trait("Category", "Extended")]
     public async Task Replay_DataOfARelease_HasTheStateAndDigestsThatItHad(string release)
     {
         GalectlRun run = await GalectlRun.OfAsync("replay", _data.Unpack(release), "-o", "json");

@@ -9,6 +9,7 @@ public sealed class MissedChangeTests
     [Theory]
     [InlineData(1000)]
     [InlineData(4)]
+    [Trait("Category", "Extended")]
     public async Task Election_AVoterHasMissedTheMoveOfAMember_IsWonByTheNewMember(int snapshotEntries)
     {
         await using TestCluster cluster = new(3, new SnapshotPolicy { EntriesMax = snapshotEntries, TrailingEntries = 1 });

@@ -227,6 +227,7 @@ public sealed class PlannerTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Extended")]
     public void Plan_AnyTwoTables_NeverShowAMixture(int seed)
     {
         Random random = new(seed);
