@@ -34,6 +34,24 @@ public sealed class MachineLifeTests
     }
 
     [RootFact]
+    public async Task Nodes_ServersOfFourCrashWhileHeartbeatsContinue_NoneCountsAsHealthyAgain()
+    {
+        await using var cluster = new ReadmeCluster("crashed", ProtocolType.Tcp);
+        var living = await cluster.StartAsync(nodes: 1);
+        List<NodeMachine> dying = [];
+        for (var number = 2; number <= 5; number++)
+        {
+            dying.Add(await cluster.BootAsync($"web-{number}", 10 + number, "health_check.interval = \"10s\"", "health_check.fall = 3"));
+        }
+
+        await cluster.Clients.UnnoticedAsync(Names([.. living, .. dying]), () => Task.CompletedTask);
+        await LoseAsync(cluster, [.. dying], living, () => Task.WhenAll(dying.Select(machine => Task.Run(machine.KillServer))));
+
+        (await cluster.Api.EventsAsync()).Select(one => one.Kind).Should().NotContain("node_suspect_cleared");
+        (await cluster.NodesAsync()).Select(node => node.Fails).Should().Equal(0, 1, 1, 1, 1);
+    }
+
+    [RootFact]
     public async Task UdpNodes_ProcessesOfFourDieOnRunningMachines_AllFourLeave()
     {
         await using var cluster = new ReadmeCluster("udp-killed", ProtocolType.Udp);

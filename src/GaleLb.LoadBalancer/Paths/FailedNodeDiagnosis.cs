@@ -59,7 +59,7 @@ internal sealed class FailedNodeDiagnosis(
     private Task<PortState[]> ProbeAsync(ProbedNode node, CancellationToken stop) => Task.WhenAll(node.Services.Select(async service =>
     {
         PortState probed = await prober.ProbeAsync(service, node.Record, stop);
-        return node.Record.IsSuspect && clients is not null ? clients.Correct(service.Name, node.Record.Name, probed) : probed;
+        return clients?.Correct(service.Name, node.Record, probed) ?? probed;
     }));
 
     /// <summary>Probes some healthy nodes of a service. A firewall may treat this machine and the other IP version differently.</summary>

@@ -114,8 +114,11 @@ public sealed class FailedNodeDiagnosisTests
         SuspectTraffic clients = new(side.Time);
         ForwardingTable table = ForwardingTableBuilder.Derive(side.State);
         Handshakes counts = service == "udp" ? new(Answered: served, Refused: refused) : new(Completed: served, Refused: refused);
+        PathHandshakes round = new(table.Services[0].Id, side.Node("suspect").Place!.Index, counts);
 
-        clients.Add([new PathHandshakes(table.Services[0].Id, side.Node("suspect").Place!.Index, counts)], side.State, table);
+        clients.Add([round], side.State, table);
+        (await RunAsync(side, "suspect", clients)).Should().Be(Enum.Parse<NodeReach>(later), "that round began before the failure");
+        clients.Add([round], side.State, table);
 
         side.Time.Advance(TimeSpan.FromSeconds(4));
         clients.Add([], side.State, table);
