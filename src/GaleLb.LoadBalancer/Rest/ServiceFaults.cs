@@ -105,6 +105,7 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         {
             { Phase: NodePhase.Blacklisted } => "Repair it, and run galectl unban",
             { IsDefined: true } => "Check its server",
+            { HasStopped: true } => "Start it again, or run galectl node remove if it is gone",
             { DownReason: DownReason.Unanswered } => "Check its server and gale-node, and that its firewall admits the replicas",
             _ => "Check its server and gale-node",
         };
