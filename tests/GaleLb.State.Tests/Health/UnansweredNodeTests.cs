@@ -275,6 +275,18 @@ public sealed class UnansweredNodeTests
         simulation.Run(10).Record("n1").Phase.Should().Be(NodePhase.Down);
     }
 
+    [Fact]
+    public void Unanswered_StaticNode_IsLeftToItsChecks()
+    {
+        CheckedNodes nodes = new(10, nodes: 3);
+        nodes.Simulation.Check.Unanswered(["n1"]).Should().Equal("n1");
+
+        nodes.Run(0.3);
+
+        nodes.Simulation.Record("n1").Phase.Should().Be(NodePhase.Down);
+        nodes.Simulation.Probe(isReached: true).Should().BeEmpty();
+    }
+
     private static HealthSimulation GoneDown(NodeHealthSettings health)
     {
         HealthSimulation simulation = new HealthSimulation(health).AddRoutable(3);
