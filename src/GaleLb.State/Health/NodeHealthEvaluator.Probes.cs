@@ -39,7 +39,7 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>Whether a heartbeat leaves an unanswered node as it is: the decision is pending, or a guard has kept the node.</summary>
     private bool StaysUnanswered(NodeRecord? record, NodeInstance process, Heartbeat heartbeat)
     {
-        if (!process.IsUnanswered || record is not { InRing: true })
+        if (!process.IsUnanswered || record is not { Phase: NodePhase.Routable })
             return false;
         if (!record.IsSuspect)
             return true;

@@ -272,6 +272,8 @@ public sealed partial class NodeHealthEvaluator
             if (ReferenceEquals(tracker.Record, record) && sameSettings)
                 continue;
             NodeInstance holder = tracker.Holder(record.Instance, now);
+            if (tracker.Record is null && record is { IsUnansweredSuspect: true, IsDefined: false })
+                holder.NoteUnanswered();
             if (tracker.Record is { } former && IsProbedFromTheStart(former, record))
                 holder.RestartPasses();
             if (record.Phase != NodePhase.Probing)

@@ -79,6 +79,11 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     /// <summary>Since when the node is suspect: it has failed, but a guard keeps it in the rings. Null if it is not suspect.</summary>
     public LogTime? SuspectSince { get; init; }
 
+    /// <summary>
+    /// Whether the node became suspect because no replica could connect to it. A new leader then knows that its heartbeats prove nothing.
+    /// </summary>
+    public bool IsUnansweredSuspect { get; init; }
+
     public int Fails { get; init; }
 
     /// <summary>Whether the node's flows are refused, because flow_grace has passed or the node is banned.</summary>

@@ -113,7 +113,8 @@ internal static class HealthRules
         {
             if (node.IsSuspect)
                 return t.Conflict($"node '{node.Name}' stays: {held}");
-            t.PutNode(node, node with { SuspectSince = t.Now });
+            bool isUnanswered = reason == DownReason.Unanswered && t.State.StateVersion >= StateVersions.UnreachableSuspects;
+            t.PutNode(node, node with { SuspectSince = t.Now, IsUnansweredSuspect = isUnanswered });
             t.Record(EventKind.NodeSuspect, node.Name, new(TextCode.StaysRoutable, Describe(reason), held));
             return t.Ok(new(TextCode.KeptAsSuspect, held));
         }

@@ -89,8 +89,13 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
                 Record(EventKind.NodeBypassEnded, after.Name, new(TextCode.BypassEnded, service));
         }
 
-        return Store(
-            before, after with { LastChange = Index, Departures = DepartureRules.After(State, before, after), Bypassed = bypassed });
+        return Store(before, after with
+        {
+            LastChange = Index,
+            Departures = DepartureRules.After(State, before, after),
+            Bypassed = bypassed,
+            IsUnansweredSuspect = after.IsUnansweredSuspect && after.IsSuspect,
+        });
     }
 
     /// <summary>Does not change <see cref="NodeRecord.LastChange"/>, so that decisions and requests about the node stay valid.</summary>

@@ -253,6 +253,36 @@ public sealed class UnansweredNodeTests
         simulation.Proposed.OfType<NodeUnreachable>().Should().HaveCount(ring == "n5" ? 2 : 0);
     }
 
+    [Theory]
+    [InlineData(10, 2)]
+    [InlineData(9, 0)]
+    public void Unanswered_LeaderChanges_SuspectsStillWaitForAConnection(uint version, int suspects)
+    {
+        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(5).Run(0.5);
+        simulation.Check.Unanswered(["n1", "n2", "n3", "n4"]);
+
+        simulation.Run(2).RestartAll(without: TimeSpan.Zero);
+
+        simulation.Run(20).State.Tally.Suspect.Should().Be(suspects);
+        simulation.Probe(isReached: true);
+        simulation.Run(5).ChangeLeader();
+        simulation.Run(5).Ring("web").Should().Equal("n1", "n2", "n3", "n4", "n5");
+        simulation.State.Tally.Suspect.Should().Be(0);
+    }
+
+    [Fact]
+    public void Unanswered_HeartbeatFollowsTheDrainOfASuspect_TheNodeLeaves()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(5).Run(0.5);
+        simulation.Check.Unanswered(["n1", "n2", "n3", "n4"]);
+        simulation.Run(2).Apply(new DrainNode("n4", Force: false)).IsOk.Should().BeTrue();
+
+        simulation.Check.NoteChanges(simulation.State, simulation.Now);
+        simulation.Check.Observe(simulation["n4"].Heartbeat(), simulation.Now);
+
+        simulation.Run(10).Record("n4").Should().Match<NodeRecord>(n => n.DownReason == DownReason.Unanswered && n.Fails == 1);
+    }
+
     [Fact]
     public void Unanswered_SuspectReportsTheFailureLater_LeavesWithoutProbes()
     {
