@@ -82,6 +82,9 @@ public sealed partial record NodeDocument : AnswerDocument
     /// <summary>Services that the node asks to drain. It gets connections of them only while no other node can.</summary>
     public IReadOnlyList<string> DrainRequests { get; set; } = [];
 
+    /// <summary>Services whose clients cannot reach the node. It gets connections of them only while no other node can.</summary>
+    public IReadOnlyList<string> Bypassed { get; set; } = [];
+
     /// <summary>Whether the replica that answers knows the MAC address or route to the node.</summary>
     public bool Resolved { get; set; } = true;
 

@@ -31,6 +31,7 @@ public sealed class NodeUndrainCommandTests : IAsyncLifetime
     [InlineData("""{"state":"draining","drain_requests":["web"]}""", "asks for a drain of web")]
     [InlineData("""{"state":"routable","weight":100,"suspect":true}""", "is suspect")]
     [InlineData("""{"state":"routable","weight":100,"not_serving":["api","web"]}""", "does not serve api, web")]
+    [InlineData("""{"state":"routable","weight":100,"bypassed":["web"]}""", "cannot be reached by the clients of web")]
     [InlineData("""{"state":"routable","weight":0}""", "has the weight 0")]
     public async Task UntilRoutable_NodeCannotTakeOver_FailsAtTheLimit(string node, string why)
     {

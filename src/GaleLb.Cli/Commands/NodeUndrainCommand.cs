@@ -75,6 +75,7 @@ internal sealed class NodeUndrainCommand(ApiCall call, string node, GalectlEnvir
         { State: not "routable" } => $"is {found.State}",
         { Suspect: true } => "is suspect",
         { NotServing.Count: > 0 } => $"does not serve {string.Join(", ", found.NotServing)}",
+        { Bypassed.Count: > 0 } => $"cannot be reached by the clients of {string.Join(", ", found.Bypassed)}",
         { Weight: 0 } => "has the weight 0",
         _ => null,
     };

@@ -153,6 +153,7 @@ internal sealed class NodeApi(
             CheckFailure = live.CheckFailure,
             Services = node.Services,
             NotServing = node.Failing,
+            Bypassed = node.Bypassed,
             DrainRequests = node.DrainRequests,
             Resolved = !unresolved.Contains(node.Name),
             Connections = counter?.Traffic.Connections ?? 0,
