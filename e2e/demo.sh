@@ -11,6 +11,8 @@
 set -euo pipefail
 export LC_ALL=C.UTF-8             # for the numbers and messages that the demo reads
 export DOTNET_EnableDiagnostics=0 # a killed process would leave its sockets in /tmp
+# The demo's programs have no native code. They run too briefly to gain from a second compilation, and W^X slows the first one.
+export DOTNET_TC_CallCountThreshold=4000 DOTNET_EnableWriteXorExecute=0
 unset LANGUAGE {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"

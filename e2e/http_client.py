@@ -4,20 +4,21 @@
     http_client.py [--count N | --seconds S] [--rate R] [--parallel P] ADDRESS[:PORT]...
 
 Prints "MILLISECONDS ADDRESS NODE", the time (Unix) when the request was begun and the name that answered; instead of a
-name "!REASON" when none did within --timeout seconds. With --lines, a connection stays open for a tenth of a second a line. Exits 0 whether
-or not requests failed: judging is the caller's.
+name "!REASON" when none did within --timeout seconds. With --until, a connection is a download that lasts until a file exists.
+Exits 0 whether or not requests failed: judging is the caller's.
 """
 
 import argparse
 import asyncio
 import itertools
+import os
 import time
 
 
 async def request(address, port, options):
     begun = time.time()
     try:
-        result = await asyncio.wait_for(exchange(address, port, options.lines), options.timeout)
+        result = await asyncio.wait_for(exchange(address, port, options.until), options.timeout)
     except asyncio.TimeoutError:
         result = "!timeout"
     except OSError as error:
@@ -27,16 +28,24 @@ async def request(address, port, options):
     print(f"{begun * 1000:.0f} {address} {result}", flush=True)
 
 
-async def exchange(address, port, lines):
+async def exchange(address, port, until):
     reader, writer = await asyncio.open_connection(address, port)
     try:
-        writer.write(f"GET {f'/drip/{lines}' if lines else '/'} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n".encode())
-        head, _, body = (await reader.read(-1)).partition(b"\r\n\r\n")
-        if not head.startswith(b"HTTP/1.1 200 ") or not body.strip() or (lines and body.count(b"\n") != lines):
+        writer.write(f"GET {'/drip/10000' if until else '/'} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n".encode())
+        head = await reader.readuntil(b"\r\n\r\n")
+        body = await (download(reader, until) if until else reader.read(-1))
+        if not head.startswith(b"HTTP/1.1 200 ") or not body.strip():
             raise ValueError("not the answer of a node")
         return body.decode().split()[0]
     finally:
         writer.close()
+
+
+async def download(reader: asyncio.StreamReader, until: str) -> bytes:
+    """Returns a line that was read after the file had been created."""
+    while not os.path.exists(until):
+        await reader.readuntil()
+    return await reader.readuntil()
 
 
 async def run(options):
@@ -65,6 +74,6 @@ if __name__ == "__main__":
     parser.add_argument("--rate", type=float, default=200.0, help="requests begun a second")
     parser.add_argument("--parallel", type=int, default=64, help="requests under way at most")
     parser.add_argument("--timeout", type=float, default=2.0)
-    parser.add_argument("--lines", type=int, default=0, help="lines that each answer has, one every 100 ms")
+    parser.add_argument("--until", metavar="FILE", help="download until this file exists")
     parser.add_argument("addresses", nargs="+")
     asyncio.run(run(parser.parse_args()))

@@ -208,24 +208,26 @@ begin_failover() {
 }
 
 lose_machine() {
-	local lost cut open open_ms=10000 others=() n log=$work/machine-loss clients=()
+	local lost cut open others=() n log=$work/machine-loss downloads client
 	begin_failover
 	lost=$holder
 	for ((n = 1; n <= replicas; n++)); do ((n == lost)) || others+=("$n"); done
-	requests --count 100 --parallel 100 --rate 1000 --lines $((open_ms / 100)) --timeout 40 "$moving" >"$log.open" &
-	clients=($!)
+	requests --count 100 --parallel 100 --rate 1000 --until "$log.done" --timeout 120 "$moving" >"$log.open" &
+	downloads=$!
 	within 20000 has_copies 100 "${others[@]}" || fail "the other replicas have no copies of the open connections"
 	requests --seconds 5 --rate 100 --parallel 1000 --timeout 20 "$moving" >"$log.new" &
-	clients+=($!)
+	client=$!
 	within 20000 has_lines 20 "$log.new" || fail "no answers from $moving"
 	set_machine "$lost" down
 	cut=$(now_ms)
 	promptly 20000 find_holder "${others[@]}" || fail "no other replica took $moving over"
 	observed "both cables of lb-$lost are unplugged: lb-$holder holds $moving after $(($(now_ms) - cut)) ms"
-	for n in "${clients[@]}"; do wait "$n" || fail "a client has ended with status $?"; done
+	wait "$client" || fail "the client has ended with status $?"
+	touch "$log.done"
+	wait "$downloads" || fail "the downloads have ended with status $?"
 	set_machine "$lost" up
-	open=$(count "$log.open" $((cut - open_ms)) "$cut" ok)
-	[[ $(count "$log.open" 0 9e15 failed) == 0 && $open -gt 50 ]] || fail "$(count "$log.open" 0 9e15 failed) of 100 open connections ended, and $open went on"
+	open=$(count "$log.open" 0 "$cut" ok)
+	((open == 100)) || fail "only $open of 100 open connections went on"
 	observed "all $open open connections went on"
 	[[ $(count "$log.new" "$cut" 9e15 failed) == 0 && $(count "$log.new" "$cut" 9e15 ok) -gt 100 ]] ||
 		fail "$(count "$log.new" "$cut" 9e15 failed) new connections failed, and $(count "$log.new" "$cut" 9e15 ok) succeeded"
