@@ -27,7 +27,7 @@ REPORTS = RESULTS / f"reports-{os.getpid()}"  # of this run alone
 LOGS = ROOT / ".build/logs"
 SKIPPED = LOGS / "skipped.log"
 SLOW = LOGS / "slow.log"
-SLOW_SECONDS = 4
+SLOW_SECONDS = 2
 SKIPS_SHOWN = 10  # for each reason
 TIMES = ROOT / ".build/test-times.json"  # how many seconds each project and each class took in the last complete run
 USUAL: dict[str, float] = {  # before the first one
@@ -110,6 +110,8 @@ class Project:
                 "GALE_TEST_REPORTS": str(REPORTS), "DOTNET_TieredPGO": "0", "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit": "0"}
             if not self.is_last:  # the programs of end-to-end tests would inherit these
                 environment |= {"DOTNET_gcConcurrent": "0", "DOTNET_EnableWriteXorExecute": "0"}
+            if self.options.short:  # few methods run for long enough to gain from a second compilation
+                environment["DOTNET_TC_CallCountThreshold"] = "4000"
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment, cwd=ROOT, start_new_session=True)
         pause_at = 0.0

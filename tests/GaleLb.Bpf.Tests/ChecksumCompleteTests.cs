@@ -59,7 +59,6 @@ public sealed class ChecksumCompleteTestsInXdp(PacketRig rig) : ChecksumComplete
 
     [ChecksumCompleteTheory]
     [MemberData(nameof(Names))]
-    [Trait("Category", "Extended")]
     public void Case_PacketSummedByTheCard_KeepsThatSumRight(string name) => Compare(name);
 }
 
@@ -69,6 +68,5 @@ public sealed class ChecksumCompleteTestsInTc(TcPacketRig rig) : ChecksumComplet
 
     [ChecksumCompleteTheory]
     [MemberData(nameof(Names))]
-    [Trait("Category", "Extended")]
     public void Case_PacketSummedByTheCard_KeepsThatSumRight(string name) => Compare(name);
 }

@@ -9,7 +9,6 @@ public sealed class ExplainTests
     [RootTheory]
     [InlineData(PublicHook.Xdp)]
     [InlineData(PublicHook.Tc)]
-    [Trait("Category", "Extended")]
     public void Explain_EveryFirstPacketOfTheCases_NotesItsReasonAndLeavesAllMapsByteEqual(PublicHook hook)
     {
         using PacketRig rig = PacketRig.LoadTraced(explain: true, flowSets: 4, hook);

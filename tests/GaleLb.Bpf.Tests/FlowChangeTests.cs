@@ -63,7 +63,6 @@ public sealed class FlowChangeTests
     [InlineData(Ack, Ack, 1, GaleFlowState.Established)]
     [InlineData(Ack, FinAck, 0, GaleFlowState.Fin)]
     [InlineData(SynAck, Ack, 0, GaleFlowState.Established)]
-    [Trait("Category", "Extended")]
     internal void Handshake_AnotherSyn_IsNotConfirmedByItsRejection(
         byte answer, byte next, int bytes, GaleFlowState expected, uint laterMs = 0)
     {

@@ -20,7 +20,6 @@ public sealed class FlowNodeTests(PacketRig rig) : IClassFixture<PacketRig>
     private static readonly IPEndPoint[] Clients = [.. OfOneSet(PacketBuilder.Tcp).Take(Ways + Flooding)];
 
     [RootFact]
-    [Trait("Category", "Extended")]
     public void SynFlood_IntoAFullSet_CostsNoFlowItsNode()
     {
         SetUp();

@@ -30,7 +30,6 @@ public abstract class FuzzTests(PacketRig rig)
 
     /// <summary>Changes each byte of the result, because every error of a program would appear in some byte.</summary>
     [RootFact]
-    [Trait("Category", "Extended")]
     public void Check_AnyByteOfAFrameThatLeavesChanged_SeesIt()
     {
         HashSet<FuzzOutcome> seen = [];

@@ -13,6 +13,7 @@ public abstract class PacketCaseTests(PacketRig rig)
     public void Case_GivenMapsAndPackets_GivesVerdictFrameAndCounts(string name) => CaseRun.Run(rig, name);
 }
 
+[Trait("Category", "Short")]
 public sealed class PacketCaseTestsInXdp(PacketRig rig) : PacketCaseTests(rig), IClassFixture<PacketRig>;
 
 /// <summary>Runs the cases with packets from nodes over an interface without Ethernet headers.</summary>
@@ -36,4 +37,5 @@ public sealed class PacketCaseTestsHeaderless(HeaderlessPacketRig rig) : IClassF
     public void Case_GivenMapsAndPackets_GivesVerdictFrameAndCounts(string name) => CaseRun.Run(rig, name);
 }
 
+[Trait("Category", "Short")]
 public sealed class PacketCaseTestsInTc(TcPacketRig rig) : PacketCaseTests(rig), IClassFixture<TcPacketRig>;

@@ -31,7 +31,6 @@ public sealed class RecordFloodTests(TcPacketRig rig) : IClassFixture<TcPacketRi
     }
 
     [RootFact]
-    [Trait("Category", "Extended")]
     public void Buffer_Full_CountsRecordsAndForwardingGoesOn()
     {
         const int Connections = 140_000;

@@ -7,6 +7,7 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.Bpf.Tests;
 
 /// <summary>The names in records, after another node has taken the index and the address of a flow's node.</summary>
+[Trait("Category", "Short")]
 public sealed class RecordNameTests
 {
     [Theory]

@@ -15,7 +15,6 @@ public abstract class TraceTests(TraceTests.Rig traced)
 
     [RootTheory]
     [MemberData(nameof(Names))]
-    [Trait("Category", "Extended")]
     public void Case_Traced_GivesTheSameAndIsReportedOnce(string name)
     {
         traced.Filter(Everything);

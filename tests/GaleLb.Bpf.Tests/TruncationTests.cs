@@ -13,7 +13,6 @@ public abstract class TruncationTests(PacketRig rig)
 
     [RootTheory]
     [MemberData(nameof(Names))]
-    [Trait("Category", "Extended")]
     public void Case_FrameCutShort_IsPassedOrDroppedUntouchedAndLeavesNoFlow(string name)
     {
         PacketCase packetCase = PacketCase.Find(name);

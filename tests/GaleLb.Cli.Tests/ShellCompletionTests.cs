@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace GaleLb.Cli.Tests;
 
 /// <summary>Runs the scripts of <c>galectl completion</c> in their shells, with the real program.</summary>
+[Trait("Category", "Extended")]
 public sealed class ShellCompletionTests
 {
     private static readonly TimeSpan Watchdog = TimeSpan.FromMinutes(5);
@@ -49,12 +50,10 @@ public sealed class ShellCompletionTests
     public async Task Bash_TabAfterNonsense_OffersNothing() => (await CompleteAsync("bash", Bash, "galectl xyzzy")).Should().BeEmpty();
 
     [ZshFact]
-    [Trait("Category", "Extended")]
     public async Task Zsh_TabAfterPartOfAWord_OffersTheCommandsThatBeginSo() =>
         (await CompleteAsync("zsh", Zsh, "galectl no")).Should().Contain(Beginning);
 
     [ZshFact]
-    [Trait("Category", "Extended")]
     public async Task Zsh_TabAfterACommand_OffersWhatItHas() =>
         (await CompleteAsync("zsh", Zsh, "galectl node ")).Should().Contain(OfANode).And.NotContain("status");
 

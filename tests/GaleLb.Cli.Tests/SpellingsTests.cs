@@ -1,5 +1,6 @@
 namespace GaleLb.Cli.Tests;
 
+[Trait("Category", "Extended")]
 public sealed class SpellingsTests
 {
     [Theory]

@@ -10,6 +10,7 @@ namespace GaleLb.Configuration.Tests;
 /// Tests that mutations of valid files are either read or rejected with an error message. GALELB_FUZZ_COUNT and GALELB_FUZZ_SEED set the
 /// number of mutations and the first seed.
 /// </summary>
+[Trait("Category", "Extended")]
 public sealed class FuzzTests
 {
     private static readonly int Count = Setting("GALELB_FUZZ_COUNT", 3_000);
@@ -45,7 +46,6 @@ public sealed class FuzzTests
     }
 
     [Fact]
-    [Trait("Category", "Extended")]
     public void ConfigurationFile_MutatedConfigurations_GiveOptionsOrErrors()
     {
         string configs = Path.Combine(TestFiles.RepositoryRoot, "configs");

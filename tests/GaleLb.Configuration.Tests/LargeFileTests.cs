@@ -15,6 +15,7 @@ using GaleLb.State.Settings;
 namespace GaleLb.Configuration.Tests;
 
 /// <summary>Files above 1 MiB, which are parsed in parts. Comments fill them, because those are parsed quickly.</summary>
+[Trait("Category", "Extended")]
 public sealed class LargeFileTests
 {
     private const int FillingLines = 600;

@@ -3,6 +3,7 @@ using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 
+[Trait("Category", "Extended")]
 public sealed class FullDiskTests
 {
     [Fact]

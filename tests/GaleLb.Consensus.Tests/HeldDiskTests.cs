@@ -12,6 +12,7 @@ namespace GaleLb.Consensus.Tests;
 /// The leases of service addresses need those answers and reads.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
+[Trait("Category", "Extended")]
 public sealed class HeldDiskTests : IAsyncLifetime
 {
     private static readonly TimeSpan Heartbeat = TestCluster.Heartbeat;
@@ -41,7 +42,6 @@ public sealed class HeldDiskTests : IAsyncLifetime
     [InlineData(5, false)]
     [InlineData(3, true)]
     [InlineData(5, true)]
-    [Trait("Category", "Extended")]
     public async Task Leader_DisksOfAllFollowersAreHeld_StaysAndAnswersReadsButCommitsNothing(int count, bool isOwnHeld)
     {
         await StartAsync(count);

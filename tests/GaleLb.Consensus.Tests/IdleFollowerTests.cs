@@ -6,6 +6,7 @@ using GaleLb.Testing;
 namespace GaleLb.Consensus.Tests;
 
 /// <summary>Followers whose timer in DotNext has ended while they answered repeated heartbeats themselves. Replica 0 leads.</summary>
+[Trait("Category", "Extended")]
 public sealed class IdleFollowerTests
 {
     private readonly ManualTime _time = new();
@@ -29,7 +30,6 @@ public sealed class IdleFollowerTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Trait("Category", "Extended")]
     public async Task Follower_OfALostLeader_CampaignsAfterItsFirstSuccessfulPreVote(bool isWritten)
     {
         await using TestCluster cluster = await StartAsync(withRealTimer: 1);

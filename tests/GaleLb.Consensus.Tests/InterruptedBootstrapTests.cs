@@ -5,6 +5,7 @@ using GaleLb.State.Log;
 namespace GaleLb.Consensus.Tests;
 
 /// <summary>Replica 0 is the first leader. It has written the first entry, and nobody has received it.</summary>
+[Trait("Category", "Extended")]
 public sealed class InterruptedBootstrapTests
 {
     private readonly TaskCompletionSource _sent = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -3,6 +3,7 @@ using GaleLb.Consensus.Wire;
 namespace GaleLb.Consensus.Tests;
 
 /// <summary>Members that come later than the others need them.</summary>
+[Trait("Category", "Extended")]
 public sealed class LateMemberTests
 {
     private static readonly SnapshotPolicy EarlySnapshots = new() { EntriesMax = 30, TrailingEntries = 5 };

@@ -3,6 +3,7 @@ using GaleLb.State.Log;
 
 namespace GaleLb.Consensus.Tests;
 
+[Trait("Category", "Extended")]
 public sealed class LaterTermTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 
+[Trait("Category", "Extended")]
 public sealed class LeaseReadTests
 {
     [Fact]

@@ -4,12 +4,12 @@ using GaleLb.State.Log;
 namespace GaleLb.Consensus.Tests;
 
 /// <summary>A majority elects a leader although some of it have missed changes of members. Replica 0 leads first, and then fails.</summary>
+[Trait("Category", "Extended")]
 public sealed class MissedChangeTests
 {
     [Theory]
     [InlineData(1000)]
     [InlineData(4)]
-    [Trait("Category", "Extended")]
     public async Task Election_AVoterHasMissedTheMoveOfAMember_IsWonByTheNewMember(int snapshotEntries)
     {
         await using TestCluster cluster = new(3, new SnapshotPolicy { EntriesMax = snapshotEntries, TrailingEntries = 1 });

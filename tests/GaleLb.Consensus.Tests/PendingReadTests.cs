@@ -2,6 +2,7 @@ using GaleLb.Consensus.Wire;
 
 namespace GaleLb.Consensus.Tests;
 
+[Trait("Category", "Extended")]
 public sealed class PendingReadTests
 {
     /// <summary>DotNext ends the read while it holds its lock. The read must not continue on that thread.</summary>

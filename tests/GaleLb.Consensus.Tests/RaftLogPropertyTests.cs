@@ -4,6 +4,7 @@ using GaleLb.State.Log;
 namespace GaleLb.Consensus.Tests;
 
 /// <summary>Compares the log with a simple model that keeps all entries in a list, over random sequences of operations.</summary>
+[Trait("Category", "Extended")]
 public sealed class RaftLogPropertyTests
 {
     [Theory]

@@ -8,6 +8,7 @@ using GaleLb.Testing;
 namespace GaleLb.Consensus.Tests;
 
 /// <summary>A majority is restored from images, and elects a leader before it reaches the others.</summary>
+[Trait("Category", "Extended")]
 public sealed class RestoredDiskTests : IAsyncLifetime
 {
     private readonly ConcurrentDictionary<int, MemoryDisk> _disks = [];
@@ -27,7 +28,6 @@ public sealed class RestoredDiskTests : IAsyncLifetime
     [InlineData(true, 5, false)]
     [InlineData(false, 5, true)]
     [InlineData(true, 5, true)]
-    [Trait("Category", "Extended")]
     public async Task Replica_WithAnotherHistory_KeepsItUntilItIsSetAside(bool hasEqualTerms, int writes, bool restarts)
     {
         await ForkAsync(3, hasEqualTerms);

@@ -2,6 +2,7 @@ using GaleLb.Storage;
 
 namespace GaleLb.Consensus.Tests;
 
+[Trait("Category", "Extended")]
 public sealed class SlowDiskTests
 {
     /// <summary>A vote takes two syncs, so DotNext's own limit for an election is exceeded. It counts real time.</summary>

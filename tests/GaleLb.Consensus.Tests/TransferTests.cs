@@ -5,6 +5,7 @@ using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 
+[Trait("Category", "Extended")]
 public sealed class TransferTests
 {
     [Fact]

@@ -17,6 +17,7 @@ namespace GaleLb.State.Tests;
 /// </summary>
 [CollectionDefinition(nameof(ScaleTests), DisableParallelization = true)]
 [Collection(nameof(ScaleTests))]
+[Trait("Category", "Extended")]
 public sealed class ScaleTests(ITestOutputHelper output)
 {
     private const int Nodes = 10_000;

@@ -1,6 +1,7 @@
 namespace GaleLb.Cli.Tests.Import;
 
 /// <summary>What becomes of single settings of HAProxy.</summary>
+[Trait("Category", "Extended")]
 public sealed class HaproxyWordTests
 {
     public static TheoryData<Setting> Settings =>

@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace GaleLb.Cli.Tests.Import;
 
 /// <summary>Included files that are symbolic links, as in the directories that enable parts of nginx.conf.</summary>
+[Trait("Category", "Extended")]
 public sealed class IncludedLinkTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("galelb-links-").FullName;

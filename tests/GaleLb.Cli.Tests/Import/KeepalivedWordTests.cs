@@ -1,6 +1,7 @@
 namespace GaleLb.Cli.Tests.Import;
 
 /// <summary>What becomes of single settings of keepalived.</summary>
+[Trait("Category", "Extended")]
 public sealed class KeepalivedWordTests
 {
     private const string Pair = "8: to do: a pair of balancers";

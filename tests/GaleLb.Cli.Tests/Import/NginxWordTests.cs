@@ -1,6 +1,7 @@
 namespace GaleLb.Cli.Tests.Import;
 
 /// <summary>What becomes of the settings of nginx.</summary>
+[Trait("Category", "Extended")]
 public sealed class NginxWordTests
 {
     public static TheoryData<Setting> Settings =>

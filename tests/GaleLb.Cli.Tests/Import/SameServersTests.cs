@@ -1,6 +1,7 @@
 namespace GaleLb.Cli.Tests.Import;
 
 /// <summary>Clients must reach the same servers after an import, or a note of the right weight says why not.</summary>
+[Trait("Category", "Extended")]
 public sealed class SameServersTests
 {
     public static TheoryData<WholeFile> Versions =>

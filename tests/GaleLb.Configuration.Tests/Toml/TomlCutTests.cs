@@ -4,6 +4,7 @@ using GaleLb.Configuration.Toml;
 namespace GaleLb.Configuration.Tests.Toml;
 
 /// <summary>Cuts valid documents after each character.</summary>
+[Trait("Category", "Extended")]
 public sealed class TomlCutTests
 {
     private static IEnumerable<string> Documents =>

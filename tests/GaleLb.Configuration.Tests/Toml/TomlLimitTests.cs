@@ -61,6 +61,7 @@ public sealed class TomlLimitTests
 
     [Theory]
     [MemberData(nameof(CasesBeyondTheLimit))]
+    [Trait("Category", "Extended")]
     public void Read_NestingBeyondTheLimit_ReportsAnError(string what)
     {
         Action read = () => Read(BeyondTheLimit[what]());

@@ -6,6 +6,7 @@ using GaleLb.TestKit;
 
 namespace GaleLb.Consensus.Tests.Campaign;
 
+[Trait("Category", "Extended")]
 public sealed class ListAndStateTests
 {
     private readonly SafetyOracle _oracle = new();

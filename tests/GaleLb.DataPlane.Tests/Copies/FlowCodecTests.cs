@@ -76,6 +76,7 @@ public sealed class FlowCodecTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Decode_DamagedBytes_SaysWhatIsWrongOrFindsFlows()
     {
         Random random = new(27);

@@ -10,7 +10,6 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.DataPlane.Tests.Kernel;
 
 /// <summary>Tests real connections through the real programs.</summary>
-[Trait("Category", "Short")]
 public sealed class ForwardingTests
 {
     /// <summary>Merged segments may have up to 65,535 bytes in total. The encapsulated packet must stay within the same limit.</summary>
@@ -89,6 +88,7 @@ public sealed class ForwardingTests
     [InlineData(XdpMode.Native)]
     [InlineData(XdpMode.Generic)]
     [InlineData(XdpMode.Tc)]
+    [Trait("Category", "Short")]
     public void Connections_ThroughTwoNodes_AreBalanced(XdpMode mode)
     {
         using Lab lab = new();
@@ -110,6 +110,7 @@ public sealed class ForwardingTests
     }
 
     [RootFact]
+    [Trait("Category", "Short")]
     public void Connections_OverIPv6_AreBalanced()
     {
         using Lab lab = new();
@@ -249,6 +250,7 @@ public sealed class ForwardingTests
     }
 
     [RootFact]
+    [Trait("Category", "Short")]
     public void Connections_AfterANodeLeftTheRing_GoToTheOther()
     {
         using Lab lab = new();
@@ -260,6 +262,7 @@ public sealed class ForwardingTests
     }
 
     [RootFact]
+    [Trait("Category", "Short")]
     public void Connection_WhoseNodeIsGivenUp_IsReset()
     {
         using Lab lab = new();

@@ -3,6 +3,7 @@ using GaleLb.DataPlane.Tests.Support;
 namespace GaleLb.DataPlane.Tests.Layout;
 
 /// <summary>Runs the scripts that build the packet programs on a small program of known size.</summary>
+[Trait("Category", "Extended")]
 public sealed class BuildScriptTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("gale-bpf-").FullName;

@@ -8,6 +8,7 @@ using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Tests.Planning;
 
+[Trait("Category", "Extended")]
 public sealed class BlockPlanTests
 {
     private static readonly LocalBinding Binding = new([IPAddress.Parse("192.0.2.1")]);

@@ -246,6 +246,7 @@ public sealed class PlannerTests
     /// <summary>A new process can read the rings of an earlier process only with CAP_SYS_ADMIN.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Extended")]
     public void Plan_BesideRingsThatCannotBeRead_NeverShowsAMixture(int seed)
     {
         Random random = new(seed);

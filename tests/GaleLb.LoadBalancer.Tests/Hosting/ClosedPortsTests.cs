@@ -22,6 +22,7 @@ namespace GaleLb.LoadBalancer.Tests.Hosting;
 /// Tests with real connections that unauthorized callers are rejected at the node port and the replica port. They must be counted, and
 /// logged only once.
 /// </summary>
+[Trait("Category", "Extended")]
 public sealed class ClosedPortsTests : IDisposable
 {
     private static readonly IPEndPoint AnyPort = new(IPAddress.Loopback, 0);

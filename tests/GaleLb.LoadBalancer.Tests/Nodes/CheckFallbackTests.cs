@@ -10,6 +10,7 @@ using static GaleLb.LoadBalancer.Tests.Support.ControlledGroup;
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 
 /// <summary>The checker, the leader and the state machine together, while health ports refuse connections.</summary>
+[Trait("Category", "Extended")]
 public sealed class CheckFallbackTests : IAsyncLifetime
 {
     private const string All = "w1 w2 w3";

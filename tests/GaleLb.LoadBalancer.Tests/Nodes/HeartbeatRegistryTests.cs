@@ -20,6 +20,7 @@ public sealed class HeartbeatRegistryTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _side.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Hear_AtTheLimit_TakesKnownProcessesAndNewOnesWhenReplacedOnesAreSilent()
     {
         Heartbeat first = NodeSide.Heartbeat("n1", "10.98.2.101");

@@ -13,6 +13,7 @@ using GaleLb.State.Snapshots;
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 
 /// <summary>The checker, the leader and the state machine together, while a service gets a check or port that no node passes.</summary>
+[Trait("Category", "Extended")]
 public sealed class HeldChangeTests : IAsyncLifetime
 {
     private static readonly ServiceCheck Http = new() { Type = CheckType.Http, IntervalMs = 500, TimeoutMs = 500 };

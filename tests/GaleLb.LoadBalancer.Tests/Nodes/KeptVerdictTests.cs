@@ -7,6 +7,7 @@ using static GaleLb.LoadBalancer.Tests.Support.Databases;
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 
 /// <summary>Databases that are full, or refuse the login of the check.</summary>
+[Trait("Category", "Extended")]
 public sealed class KeptVerdictTests
 {
     [Theory]

@@ -8,6 +8,7 @@ using static GaleLb.LoadBalancer.Tests.Support.TenantCluster;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 
+[Trait("Category", "Extended")]
 public sealed class LocalNodesTests
 {
     private const string Balancer = "10.98.2.2", Key = "shared_machines = true";

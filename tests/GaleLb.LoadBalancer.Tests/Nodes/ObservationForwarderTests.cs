@@ -184,6 +184,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Hear_AProcessStartedAgainAndAgain_LeavesRoomForOthers()
     {
         Heartbeat restarting = NodeSide.Heartbeat("n1", "10.98.2.101");

@@ -7,6 +7,7 @@ using static GaleLb.LoadBalancer.Tests.Paths.WatchedPaths;
 namespace GaleLb.LoadBalancer.Tests.Paths;
 
 /// <summary>A holder and a standby watch their paths, and get each other's reports a round later.</summary>
+[Trait("Category", "Extended")]
 public sealed class ComparisonTests : IAsyncLifetime
 {
     private WatchedPaths Holder { get; set; } = new(nodes: 20, failover: AddressFailover.Arp) { HeldAddresses = [Address] };
@@ -58,7 +59,6 @@ public sealed class ComparisonTests : IAsyncLifetime
     [InlineData("vlan")]
     [InlineData("gateway")]
     [InlineData("route")]
-    [Trait("Category", "Extended")]
     public async Task Address_WhenAllFailAndRecoverAlike_NeverMoves(string fault)
     {
         await RunAsync(12);

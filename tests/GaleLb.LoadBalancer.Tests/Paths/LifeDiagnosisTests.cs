@@ -105,6 +105,7 @@ public sealed class LifeDiagnosisTests : IDisposable
     [InlineData(Scheduler.First, true, false)]
     [InlineData(Scheduler.First, false, true)]
     [InlineData(Scheduler.Maglev, true, false)]
+    [Trait("Category", "Extended")]
     public async Task FindAnswering_OnlyNodeInTheRingIsSilent_IsComparedWithAStandby(Scheduler scheduler, bool standbyWorks, bool answers)
     {
         // A full queue makes the kernel drop further SYNs.

@@ -71,6 +71,7 @@ public sealed class LinkObstaclesTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task IsSilence_APingOfHttpIsNotAnswered_IsTrue()
     {
         using TcpListener silent = new(IPAddress.Loopback, 0);

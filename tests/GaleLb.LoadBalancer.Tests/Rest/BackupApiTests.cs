@@ -58,6 +58,7 @@ public sealed class BackupApiTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Restore_TooLargeForAnEntryOfTheStateVersion_NamesTheOfflineRestore()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();

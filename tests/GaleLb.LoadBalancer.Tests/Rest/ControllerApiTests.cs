@@ -6,6 +6,7 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
 /// <summary>Requests as a controller sends them: long names, large bodies, services without nodes, and repetitions.</summary>
+[Trait("Category", "Extended")]
 public sealed class ControllerApiTests : IAsyncLifetime
 {
     private const string Node = """{"name":"w-1","address":"10.98.2.21"}""";

@@ -7,6 +7,7 @@ using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
+[Trait("Category", "Extended")]
 public sealed class GroupApiTests : IAsyncLifetime
 {
     private const string Shop = """{"services":[{"name":"shop","port":81}],"nodes":[{"name":"w-1","address":"10.98.2.21"}]}""";

@@ -13,6 +13,7 @@ using static GaleLb.LoadBalancer.Tests.Support.TenantCluster;
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
 /// <summary>The nodes, checks and name servers that a group's token may name. No check runs.</summary>
+[Trait("Category", "Extended")]
 public sealed class GroupTargetTests
 {
     private const string Ordinary = "10.98.5.1", OwnPort = "target_port = 5555";

@@ -8,6 +8,7 @@ using GaleLb.LoadBalancer.Tests.Support;
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
 /// <summary>Tests methods, status codes and headers according to RFC 9110, as monitors, browsers and proxies use them.</summary>
+[Trait("Category", "Extended")]
 public sealed class HttpSemanticsTests : IAsyncLifetime
 {
     private ApiHarness _api = null!;

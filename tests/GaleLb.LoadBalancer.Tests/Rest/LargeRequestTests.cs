@@ -6,6 +6,7 @@ using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
+[Trait("Category", "Extended")]
 public sealed class LargeRequestTests : IAsyncLifetime
 {
     private const uint Released = 7;
@@ -21,7 +22,6 @@ public sealed class LargeRequestTests : IAsyncLifetime
     public async Task DisposeAsync() => await _api.DisposeAsync();
 
     [Fact]
-    [Trait("Category", "Extended")]
     public async Task Put_ChangeOfMegabytes_IsTakenOnceAllReplicasAcceptItsEntry()
     {
         (await _api.SendAsync("PUT", "groups/prod", Group(25))).Being(413)["detail"].Should().Contain($"{EntrySize.FormerBytesMax}");

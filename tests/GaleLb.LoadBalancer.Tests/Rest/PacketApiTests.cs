@@ -202,6 +202,7 @@ public sealed class PacketApiTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Trace_WhoseReaderLeaves_Ends()
     {
         EventReader stream = await _api.WatchAsync("trace?time=10m");

@@ -99,6 +99,7 @@ public sealed class ResponseBuffersTests
 
     /// <summary>Connections that request a large state and never read the answer, as with curl and a paused pager.</summary>
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task State_WhileManyReadNothing_IsServedToOthers()
     {
         await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(2);

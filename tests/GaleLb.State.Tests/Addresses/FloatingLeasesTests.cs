@@ -157,6 +157,7 @@ public sealed class FloatingLeasesTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void RandomOffers_NeverSplitTheSection_AndEndWithThePreferredHolder()
     {
         Random random = new(105);

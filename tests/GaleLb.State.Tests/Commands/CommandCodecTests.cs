@@ -26,6 +26,7 @@ public sealed class CommandCodecTests
 
     [Theory]
     [MemberData(nameof(CommandSamples.Encodings), MemberType = typeof(CommandSamples))]
+    [Trait("Category", "Extended")]
     public void Decode_AnyTruncation_IsRefused(int sample, uint version)
     {
         byte[] bytes = CommandCodec.Encode(Envelope(CommandSamples.All[sample]), version);
@@ -37,6 +38,7 @@ public sealed class CommandCodecTests
 
     [Theory]
     [MemberData(nameof(CommandSamples.Encodings), MemberType = typeof(CommandSamples))]
+    [Trait("Category", "Extended")]
     public void Decode_AnyFlippedByte_IsRefusedOrCanonical(int sample, uint version)
     {
         Command command = CommandSamples.All[sample];

@@ -11,6 +11,7 @@ public sealed class EventListTests
     [InlineData(0)]
     [InlineData(32)]
     [InlineData(ClusterState.EventsMax - 5)]
+    [Trait("Category", "Extended")]
     public void Add_AcrossPagesAndTheLimit_KeepsTheLastEventsAndChangesNoEarlierList(int first)
     {
         List<EventList> lists = [[.. All[..first]]];

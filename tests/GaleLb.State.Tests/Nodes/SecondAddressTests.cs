@@ -93,6 +93,7 @@ public sealed class SecondAddressTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Apply_FixedMixtureOfChanges_GivesNoIndexTwiceAndSurvivesSnapshots()
     {
         Random random = new(77);

@@ -59,6 +59,7 @@ public sealed class InvalidCommandTests
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Block_WhenNoFurtherRangeFits_OnlyRenews()
     {
         ClientPrefix[] blocked = [.. Enumerable.Range(0, 65_536).Select(i => new ClientPrefix(new([10, 0, (byte)(i >> 8), (byte)i]), 32))];

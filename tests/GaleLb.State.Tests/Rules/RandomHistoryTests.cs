@@ -13,6 +13,7 @@ using GaleLb.State.Snapshots;
 namespace GaleLb.State.Tests.Rules;
 
 /// <summary>Applies random commands. A failure reports its seed and step, and the same seed repeats the same commands.</summary>
+[Trait("Category", "Extended")]
 public sealed class RandomHistoryTests
 {
     private static readonly string[] Names = ["a", "b", "c", "d", "e", "f"];
@@ -25,7 +26,6 @@ public sealed class RandomHistoryTests
     [InlineData(5, ClusterState.StateVersionMax)]
     [InlineData(6, ClusterState.StateVersionMax)]
     [InlineData(7, 6)]
-    [Trait("Category", "Extended")]
     public void Apply_AnyHistory_KeepsTheInvariants(int seed, uint version)
     {
         Random random = new(seed);
@@ -60,7 +60,6 @@ public sealed class RandomHistoryTests
     [InlineData(21)]
     [InlineData(22)]
     [InlineData(23)]
-    [Trait("Category", "Extended")]
     public void Apply_HistoryWithEditsAndRestores_KeepsTheInvariants(int seed)
     {
         Random random = new(seed);

@@ -13,6 +13,7 @@ using GaleLb.State.Tests.Health;
 namespace GaleLb.State.Tests.Rules;
 
 /// <summary>Commands go straight to the rules here, so that large states share their lists and take little memory.</summary>
+[Trait("Category", "Extended")]
 public sealed class SizeRulesTests
 {
     private const uint Released = 7;
@@ -76,7 +77,6 @@ public sealed class SizeRulesTests
     }
 
     [Fact]
-    [Trait("Category", "Extended")]
     public void Owner_LargerInARelease_OpensRestoresChangesAndShrinks()
     {
         _state = Cluster.BootstrappedAt(Released).State;

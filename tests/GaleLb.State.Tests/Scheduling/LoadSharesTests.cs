@@ -7,6 +7,7 @@ using GaleLb.State.Scheduling;
 
 namespace GaleLb.State.Tests.Scheduling;
 
+[Trait("Category", "Extended")]
 public sealed class LoadSharesTests
 {
     private const int Minute = 60;

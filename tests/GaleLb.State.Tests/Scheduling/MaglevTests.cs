@@ -54,6 +54,7 @@ public sealed class MaglevTests
         Shares(Maglev.Build(Nodes(3, i => (ushort)(i == 1 ? 0 : 100))), 3)[1].Should().Be(0);
 
     [Fact]
+    [Trait("Category", "Extended")]
     public void Build_ManyLightNodesBesideAHeavyOne_EqualsTheTurnsTakenRoundByRound()
     {
         // Enough visits to use the queue. The ring is compared with a direct implementation of the definition.

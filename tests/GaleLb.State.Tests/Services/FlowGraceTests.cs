@@ -7,6 +7,7 @@ using GaleLb.State.Tests.Health;
 namespace GaleLb.State.Tests.Services;
 
 /// <summary>How long TCP connections last on a node that fails or is drained. The cluster's flow_grace is 30 s.</summary>
+[Trait("Category", "Extended")]
 public sealed class FlowGraceTests
 {
     private const string Lasting = "none", Web = "web", Read = "read", Both = "read web";

@@ -7,6 +7,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.Services;
 
+[Trait("Category", "Extended")]
 public sealed class ServiceLimitTests
 {
     private static readonly NodeHealthSettings Health = new();

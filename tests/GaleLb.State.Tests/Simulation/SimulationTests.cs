@@ -3,6 +3,7 @@ using GaleLb.State.Tests.Simulation.Leases;
 namespace GaleLb.State.Tests.Simulation;
 
 /// <summary>A short part of the search. `./build.sh sim` runs as much of it as you want.</summary>
+[Trait("Category", "Extended")]
 public sealed class SimulationTests
 {
     private const long Steps = 30_000;
@@ -10,7 +11,6 @@ public sealed class SimulationTests
     public static TheoryData<string> Bugs => [.. SimulationOptions.Bugs.Select(bug => $"{bug}")];
 
     [Fact]
-    [Trait("Category", "Extended")]
     public void Run_TheFirstSeeds_NoAddressHasTwoHolders()
     {
         (int code, string output, _) = Sim("--seeds 40");
@@ -22,7 +22,6 @@ public sealed class SimulationTests
     /// <summary>Any change of the leases changes the runs, so the bug need not show with a certain one of these seeds.</summary>
     [Theory]
     [MemberData(nameof(Bugs))]
-    [Trait("Category", "Extended")]
     public void Run_PlantedBug_IsFoundInTheFirstSeeds(string name)
     {
         LeaseBug bug = Enum.Parse<LeaseBug>(name);

@@ -52,6 +52,7 @@ public sealed class StateSnapshotCodecTests
     [Theory]
     [InlineData(7)]
     [InlineData(ClusterState.StateVersionMax)]
+    [Trait("Category", "Extended")]
     public void Decode_AnyTruncation_IsRefused(uint version)
     {
         byte[] bytes = StateSnapshotCodec.Encode(Eventful(version).State);
@@ -64,6 +65,7 @@ public sealed class StateSnapshotCodecTests
     [Theory]
     [InlineData(7)]
     [InlineData(ClusterState.StateVersionMax)]
+    [Trait("Category", "Extended")]
     public void Decode_FlippedBits_AreRefusedOrCanonical(uint version)
     {
         byte[] bytes = StateSnapshotCodec.Encode(Eventful(version).State);

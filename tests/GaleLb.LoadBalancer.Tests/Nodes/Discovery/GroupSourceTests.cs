@@ -8,6 +8,7 @@ using static GaleLb.LoadBalancer.Tests.Support.TenantCluster;
 namespace GaleLb.LoadBalancer.Tests.Nodes.Discovery;
 
 /// <summary>Follows the DNS sources of groups, also while the cluster has state version 7.</summary>
+[Trait("Category", "Extended")]
 public sealed class GroupSourceTests
 {
     private const string Ordinary = "10.98.5.1", OwnPort = "target_port = 9090";

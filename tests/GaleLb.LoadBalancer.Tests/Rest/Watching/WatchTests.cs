@@ -68,6 +68,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Watch_FromWhatIsNotKeptAnyMore_IsGone()
     {
         using (await _api.WatchAsync("nodes?watch=true&from=3"))
@@ -152,6 +153,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Extended")]
     public async Task Watch_BeyondTheBound_IsRefusedUntilOneLeaves()
     {
         List<EventReader> open = [];
