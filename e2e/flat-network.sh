@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# flat-network.sh PREFIX [HOST NUMBER] - the network of the README's cluster. topology.sh -p PREFIX down removes it.
+# flat-network.sh PREFIX [HOST ADDRESS] - the network of the README's cluster. topology.sh -p PREFIX down removes it.
 #
-# Without a host, it makes an empty switch. Otherwise it adds a machine whose eth0 has 10.0.0.NUMBER/24 and a new MAC address.
+# Without a host, it makes an empty switch. Otherwise it adds a machine whose eth0 has the address and a new MAC address.
 set -euo pipefail
 prefix=$1 host=${2:-switch}
 
@@ -21,5 +21,9 @@ on "$host" ip link add eth0 type veth peer name "$host" netns "${prefix}switch"
 # The switch takes frames from XDP and delivers complete checksums, as a physical one does.
 on switch ethtool -K "$host" gro on tx off
 on switch ip link set dev "$host" master br0 up
-on "$host" ip address add "10.0.0.$3/24" dev eth0
+if [[ $3 == *:* ]]; then
+	on "$host" ip address add "$3/64" dev eth0 nodad
+else
+	on "$host" ip address add "$3/24" dev eth0
+fi
 on "$host" ip link set eth0 up

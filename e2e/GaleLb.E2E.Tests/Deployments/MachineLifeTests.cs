@@ -16,7 +16,7 @@ public sealed class MachineLifeTests
     [RootFact]
     public async Task Cluster_CrashDeploymentShrinkingAndReplacement_OnlyConnectionsToDeadServersFail()
     {
-        await using var cluster = new ReadmeCluster("life", ProtocolType.Tcp);
+        await using var cluster = new ReadmeCluster("life", new(ProtocolType.Tcp));
         NodeMachine[] machines =
         [
             .. await cluster.StartAsync(nodes: 4),
@@ -36,7 +36,7 @@ public sealed class MachineLifeTests
     [RootFact]
     public async Task Nodes_ServersOfFourCrashWhileHeartbeatsContinue_NoneCountsAsHealthyAgain()
     {
-        await using var cluster = new ReadmeCluster("crashed", ProtocolType.Tcp);
+        await using var cluster = new ReadmeCluster("crashed", new(ProtocolType.Tcp));
         var living = await cluster.StartAsync(nodes: 1);
         List<NodeMachine> dying = [];
         for (var number = 2; number <= 5; number++)
@@ -54,7 +54,7 @@ public sealed class MachineLifeTests
     [RootFact]
     public async Task UdpNodes_ProcessesOfFourDieOnRunningMachines_AllFourLeave()
     {
-        await using var cluster = new ReadmeCluster("udp-killed", ProtocolType.Udp);
+        await using var cluster = new ReadmeCluster("udp-killed", new(ProtocolType.Udp));
         var machines = await cluster.StartAsync(nodes: 5);
 
         await LoseAsync(cluster, machines[1..], machines[..1], () => Task.WhenAll(machines[1..].Select(m => Task.Run(m.KillProcesses))));
@@ -65,7 +65,7 @@ public sealed class MachineLifeTests
     [InlineData(ProtocolType.Tcp)]
     public async Task Nodes_OnlyTheHeartbeatsOfFourAreBlocked_SuspectsStayAndServe(ProtocolType protocol)
     {
-        await using var cluster = new ReadmeCluster($"blocked-{protocol}", protocol);
+        await using var cluster = new ReadmeCluster($"blocked-{protocol}", new(protocol));
         var machines = await cluster.StartAsync(nodes: 5);
 
         var answers = await cluster.Clients.DuringAsync(async () =>
@@ -79,6 +79,28 @@ public sealed class MachineLifeTests
         suspects.Should().HaveCount(2, "max_eject_share lets two of five nodes leave");
         await cluster.Clients.UnnoticedAsync(["web-1", .. suspects], async () =>
             (await cluster.TryGalectlAsync("node drain web-1")).Errors.Should().Contain("--force", "only suspects would remain"));
+    }
+
+    [RootTheory]
+    [InlineData("l2", ProtocolType.Tcp, false, true)]
+    [InlineData("l3", ProtocolType.Tcp, true, false)]
+    [InlineData("l4", ProtocolType.Tcp, false, false)]
+    [InlineData("l4", ProtocolType.Udp, true, true)]
+    public async Task Suspects_WithOtherFeatures_ServeUntilTheirMachinesVanish(
+        string forwarding, ProtocolType protocol, bool isIPv6, bool hasWitness)
+    {
+        ClusterVariant variant = new(protocol) { Forwarding = forwarding, IsIPv6 = isIPv6, HasWitness = hasWitness };
+        await using var cluster = new ReadmeCluster($"suspects-{forwarding}-{protocol}", variant);
+        var machines = await cluster.StartAsync(nodes: 5);
+        await Task.WhenAll(machines[1..].Select(machine => machine.BlockHeartbeatsAsync()));
+
+        // No clients run yet, so only the probes keep the suspects.
+        await Task.Delay(4 * ChecksTimeout);
+
+        string[] suspects = [.. (await cluster.NodesAsync()).Where(node => node.IsSuspect).Select(node => node.Name)];
+        suspects.Should().HaveCount(2);
+        await cluster.Clients.UnnoticedAsync(["web-1", .. suspects], () => Task.CompletedTask);
+        await LoseAsync(cluster, machines[1..], machines[..1], () => Task.WhenAll(machines[1..].Select(one => one.VanishAsync())));
     }
 
     private static string[] Names(IEnumerable<NodeMachine> machines) => [.. machines.Select(machine => machine.Name)];

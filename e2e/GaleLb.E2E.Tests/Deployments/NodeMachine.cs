@@ -68,7 +68,7 @@ public sealed class NodeMachine(string name, string address, ProtocolType protoc
     }
 
     public Task BlockHeartbeatsAsync() => RunAsync(
-        "nft", $"table ip silence {{ chain output {{ type filter hook output priority 0; tcp dport {Topology.NodePort} drop; }}; }}");
+        "nft", $"table inet silence {{ chain output {{ type filter hook output priority 0; tcp dport {Topology.NodePort} drop; }}; }}");
 
     public void Dispose()
     {
@@ -80,7 +80,7 @@ public sealed class NodeMachine(string name, string address, ProtocolType protoc
     {
         string[] server = protocol == ProtocolType.Udp
             ? [Repository.Script("udp_node.py"), name, Port, address]
-            : [Repository.Script("http_node.py"), name, "0.0.0.0", Port];
+            : [Repository.Script("http_node.py"), name, address.Contains(':', StringComparison.Ordinal) ? "::" : "0.0.0.0", Port];
         _server?.Dispose();
         _server = Start("server", "sh", ["-c", $"{preparation} && exec \"$0\" \"$@\"", .. server]);
     }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
@@ -6,8 +7,8 @@ using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Deployments;
 
-/// <summary>Opens 20 connections a second through all replicas of a <see cref="ReadmeCluster"/>.</summary>
-public sealed class ReadmeClients(ProtocolType protocol)
+/// <summary>Opens 20 connections a second to the service of a <see cref="ReadmeCluster"/>.</summary>
+public sealed class ReadmeClients(ProtocolType protocol, IPEndPoint[] services)
 {
     /// <summary>With so many requests, the chance that one of five nodes gets none is about one in a billion.</summary>
     private const int RequestsForAll = 100;
@@ -16,13 +17,13 @@ public sealed class ReadmeClients(ProtocolType protocol)
     private const int Lines = 30;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50), Patience = TimeSpan.FromSeconds(10);
-    private static readonly IPEndPoint[] Services = [.. ReadmeCluster.Replicas.Select(replica => IPEndPoint.Parse($"10.0.0.{replica}:80"))];
+    private readonly ConcurrentDictionary<EndPoint, bool> _usedPorts = [];
 
     /// <summary>Runs steps under load, and returns the results of all requests.</summary>
     public async Task<ImmutableArray<Answer>> DuringAsync(Func<Task> steps)
     {
-        await using var load = new Load(AskAsync, Interval, Services);
-        await load.ContinueAsync(Services.Length);
+        await using var load = new Load(AskAsync, Interval, services);
+        await load.ContinueAsync(services.Length);
         await steps();
         await load.ContinueAsync(RequestsForAll);
         return await load.StopAsync();
@@ -66,9 +67,24 @@ public sealed class ReadmeClients(ProtocolType protocol)
         return new(at, through, lines.FirstOrDefault()?.Split(' ')[0], failure);
     }
 
-    private static async Task EchoAsync(IPEndPoint through, List<string> lines, CancellationToken cancellation)
+    /// <summary>A port that was used before would continue its flow, which stays with a dead node for flow_grace.</summary>
+    private Socket OpenNewFlow(IPEndPoint through)
     {
-        using var socket = Topology.Client.OpenDatagrams(through, 1)[0];
+        while (true)
+        {
+            var socket = Topology.Client.OpenDatagrams(through, 1)[0];
+            if (_usedPorts.TryAdd(socket.LocalEndPoint!, true))
+            {
+                return socket;
+            }
+
+            socket.Dispose();
+        }
+    }
+
+    private async Task EchoAsync(IPEndPoint through, List<string> lines, CancellationToken cancellation)
+    {
+        using var socket = OpenNewFlow(through);
         await socket.SendAsync("hello"u8.ToArray(), cancellation);
         var answer = new byte[100];
         lines.Add(Encoding.ASCII.GetString(answer, 0, await socket.ReceiveAsync(answer, cancellation)));

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using GaleLb.E2E.Tests.Harness;
 
@@ -8,7 +7,7 @@ namespace GaleLb.E2E.Tests.Deployments;
 /// The README's cluster, with its files, its key and the default timeouts. Configurations, logs and the output of galectl stay in
 /// .build/e2e/deployments.
 /// </summary>
-public sealed class ReadmeCluster(string name, ProtocolType protocol) : IAsyncDisposable
+public sealed class ReadmeCluster(string name, ClusterVariant variant) : IAsyncDisposable
 {
     public static readonly IReadOnlyList<int> Replicas = [1, 2, 3];
 
@@ -18,13 +17,13 @@ public sealed class ReadmeCluster(string name, ProtocolType protocol) : IAsyncDi
 
     public ReplicaApi Api { get; } = new(1);
 
-    public ReadmeClients Clients { get; } = new(protocol);
+    public ReadmeClients Clients { get; } = new(variant.Protocol, variant.Services);
 
     /// <summary>Starts the replicas, and the nodes web-1 at 10.0.0.11 and so on. Returns when all are routable.</summary>
     public async Task<NodeMachine[]> StartAsync(int nodes)
     {
         await PlugAsync();
-        await PlugAsync("client", "100");
+        await PlugAsync("client", variant.Address(100));
         await Command.SucceedAsync(Repository.Binary("galectl"), "key", "create", Path.Combine(_directory, "cluster.key"));
         foreach (var replica in Replicas)
         {
@@ -50,10 +49,11 @@ public sealed class ReadmeCluster(string name, ProtocolType protocol) : IAsyncDi
     /// <param name="keys">More lines of its node.toml.</param>
     public async Task<NodeMachine> BootAsync(string node, int number, params string[] keys)
     {
-        await PlugAsync(node, $"{number}");
-        var machine = new NodeMachine(node, $"10.0.0.{number}", protocol, _directory);
+        await PlugAsync(node, variant.Address(number));
+        var machine = new NodeMachine(node, variant.Address(number), variant.Protocol, _directory);
         _machines.Add(machine);
-        await File.WriteAllLinesAsync(machine.Config, [$"node.name = \"{node}\"", .. keys, ReadmeFile("node.toml")]);
+        var file = variant.ChangeNodeFile(ReadmeFile("node.toml"));
+        await File.WriteAllLinesAsync(machine.Config, [$"node.name = \"{node}\"", .. keys, file]);
         await machine.StartServerAsync();
         await machine.StartAgentAsync();
         await WaitForAsync("routable", machine);
@@ -115,13 +115,12 @@ public sealed class ReadmeCluster(string name, ProtocolType protocol) : IAsyncDi
 
     private async Task StartReplicaAsync(int replica)
     {
-        await PlugAsync($"lb-{replica}", $"{replica}");
-        var file = ReadmeFile("lb.toml");
+        await PlugAsync($"lb-{replica}", variant.Address(replica));
         var path = Path.Combine(_directory, $"lb-{replica}");
         string[] lines =
         [
             $"data_plane.pin_path = \"{Topology.Pins}\"",
-            protocol == ProtocolType.Udp ? file.Replace("port = 80", "port = 80, protocol = \"udp\"", StringComparison.Ordinal) : file,
+            variant.ChangeReplicaFile(ReadmeFile("lb.toml")),
             $"data_directory = \"{Repository.Scratch(Path.Combine(Lane.Directory, $"readme-{replica}"))}\"",
         ];
         await File.WriteAllLinesAsync($"{path}.toml", lines);

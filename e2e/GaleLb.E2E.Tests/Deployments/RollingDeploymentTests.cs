@@ -11,7 +11,7 @@ public sealed class RollingDeploymentTests
     [RootFact]
     public async Task Script_OneServerStartsMoreSlowlyThanGaleNodeWaits_LosesNothing()
     {
-        await using var cluster = new ReadmeCluster("script", ProtocolType.Tcp);
+        await using var cluster = new ReadmeCluster("script", new(ProtocolType.Tcp));
         var machines = await cluster.StartAsync(nodes: 2);
         machines[0].Preparation = "sleep 12";
 
@@ -23,7 +23,7 @@ public sealed class RollingDeploymentTests
     [RootFact]
     public async Task Script_ServerDoesNotStart_SparesTheOtherNodeAndCanRunAgain()
     {
-        await using var cluster = new ReadmeCluster("broken-server", ProtocolType.Tcp);
+        await using var cluster = new ReadmeCluster("broken-server", new(ProtocolType.Tcp));
         var machines = await cluster.StartAsync(nodes: 2);
         var impatient = DeploymentScript.For(machines).Replace("--until-routable 2m", "--until-routable 3s", StringComparison.Ordinal);
 
@@ -42,7 +42,7 @@ public sealed class RollingDeploymentTests
     [RootFact]
     public async Task Restarts_EachWaitsOnlyForTheReadinessOfGaleNode_LoseNothing()
     {
-        await using var cluster = new ReadmeCluster("readiness", ProtocolType.Tcp);
+        await using var cluster = new ReadmeCluster("readiness", new(ProtocolType.Tcp));
         var machines = await cluster.StartAsync(nodes: 2);
 
         await cluster.Clients.UnnoticedAsync(Both, async () =>
