@@ -135,6 +135,17 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Get_BypassedNode_NamesTheService()
+    {
+        await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(3);
+        api.Replica.Apply(new RaiseStateVersion(StateVersions.UnreachableSuspects)).IsOk.Should().BeTrue();
+
+        api.Replica.Apply(new SetBypass("node-1", "default", IsBypassed: true)).IsOk.Should().BeTrue();
+
+        (await api.GetAsync("nodes/node-1")).Json.GetProperty("bypassed").EnumerateArray().Single().GetString().Should().Be("default");
+    }
+
+    [Fact]
     public async Task State_OfAFailedNodeWithALimit_HasBoth()
     {
         (await _api.SendAsync("PUT", "nodes/db-1", """{"address":"10.98.2.21","max_connections":500}""")).Being(200);
