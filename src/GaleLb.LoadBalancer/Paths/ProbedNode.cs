@@ -16,7 +16,8 @@ internal sealed record ProbedNode(NodeRecord Record, ServiceRow[] Services, bool
         NodeRecord? node = state.FindNode(name);
         if (node is not ({ IsSuspect: true } or { Phase: NodePhase.Down }))
             return null;
-        ServiceRecord[] all = node.IsSuspect ? ProbedServices.OfSuspect(state, node) : ProbedServices.OfUnanswered(state, node);
+        bool isSilent = node is { IsSuspect: true, IsUnansweredSuspect: false };
+        ServiceRecord[] all = isSilent ? ProbedServices.OfSuspect(state, node) : ProbedServices.OfUnanswered(state, node);
         if (!all.All(service => rows.Contains(service.Name)))
             return null;
         Func<ServiceRecord, bool> isProbed = node.IsSuspect ? service => service.Definition.Probes : ProbedServices.AllowsConnections;

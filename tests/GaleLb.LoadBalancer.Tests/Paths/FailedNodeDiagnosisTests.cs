@@ -90,6 +90,15 @@ public sealed class FailedNodeDiagnosisTests
     }
 
     [Fact]
+    public async Task Run_UnansweredSuspect_IsNotReachedByTheServiceOfWhichItIsAStandby()
+    {
+        await using NodeSide side = Start("tcp backup", suspicion: DownReason.Unanswered);
+        _ports.Finds = (service, node) => (service, node) is ("tcp", "suspect") ? PortState.Closed : PortState.Open;
+
+        (await RunAsync(side, "suspect")).Should().Be(NodeReach.Unreachable);
+    }
+
+    [Fact]
     public async Task Run_SuspectMayWork_ProbesNoHealthyNode()
     {
         await using NodeSide side = Start("udp");
@@ -133,7 +142,7 @@ public sealed class FailedNodeDiagnosisTests
     private async Task<NodeReach> RunAsync(NodeSide side, string node, SuspectTraffic? clients = null) =>
         (await _ports.DiagnosisOf(side, clients).RunAsync([node], CancellationToken.None)).Single().Key;
 
-    private static NodeSide Start(string services, string healthy = "10.0.0.3")
+    private static NodeSide Start(string services, string healthy = "10.0.0.3", DownReason suspicion = DownReason.Timeout)
     {
         NodeSide side = new();
         side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
@@ -152,7 +161,7 @@ public sealed class FailedNodeDiagnosisTests
         }
 
         side.Apply(new NodeDown("down", side.Node("down").LastChange, DownReason.Unanswered));
-        side.Apply(new NodeDown("suspect", side.Node("suspect").LastChange, DownReason.Timeout));
+        side.Apply(new NodeDown("suspect", side.Node("suspect").LastChange, suspicion));
         side.Node("suspect").IsSuspect.Should().BeTrue();
         return side;
     }
