@@ -1,3 +1,5 @@
+using GaleLb.Configuration;
+
 namespace GaleLb.Executable;
 
 /// <summary>The bearer token that galectl or gale-kube sends.</summary>
@@ -14,7 +16,7 @@ internal static class ClientToken
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new InvalidDataException($"{path} cannot be read: {e.Message}", e);
+            throw new InvalidDataException(SecretText.FindTokenAsPath(path) ?? $"{path} cannot be read: {e.Message}", e);
         }
 
         if (line is null)

@@ -17,6 +17,15 @@ public static class CheckProgram
     public static Task<(int ExitCode, string? Line)> ReadLineAsync(ImmutableArray<string> command, CancellationToken cancellationToken) =>
         RunAsync(command, readLine: true, cancellationToken);
 
+    /// <summary>Replaces the message about a missing program whose name looks like a command line, which can have a password.</summary>
+    public static string HideArguments(string message, string program)
+    {
+        int end = program.AsSpan().IndexOfAny(" \t\n=");
+        return end < 0 || File.Exists(program)
+            ? message
+            : $"{program[..end]}… does not exist; expected only the program in the first item, and each argument in another";
+    }
+
     private static async Task<(int ExitCode, string? Line)> RunAsync(
         ImmutableArray<string> command, bool readLine, CancellationToken cancellationToken)
     {

@@ -78,8 +78,10 @@ public sealed class CheckSecrets(string directory)
         FileInfo file = new(Path.Combine(directory, name));
         if (file.LinkTarget is not null)
             file = (FileInfo)file.ResolveLinkTarget(returnFinalTarget: true)!;
+        // The name of a missing password file may be the password itself.
+        string shown = field == CheckKeys.PasswordFile.Name ? "…" : name;
         if (!file.Exists)
-            throw Fault(field, name, "is missing, or this process may not enter its directory");
+            throw Fault(field, shown, "is missing, or this process may not enter its directory");
         // Pipes and devices have no length. Opening them could block.
         return file.Length is > 0 and <= FileBytesMax
             ? new Stamp(file.FullName, file.Length, file.LastWriteTimeUtc)

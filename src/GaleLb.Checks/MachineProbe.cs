@@ -19,7 +19,7 @@ public sealed class MachineProbe(string processes = "/proc", string systemctl = 
         }
         catch (Win32Exception error)
         {
-            return new(CheckOutcome.Unreached, $"{command[0]} cannot be run: {error.Message}");
+            return new(CheckOutcome.Unreached, CheckProgram.HideArguments($"{command[0]} cannot be run: {error.Message}", command[0]));
         }
     }
 

@@ -11,6 +11,10 @@ namespace GaleLb.Configuration;
 /// <param name="Detail">The value that was found and what was expected, on one line.</param>
 public sealed record ConfigurationMessage(string File, TomlPosition? Position, string Key, string Detail)
 {
+    /// <summary>Returns the message for those who may not read the file.</summary>
+    public ConfigurationMessage WithoutValues() =>
+        Position is null && Key.Length == 0 ? this : this with { Detail = "correct the error that --check-config shows" };
+
     public override string ToString() =>
         PrintableText.Of((Position is { } position ? $"{File}:{position}: " : $"{File}: ") + (Key.Length > 0 ? Key + ": " : "") + Detail);
 }

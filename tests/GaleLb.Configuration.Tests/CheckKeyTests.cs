@@ -53,8 +53,8 @@ public sealed class CheckKeyTests
     }
 
     [Theory]
-    [InlineData("steps = 'PING'", "steps: \"PING\" is a string; expected a list of steps*")]
-    [InlineData("steps = ['PING']", "steps[0]: \"PING\" is a string; expected a table with one of send, expect, send_hex, expect_hex")]
+    [InlineData("steps = 'PING'", "steps: is a string; expected a list of steps*")]
+    [InlineData("steps = ['PING']", "steps[0]: is a string; expected a table with one of send, expect, send_hex, expect_hex")]
     [InlineData("steps = [{ send = 'a', expect = 'b' }]", "steps[0]: a table has 2 keys; expected a table with one of*")]
     [InlineData("steps = [{ sent = 'a' }]", "steps[0].sent: unknown key; did you mean send?")]
     [InlineData("steps = [{ send = 'a' }, { expect_hex = '0f0' }]", "steps: expect_hex of step 2: pairs of hexadecimal digits*")]

@@ -216,7 +216,7 @@ public sealed class ConfigurationErrorTests
         { "health_check", "tcp", "'localhost:80'", "\"localhost:80\" is not one" },
         { "health_check", "http", "'127.0.0.1:80'", "is not one; expected an address such as \"http://127.0.0.1:8080/health\"" },
         { "health_check", "http", "'ftp://127.0.0.1'", "is not one; expected an address such as" },
-        { "health_check", "exec", "'/bin/true'", "\"/bin/true\" is a string; expected a program and its arguments" },
+        { "health_check", "exec", "'/bin/true'", "is a string; expected a program and its arguments" },
         { "health_check", "unit", "'web*'", "\"web*\" is not one; expected the name of one systemd unit" },
         { "health_check", "process", "'/bin/web'", "\"/bin/web\" is not one; expected the name of a process" },
         { "health_check", "exec", "[]", "[] names no program" },

@@ -29,7 +29,7 @@ public sealed class NodeMessageTests
     [InlineData("forwarding.device = ''", "*.device: * is not one*")]
     [InlineData("security.secrets_directory = ''", "*expected an absolute path to a directory")]
     [InlineData("security.secrets_directory = 'secrets'", "*expected an absolute path to a directory")]
-    [InlineData("security.node_token_file = \"a\\u0000\\t\\r\"", "*: \"a\\u0000\\t\\r\" is not one*")]
+    [InlineData("security.secrets_directory = \"a\\u0000\\t\\r\"", "*: \"a\\u0000\\t\\r\" is not one*")]
     public void Read_Sections_ReportsOnlyTheMistake(string text, string? message) =>
         Read("{ ip = '10.0.1.1' }", text).ShouldReportOnly(message);
 

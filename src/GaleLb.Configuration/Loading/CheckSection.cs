@@ -18,9 +18,17 @@ internal static class CheckSection
         ServiceCheck check = section.Get(CheckKeys.All);
         if (!LoadBalancerSchema.Check.Keys.Any(section.IsWrong) && check.Check() is { } wrong)
         {
-            section.Error(wrong.Field, wrong.Message);
+            section.Error(wrong.Field, WithoutSecrets(wrong.Message, check));
         }
 
         return check == ServiceCheck.Default ? null : check;
+    }
+
+    /// <summary>The rules quote these texts, in which a whole URL or header is a likely mistake.</summary>
+    private static string WithoutSecrets(string message, ServiceCheck check)
+    {
+        string[] quoted = [check.Path, check.Host, check.Method, check.Query, .. check.Headers.Select(header => header.Name)];
+        return quoted.Where(SecretText.HasSecretForm)
+            .Aggregate(message, (rest, text) => rest.Replace(text, "…", StringComparison.Ordinal));
     }
 }

@@ -76,7 +76,8 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
             return Read(section, nested, $"{Path}.{name}", all, report);
         }
 
-        report.Error(entry.Value.Position, $"{Path}.{name}", $"is {entry.Value.Display}; expected a table such as {{ {example} }}");
+        string shown = entry.Value.DisplayAt(name) ?? entry.Value.TypeName;
+        report.Error(entry.Value.Position, $"{Path}.{name}", $"is {shown}; expected a table such as {{ {example} }}");
         return null;
     }
 

@@ -18,7 +18,7 @@ internal static class TextKinds
     public static readonly ValueKind<ImmutableArray<string>> InterfaceNames =
         new($"{InterfaceName.Name}, or a list of up to {PublicInterfaceOptions.NamesMax} names", ReadInterfaceNames) { Empty = [""] };
 
-    public static readonly ValueKind<string> FilePath = Text("a path to a file", IsPath);
+    public static readonly ValueKind<string> FilePath = new("a path to a file", ReadFilePath) { Empty = "" };
 
     public static readonly ValueKind<string?> OptionalFilePath = Optional(FilePath);
 
@@ -57,6 +57,18 @@ internal static class TextKinds
         ValueKinds.Text(name, (string text, [MaybeNullWhen(false)] out string result) => isValid(result = text)) with { Empty = "" };
 
     private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
+
+    private static bool ReadFilePath(TomlValue value, string path, ConfigurationReport report, out string result)
+    {
+        result = (value as TomlString)?.Value ?? "";
+        if (SecretText.IsCredential(result) || result.AsSpan().ContainsAny('\n', '\r'))
+        {
+            report.Error(value.Position, path, $"is a token, a key or other content of a file; expected {FilePath.Name}");
+            return false;
+        }
+
+        return IsPath(result) || ValueKinds.Fail(value, path, report, FilePath.Name, value is TomlString ? "is not one" : null);
+    }
 
     private static bool ReadInterfaceNames(TomlValue value, string path, ConfigurationReport report, out ImmutableArray<string> names)
     {

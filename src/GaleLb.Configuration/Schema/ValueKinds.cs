@@ -170,15 +170,13 @@ internal static class ValueKinds
     public static bool Fail(TomlValue value, string path, ConfigurationReport report, string expected, string? why = null)
     {
         report.Error(value.Position, path, why is null
-            ? $"{Subject(value)}; expected {expected}"
-            : $"{value.Display} {why}; expected {expected}");
+            ? $"{Subject(value, value.DisplayAt(path) ?? value.TypeName)}; expected {expected}"
+            : $"{value.DisplayAt(path) ?? SecretText.Hidden} {why}; expected {expected}");
         return false;
     }
 
-    private static string Subject(TomlValue value) =>
-        string.Equals(value.Display, value.TypeName, StringComparison.Ordinal) || value is TomlArray
-            ? $"is {value.Display}"
-            : $"{value.Display} is {value.TypeName}";
+    private static string Subject(TomlValue value, string shown) =>
+        shown == value.TypeName || value is TomlArray ? $"is {shown}" : $"{shown} is {value.TypeName}";
 
     private static bool ReadBoolean(TomlValue value, string path, ConfigurationReport report, out bool result)
     {

@@ -42,8 +42,9 @@ internal static class TomlSyntaxError
         (int at, string message) = errors
             .Select(e => (At: IsAtEnd(e) ? text.Length : Math.Min(e.Span.Offset, text.Length), e.Message))
             .MinBy(e => e.At);
-        (int start, string detail) = Describe(document, text, at, message);
-        return new TomlException(TomlPosition.Of(text, start), KeyAt(document, text, at), detail);
+        string key = KeyAt(document, text, at);
+        (int start, string detail) = Describe(document, text, at, message, key);
+        return new TomlException(TomlPosition.Of(text, start), key, detail);
     }
 
     /// <summary>Finds the start of the word at or before an offset.</summary>
@@ -57,7 +58,7 @@ internal static class TomlSyntaxError
         return at;
     }
 
-    private static (int At, string Detail) Describe(DocumentSyntax document, string text, int at, string message)
+    private static (int At, string Detail) Describe(DocumentSyntax document, string text, int at, string message, string key)
     {
         if (message.StartsWith("Invalid newline", StringComparison.Ordinal)
             || message.StartsWith("Invalid End-Of-File", StringComparison.Ordinal))
@@ -71,7 +72,8 @@ internal static class TomlSyntaxError
             && text.LastIndexOf('\\', Math.Min(at, text.Length - 1)) is >= 0 and int backslash)
         {
             string escape = text[backslash..Math.Min(WordEnd(text, backslash), backslash + "\\UHHHHHHHH".Length)];
-            return (backslash, $"{escape} is no escape; expected one of \\b \\t \\n \\f \\r \\e \\\" \\\\ \\xHH \\uHHHH \\UHHHHHHHH, "
+            string shown = SecretText.MayBeIn(escape, key) ? escape[..2] : escape;
+            return (backslash, $"{shown} is no escape; expected one of \\b \\t \\n \\f \\r \\e \\\" \\\\ \\xHH \\uHHHH \\UHHHHHHHH, "
                 + "or a 'literal string', which has no escapes");
         }
 
@@ -82,7 +84,8 @@ internal static class TomlSyntaxError
         bool isWordInPlaceOfValue = found.Expected == "a value" && isInWord;
         if (start < at || found.Expected is null || isWordInPlaceOfValue)
         {
-            string word = TomlText.Cut(text.AsSpan(start, WordEnd(text, at) - start));
+            string written = text[start..WordEnd(text, at)];
+            string word = SecretText.MayBeIn(written, key) ? "the text here" : TomlText.Cut(written);
             string lower = word.ToLowerInvariant();
             return (start, $"{word} is not a value; expected {(lower is "true" or "false" ? lower : Value)}");
         }
@@ -91,12 +94,14 @@ internal static class TomlSyntaxError
     }
 
     /// <summary>Returns the dotted key whose value or line contains an offset; empty if there is none.</summary>
+    /// <remarks>A word that no = has followed yet does not count. It can be a pasted token, or the rest of a misquoted password.</remarks>
     private static string KeyAt(DocumentSyntax document, string text, int at)
     {
         SyntaxNodeBase? node = document.Descendants().OfType<KeyValueSyntax>()
             .Where(
                 k => k.Span.Offset <= at
                 && (k.Span.End.Offset >= at || !text.AsSpan(k.Span.End.Offset, at - k.Span.End.Offset).Contains('\n')))
+            .Where(k => text.AsSpan(k.Span.Offset, at - k.Span.Offset).Contains('='))
             .MaxBy(k => k.Span.Offset);
         List<string> path = [];
         for (; node is not null; node = node.Parent)

@@ -13,8 +13,15 @@ internal static class TomlText
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
 
     /// <summary>Formats a key, with quotation marks only if it needs them.</summary>
-    public static string Key(string key) =>
-        key.Length > 0 && !key.AsSpan().ContainsAnyExcept(BareKeyCharacters) ? Cut(key) : Quote(key);
+    public static string Key(string key)
+    {
+        if (key.Length > 0 && !key.AsSpan().ContainsAnyExcept(BareKeyCharacters))
+        {
+            return Cut(key);
+        }
+
+        return Quote(SecretText.HasSecretForm(key) ? "…" : key);
+    }
 
     /// <summary>Formats a dotted key.</summary>
     public static string Path(IEnumerable<string> keys) => string.Join('.', keys.Select(Key));

@@ -15,6 +15,14 @@ public abstract class TomlValue
 
     /// <summary>A short text of the value for error messages, on one line.</summary>
     public abstract string Display { get; }
+
+    /// <summary>Returns <see cref="Display"/>; null if this value of a dotted key may be secret.</summary>
+    internal string? DisplayAt(string key) => this switch
+    {
+        TomlString text when SecretText.MayBeIn(text.Value, key) => null,
+        TomlInteger when SecretText.MayBeIn(Display, key) => null,
+        _ => Display,
+    };
 }
 
 public sealed class TomlString(TomlPosition position, string value) : TomlValue(position)

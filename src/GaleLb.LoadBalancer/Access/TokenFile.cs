@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.Configuration;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Security;
@@ -19,7 +20,9 @@ internal static class TokenFile
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new StartException($"{path}: the tokens cannot be read: {error.Message}", error);
+            throw SecretText.FindTokenAsPath(path) is { } fault
+                ? new StartException($"api_token_file or node_token_file: {fault}")
+                : new StartException($"{path}: the tokens cannot be read: {error.Message}", error);
         }
         return tokens.IsEmpty ? throw new StartException($"{path}: contains no token; expected one token per line") : tokens;
     }

@@ -33,7 +33,7 @@ internal sealed class NodeLoad(NodeLoadOptions options) : ILoadSource, IDisposab
         }
         catch (Win32Exception e)
         {
-            throw new LoadException($"{source} cannot be run: {e.Message}", e);
+            throw new LoadException(CheckProgram.HideArguments($"{source} cannot be run: {e.Message}", source), e);
         }
         catch (OperationCanceledException e)
         {

@@ -113,7 +113,7 @@ public sealed class NodeCheckerTests : IDisposable
         await side.Checker.RunOnceAsync(CancellationToken.None);
 
         side.Checker.Findings.Texts().Should().SatisfyRespectively(
-            first => first.Should().StartWith("This replica cannot check service db: password_file /nonexistent/db is missing"),
+            first => first.Should().StartWith("This replica cannot check service db: password_file /nonexistent/… is missing"),
             second => second.Should().StartWith("The UDP service log has no check"));
 
         side.Replica.Apply(new ReplaceService(udp with { HealthCheck = new ServiceCheck { Type = CheckType.Udp } })).IsOk.Should().BeTrue();

@@ -31,7 +31,8 @@ public sealed class CheckSecretsTests : IDisposable
         CheckResult result = await _server.Probe.RunAsync(new ProbeTarget(Login, _server.EndPoint), CancellationToken.None);
 
         result.Outcome.Should().Be(CheckOutcome.Unreached);
-        result.Detail.Should().Match($"password_file {_server.PathOf("password")} {detail}").And.NotContain("hidden");
+        string path = _server.PathOf(content is null ? "…" : "password");
+        result.Detail.Should().Match($"password_file {path} {detail}").And.NotContain("hidden");
     }
 
     /// <summary>A node does not depend on the cluster for this rule.</summary>

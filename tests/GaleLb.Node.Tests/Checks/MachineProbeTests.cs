@@ -10,6 +10,12 @@ public sealed class MachineProbeTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
+    [InlineData("/bin/true -phunter2", "/bin/true… does not exist*")]
+    [InlineData("PGPASSWORD=hunter2", "PGPASSWORD… does not exist*")]
+    public async Task Exec_CommandLineInPlaceOfTheProgram_QuotesOnlyItsFirstWord(string program, string detail) =>
+        (await MachineProbe.ExecAsync([program], CancellationToken.None)).Detail.Should().Match(detail).And.NotContain("hunter2");
+
+    [Theory]
     [InlineData("1", "(nginx) S 0", "nginx", CheckOutcome.Passed)]
     [InlineData("1", "(nginx-debug) S 0", "nginx", CheckOutcome.Failed)]
     [InlineData("1", "(a) Z (b) R 0", "a) Z (b", CheckOutcome.Passed)]

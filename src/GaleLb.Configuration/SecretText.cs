@@ -1,0 +1,47 @@
+using System.Text.RegularExpressions;
+
+namespace GaleLb.Configuration;
+
+/// <summary>Recognizes what a message about a mistake must not quote, because such messages reach logs.</summary>
+public static partial class SecretText
+{
+    /// <summary>Stands for a value that is not quoted.</summary>
+    internal const string Hidden = "the value";
+
+    /// <summary>A value such as 0, "" or 5s is no secret.</summary>
+    private const int LengthMin = 3;
+    private const int TokenLengthMin = 12;
+
+    /// <summary>Returns a message if a token may have been given in place of its file; null if the path can be quoted.</summary>
+    public static string? FindTokenAsPath(string path)
+    {
+        string name = Path.IsPathRooted(path) ? Path.GetFileName(path) : path;
+        bool mayBeToken = IsCredential(path) || (name.Length >= TokenLengthMin && !name.Contains('.', StringComparison.Ordinal));
+        return mayBeToken && !Path.Exists(path)
+            ? "the token file cannot be found, and its name may be a token; expected the path of a file that this account can read"
+            : null;
+    }
+
+    /// <summary>Whether a text contains a token of GaleLB, a JSON web token, or PEM, which may itself be in base64.</summary>
+    internal static bool IsCredential(string text) => Credential().IsMatch(text);
+
+    /// <summary>Whether a value may be secret, by its form or by its dotted key.</summary>
+    internal static bool MayBeIn(string value, string key) =>
+        value.Length >= LengthMin && (HasSecretForm(value) || SecretKey().IsMatch(key));
+
+    internal static bool HasSecretForm(string value) => IsCredential(value) || Login().IsMatch(value);
+
+    [GeneratedRegex(
+        @"galelb(?:1\.\S{1,64}|-local)\.[0-9a-f]{48}|eyJ[\w-]{8,512}\.eyJ|-----BEGIN|LS0tLS1CRUdJT", RegexOptions.None, Timeout.Infinite)]
+    private static partial Regex Credential();
+
+    /// <summary>Finds an option of a command line, USER:PASSWORD@HOST, the query of a URL, and the value of a header.</summary>
+    [GeneratedRegex(@"\s--?[a-zA-Z]|:[^\s:]+@|\?[\w-]+=|\w: \S|Bearer ", RegexOptions.None, Timeout.Infinite)]
+    private static partial Regex Login();
+
+    /// <summary>Finds the keys of programs and of what checks send, and those that users expect to take a secret.</summary>
+    [GeneratedRegex(
+        @"\b(?:exec|on_hold|on_release|http|send|steps|headers|query|secret)\b|pass(?:word|wd|\b)|token", RegexOptions.None,
+        Timeout.Infinite)]
+    private static partial Regex SecretKey();
+}
