@@ -46,8 +46,7 @@ internal sealed class ProgramCalls(ProgramFile file, MachineProbe probe, TimePro
     /// <summary>Runs on_hold or on_release with the output of this process. Returns why it has failed, or null.</summary>
     public async Task<string?> RunAsync(string key, string[] command, Hold hold)
     {
-        log.LogInformation("{Name}: {Key} runs {Program}", hold.Name, key, command[0]);
-        if ((TrustedPath.FindFault(command[0]) ?? await RunTrustedAsync(command, hold)) is not { } failure)
+        if ((ProgramFile.FindFaultOfPath(command[0]) ?? await RunTrustedAsync(key, command, hold)) is not { } failure)
             return null;
         log.LogWarning("{Name}: {Key} has failed: {Reason}", hold.Name, key, failure);
         return $"{key} has failed: {failure}";
@@ -61,8 +60,9 @@ internal sealed class ProgramCalls(ProgramFile file, MachineProbe probe, TimePro
         return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 
-    private async Task<string?> RunTrustedAsync(string[] command, Hold hold)
+    private async Task<string?> RunTrustedAsync(string key, string[] command, Hold hold)
     {
+        log.LogInformation("{Name}: {Key} runs {Program}", hold.Name, key, command[0]);
         using Process process = new() { StartInfo = new(command[0], command[1..]) };
         process.StartInfo.Environment["GALE_NAME"] = hold.Name;
         process.StartInfo.Environment["GALE_ADDRESSES"] = string.Join(' ', hold.Addresses);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.Checks;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 
@@ -40,7 +41,11 @@ internal sealed class ProgramFile(string path, ILogger log)
             return $"{_fault ?? $"{path} names no programs for this section; add them"}, and then reload gale-lb";
     }
 
-    public static string? FindFaultOfProgram(string program) => TrustedPath.FindFault(program)
+    /// <summary>Returns why a program is missing or not trusted; null if it is neither.</summary>
+    public static string? FindFaultOfPath(string program) =>
+        TrustedPath.FindFault(program) is { } fault ? CheckProgram.HideArguments(fault, program) : null;
+
+    public static string? FindFaultOfProgram(string program) => FindFaultOfPath(program)
         ?? (Runtime.FileStatus.Of(program).Permissions.HasFlag(UnixFileMode.UserExecute) ? null : $"{program} is not executable");
 
     /// <summary>An export in place of the file says that a section has programs, but lacks them.</summary>
@@ -58,7 +63,7 @@ internal sealed class ProgramFile(string path, ILogger log)
         if (_fault is null)
         {
             ConfigurationResult<LoadBalancerOptions> result = ConfigurationFile.LoadLoadBalancer(path);
-            _fault = result.Options is { } options ? Take(options) : result.Errors[0].ToString();
+            _fault = result.Options is { } options ? Take(options) : result.Errors[0].WithoutValues().ToString();
         }
 
         if (_fault is not null)

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using System.Text.Json;
 using GaleLb.Checks;
+using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Keys;
 
@@ -76,8 +77,8 @@ internal sealed partial class ProgramRunner
         UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
     });
 
-    /// <summary>Scripts may use their environment carelessly, so it gets only plain addresses.</summary>
-    private static bool IsValid(Hold hold) => IsValid(hold.Timeout)
+    /// <summary>Scripts may use their environment carelessly, so it gets only plain names and addresses.</summary>
+    private static bool IsValid(Hold hold) => IsValid(hold.Timeout) && NameRules.CheckFloating(hold.Name) is null
         && hold.Addresses.All(text => IPAddress.TryParse(text, out IPAddress? address) && address.ToString() == text);
 
     private static bool IsValid(MachineCheck check) => IsValid(check.Timeout) && (check.Unit is "" || TextKind.IsUnitName(check.Unit));

@@ -61,6 +61,8 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
     [InlineData("exec = ['/etc/passwd']", "Unknown: /etc/passwd is not executable")]
     [InlineData("exec = ['/tmp']", "Unknown: others than root can write to /tmp*")]
     [InlineData("programs = true", "Unknown: *lb.toml names no programs*")]
+    [InlineData("exec = ['/bin/true -phunter2']", "Unknown: /bin/true… does not exist; expected only the program*in another")]
+    [InlineData("failback = 'hunter2'", "Unknown: *floating[0].failback: correct the error that --check-config shows, and then*")]
     [InlineData("exec = 3", "Unknown: *floating[0].exec*")]
     public async Task Check_ProgramsOfTheFile_DecideTheOffer(string keys, string offer)
     {
@@ -216,11 +218,14 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
     [InlineData("192.0.2.9", null, -1)]
     [InlineData(null, "--host=elsewhere", 1)]
     [InlineData(null, "", 3601)]
-    public async Task Request_ThatNoReplicaSends_IsRefused(string? address, string? unit, int seconds)
+    [InlineData("192.0.2.9", null, 1, "front; true")]
+    [InlineData("192.0.2.9", null, 1, "../front")]
+    [InlineData("192.0.2.9", null, 1, "")]
+    public async Task Request_ThatNoReplicaSends_IsRefused(string? address, string? unit, int seconds, string name = "front")
     {
         using ProgramConnection connection = await ProgramConnection.OpenAsync(_folder, _stop.Token);
         ProgramRequest request = unit is null
-            ? new("", [new("front", 1, [address!], Second, seconds * Second)], null)
+            ? new("", [new(name, 1, [address!], Second, seconds * Second)], null)
             : new("", null, new("front", unit, "", false, false, seconds * Second));
 
         await connection.Awaiting(c => c.AskAsync(request, ProgramJson.Default.ProgramStatus, _stop.Token))
