@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using GaleLb.Executable;
 
 namespace GaleLb.Cli.Tests;
@@ -20,6 +21,38 @@ public sealed class AccessCommandTests : IDisposable
         created.Output.Should().Contain(shown.Lines[0]);
         shown.Output.Should().Contain("BEGIN CERTIFICATE").And.NotContain("PRIVATE");
         new FileInfo(path).UnixFileMode.Should().Be(UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    }
+
+    [Fact]
+    public async Task Certificates_ThatClientsSee_BeginIn1970_AndTheFileKeepsItsOwn()
+    {
+        string path = $"{_folder}/cluster.key", content = ClusterKey.Create();
+        await File.WriteAllTextAsync(path, content);
+        ClusterKey key = new(content);
+
+        using X509Certificate2 shown = X509Certificate2.CreateFromPem((await GalectlRun.OfAsync("key", "show", path)).Output);
+        using X509Certificate2 issued = key.Issue([]);
+
+        shown.NotBefore.ToUniversalTime().Should().Be(DateTime.UnixEpoch);
+        issued.NotBefore.ToUniversalTime().Should().Be(DateTime.UnixEpoch);
+        key.Authority.NotBefore.ToUniversalTime().Should().Be(DateTime.UnixEpoch.AddYears(-1), "release 0.3.0 needs that");
+        (await File.ReadAllTextAsync(path)).Should().Be(content);
+        foreach (X509Certificate2 authority in new[] { shown, key.Authority })
+        {
+            using X509Chain chain = new() { ChainPolicy = OfflineChainPolicy.Trusting([authority]) };
+            chain.Build(issued).Should().BeTrue();
+        }
+    }
+
+    [Fact]
+    public async Task Token_InPlaceOfItsFile_IsNotPrinted()
+    {
+        foreach (string token in new[] { ClusterToken.Create("a", new ClusterKey(ClusterKey.Create()).Authority), "c2VjcmV0/c2VjcmV0==" })
+        {
+            GalectlRun run = await GalectlRun.OfAsync("--token-file", token, "tokens");
+
+            run.Error.Should().Contain("its name may be a token").And.NotContain(token[..16]);
+        }
     }
 
     [Theory]

@@ -8,8 +8,11 @@ namespace GaleLb.Executable;
 /// <summary>The one secret of a cluster: a certificate authority with its private key, as PEM (docs/internals/cluster-key.md).</summary>
 internal sealed class ClusterKey
 {
-    // No clock of a machine is outside this period, in any time zone.
-    private static readonly DateTimeOffset Begin = DateTimeOffset.UnixEpoch.AddYears(-1), End = new(9999, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    // No clock of a machine is outside this period. Firefox and rustls cannot read an earlier date.
+    private static readonly DateTimeOffset Begin = DateTimeOffset.UnixEpoch, End = new(9999, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    // Release 0.3.0 issues certificates that begin in 1969, and fails with a file whose authority begins later.
+    private static readonly DateTimeOffset BeginInFile = Begin.AddYears(-1);
 
     private readonly byte[] _tokenKey;
 
@@ -32,7 +35,7 @@ internal sealed class ClusterKey
     public static string Create()
     {
         using ECDsa key = CertificateRequests.NewKey();
-        using X509Certificate2 made = CertificateRequests.ForAuthority(NameOf(KeyNames.IdOf(new(key))), key).CreateSelfSigned(Begin, End);
+        using X509Certificate2 made = SignAuthority(key, BeginInFile);
         return $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
     }
 
@@ -68,13 +71,24 @@ internal sealed class ClusterKey
             names.AddIpAddress(address);
         using ECDsa key = CertificateRequests.NewKey();
         using X509Certificate2 made = CertificateRequests.ForMachine($"replica with cluster key {Id}", key, names.Build(), Authority)
-            .Create(Authority, Begin.AddDays(2), End.AddDays(-2), RandomNumberGenerator.GetBytes(16));
+            .Create(Authority, Begin, End.AddDays(-2), RandomNumberGenerator.GetBytes(16));
         return made.CopyWithPrivateKey(key);
+    }
+
+    /// <summary>Returns the authority as PEM, with dates that all clients can read. Serial number and signature are new.</summary>
+    public string IssuePublicAuthority()
+    {
+        using ECDsa key = Authority.GetECDsaPrivateKey()!;
+        using X509Certificate2 made = SignAuthority(key, Begin);
+        return made.ExportCertificatePem();
     }
 
     /// <summary>Returns what the log keeps of a token.</summary>
     public string DigestOf(string role, string token) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(_tokenKey, Encoding.UTF8.GetBytes($"{token}\n{role}")));
+
+    private static X509Certificate2 SignAuthority(ECDsa key, DateTimeOffset begin) =>
+        CertificateRequests.ForAuthority(NameOf(KeyNames.IdOf(new(key))), key).CreateSelfSigned(begin, End);
 
     private static string NameOf(string id) => $"GaleLB {id}";
 }

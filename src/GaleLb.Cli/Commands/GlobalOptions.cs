@@ -144,6 +144,8 @@ internal sealed class GlobalOptions
         if (authority is not null && FileOf(parsed, _ca, CaVariable) is null)
         {
             tls = ClientTls.Trusting([authority], key is null ? "the token, which may be of a former key" : "the cluster key");
+            // With a cluster key, neither the clock nor the time zone has to be right.
+            tls.CertificateChainPolicy!.VerificationFlags |= X509VerificationFlags.IgnoreNotTimeValid;
             tls.ClientCertificateContext = key is null ? null : SslStreamCertificateContext.Create(key.Issue([]), null, offline: true);
             serverName = KeyNames.ServerName(KeyNames.IdOf(authority.PublicKey));
         }

@@ -22,7 +22,7 @@ internal static class KeyCommand
         WithFile(environment, new("show", "Print the id of a key, and the public certificate that verifies its replicas"), path =>
         {
             ClusterKey key = ClusterKey.Read(path);
-            return $"cluster key {key.Id}\n{key.Authority.ExportCertificatePem()}";
+            return $"cluster key {key.Id}\n{key.IssuePublicAuthority()}";
         }),
     };
 

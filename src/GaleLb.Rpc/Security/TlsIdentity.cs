@@ -12,6 +12,9 @@ namespace GaleLb.Rpc.Security;
 /// </remarks>
 public sealed class TlsIdentity
 {
+    /// <summary>The <see cref="Name"/> of an identity without a cluster key.</summary>
+    public const string OwnCertificates = "certificates";
+
     private static readonly Oid ServerUsage = new("1.3.6.1.5.5.7.3.1");
     private static readonly Oid ClientUsage = new("1.3.6.1.5.5.7.3.2");
 
@@ -39,7 +42,7 @@ public sealed class TlsIdentity
     public string? KeyId { get; private init; }
 
     /// <summary>Names these credentials in the log, and between replicas.</summary>
-    public string Name => KeyId ?? "certificates";
+    public string Name => KeyId ?? OwnCertificates;
 
     /// <summary>What else is accepted while the cluster changes to this identity; null for nothing. Set before its first use.</summary>
     public TlsChange? Change { get; set; }
@@ -122,6 +125,9 @@ public sealed class TlsIdentity
     {
         using X509Chain chain = new() { ChainPolicy = OfflineChainPolicy.Trusting(_material.Roots) };
         chain.ChainPolicy.VerificationTime = now.UtcDateTime;
+        // .NET passes the time on as local time. If the C library has another zone, a clock at 1970 seems to be in 1969.
+        if (KeyId is not null)
+            chain.ChainPolicy.VerificationFlags |= X509VerificationFlags.IgnoreNotTimeValid;
         foreach (Oid usage in usages)
             chain.ChainPolicy.ApplicationPolicy.Add(usage);
         chain.ChainPolicy.ExtraStore.AddRange(offered.ToArray());

@@ -16,6 +16,7 @@ public sealed class ClusterKeyTests : IAsyncLifetime
     public async Task DisposeAsync() => await _lb.DisposeAsync();
 
     [Theory]
+    [InlineData(1969)]
     [InlineData(1970)]
     [InlineData(2106)]
     [InlineData(9000)]
