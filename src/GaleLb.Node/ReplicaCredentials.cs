@@ -1,3 +1,4 @@
+using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Executable;
 using GaleLb.Node.Hosting;
@@ -6,9 +7,14 @@ using Grpc.Core;
 
 namespace GaleLb.Node;
 
-/// <summary>The certificate and token with which this node authenticates to replicas. Both are optional.</summary>
+/// <summary>The certificate and token with which this node authenticates to replicas. Both are optional. Thread-safe.</summary>
 internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
 {
+    private readonly Lock _gate = new();
+
+    /// <summary>The last usable token, with the TLS that belongs to it.</summary>
+    private (string? Token, TlsIdentity? Tls) _usable;
+
     public TlsIdentity? Tls { get; } = tls;
 
     /// <exception cref="InvalidDataException">A file cannot be read or used; the message names it.</exception>
@@ -38,18 +44,60 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
             warning => log.Write($"warning: {warning}"));
     }
 
-    /// <summary>Returns what a connection needs. Reads the token again each time, so that it can be renewed while the node runs.</summary>
-    /// <exception cref="InvalidDataException">The token file cannot be read, or does not contain exactly one token.</exception>
+    /// <summary>Warns when the token file becomes unusable, until the result is disposed. Returns null without such a file.</summary>
+    public ITimer? WatchToken(TimeProvider time, NodeLog log)
+    {
+        string? known = null;
+        TimeSpan interval = CertificateWatch.Interval;
+        return tokenFile is null ? null : time.CreateTimer(_ => Poll(tokenFile), null, interval, interval);
+
+        void Poll(string file)
+        {
+            string? fault = Renew(file, time);
+            if (Interlocked.Exchange(ref known, fault) == fault)
+                return;
+            log.Write(fault is null
+                ? $"{file} has a token again"
+                : $"warning: the last token stays in use, but gale-node would not start again: {fault}");
+        }
+    }
+
+    /// <summary>
+    /// Returns what a connection needs. Reads the token again each time, so that it can be renewed while the node runs. While its file is
+    /// unusable, the last token stays.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The token file has never been usable.</exception>
     public (TlsIdentity? Tls, Metadata Headers) Read(TimeProvider time)
     {
         if (tokenFile is null)
             return (Tls, []);
-        string token = ReadToken(tokenFile);
-        TlsIdentity? identity = ClusterToken.AuthorityOf(token, tokenFile) is { } authority
-            ? TlsIdentity.OfKey(KeyNames.IdOf(authority.PublicKey), authority, own: null, time)
-            : Tls;
-        return (identity, new Metadata { { "authorization", $"Bearer {token}" } });
+        Renew(tokenFile, time);
+        lock (_gate)
+            return (_usable.Tls, new Metadata { { "authorization", $"Bearer {_usable.Token}" } });
     }
+
+    /// <summary>Takes the token of the file. Returns why the last one stays; null if it does not.</summary>
+    private string? Renew(string file, TimeProvider time)
+    {
+        lock (_gate)
+        {
+            try
+            {
+                string token = ReadToken(file);
+                if (token != _usable.Token)
+                    _usable = (token, IdentityOf(token, file, time));
+                return null;
+            }
+            catch (InvalidDataException e) when (_usable.Token is not null)
+            {
+                return e.Message;
+            }
+        }
+    }
+
+    private TlsIdentity? IdentityOf(string token, string file, TimeProvider time) => ClusterToken.AuthorityOf(token, file) is { } authority
+        ? TlsIdentity.OfKey(KeyNames.IdOf(authority.PublicKey), authority, own: null, time)
+        : Tls;
 
     private static string ReadToken(string tokenFile)
     {
@@ -68,7 +116,7 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new InvalidDataException($"{tokenFile}: {e.Message}", e);
+            throw new InvalidDataException(SecretText.FindTokenAsPath(tokenFile) ?? $"{tokenFile}: {e.Message}", e);
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.Versioning;
 using GaleLb.Configuration.Options;
 using GaleLb.Node.Hosting;
+using GaleLb.Rpc.Security;
 
 namespace GaleLb.Node.Tests;
 
@@ -20,6 +21,31 @@ public sealed class ReplicaCredentialsTests : IDisposable
         File.WriteAllText(_file, "# renewed\nsecond\n");
 
         credentials.Read(TimeProvider.System).Headers.GetValue("authorization").Should().Be("Bearer second");
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("")]
+    [InlineData("first\nsecond\n")]
+    [InlineData("galelb1.web.0123")]
+    public void Token_FileBecomesUnusable_StaysInUseWithOneWarning(string? text)
+    {
+        using StringWriter output = new();
+        ReplicaCredentials credentials = Load("first");
+        using ITimer? watch = credentials.WatchToken(_time, new NodeLog(output, _time));
+
+        File.Delete(_file);
+        if (text is not null)
+            File.WriteAllText(_file, text);
+        _time.Advance(CertificateWatch.Interval);
+        _time.Advance(CertificateWatch.Interval);
+
+        credentials.Read(_time).Headers.GetValue("authorization").Should().Be("Bearer first");
+        output.ToString().Trim().Split('\n').Should().ContainSingle().Which.Should().Match($"*warning: the last token stays*{_file}*");
+        File.WriteAllText(_file, "second");
+        _time.Advance(CertificateWatch.Interval);
+        output.ToString().Should().EndWith("has a token again\n");
+        credentials.Read(_time).Headers.GetValue("authorization").Should().Be("Bearer second");
     }
 
     [Theory]

@@ -51,6 +51,7 @@ internal static class NodeProgram
         NodeLog log = new(output, time);
         await using CertificateWatch? certificates = credentials.Watch(time, log);
         certificates?.Start();
+        await using ITimer? tokenWatch = credentials.WatchToken(time, log);
         using SystemdNotifier? systemd = SystemdNotifier.FromEnvironment(Environment.GetEnvironmentVariable, Environment.ProcessId);
         using CancellationTokenSource stop = new();
         using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
