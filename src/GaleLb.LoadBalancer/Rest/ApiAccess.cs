@@ -17,6 +17,8 @@ namespace GaleLb.LoadBalancer.Rest;
 /// </remarks>
 internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refusals)
 {
+    /// <summary>The dashboard sends its token in this header, because a proxy may need Authorization for its password.</summary>
+    private const string TokenHeader = "Gale-Token";
     private const string BearerChallenge = "Bearer realm=\"GaleLB\"";
 
     /// <summary>A response 401 must name a scheme (RFC 9110, section 15.5.2), but none is registered for certificates.</summary>
@@ -47,7 +49,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         bool isUnauthenticated = !KnowsTokens && !request.IsHttps;
         if (isUnauthenticated && !reads && OfAPage(request) is { } message)
             return Refuse(caller, RefusalReason.Page, StatusCodes.Status403Forbidden, message);
-        string? token = Bearer(request.Headers.Authorization.ToString());
+        string? token = TokenOf(request);
         bool isEarly = Tokens is { HasCaughtUp: false } && ClusterToken.NameOf(token ?? "") is not null;
         TokenRecord? record = Tokens?.Find(token);
         if (isEarly && (record is null || !reads))
@@ -73,7 +75,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         {
             null => Refuse(
                 caller, KnowsTokens ? RefusalReason.Token : RefusalReason.Certificate, StatusCodes.Status401Unauthorized, Expected(),
-                Challenge(request)),
+                Challenge(token)),
             ApiRole.Read when !reads && Tokens is not null => Refuse(
                 caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
                 ("This caller may only read",
@@ -113,11 +115,11 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             : null;
     }
 
-    private string Challenge(HttpRequest request)
+    private string Challenge(string? token)
     {
         if (!KnowsTokens)
             return CertificateChallenge;
-        return request.Headers.Authorization.Count == 0 ? BearerChallenge : $"{BearerChallenge}, error=\"invalid_token\"";
+        return token is null ? BearerChallenge : $"{BearerChallenge}, error=\"invalid_token\"";
     }
 
     /// <summary>Returns the role of a caller without a valid token of the log.</summary>
@@ -130,8 +132,8 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             return ApiRole.Write;
         // A wrong token is an error, even if the caller also has a valid certificate. That of an earlier process is as good as none.
         bool isOutdated = token?.StartsWith(LocalToken.Prefix, StringComparison.Ordinal) == true;
-        if (KnowsTokens && !isOutdated && request.Headers.Authorization.ToString().Length > 0)
-            return tokens?.RoleOf(token ?? "");
+        if (KnowsTokens && !isOutdated && token is not null)
+            return tokens?.RoleOf(token);
         if (tokens is not null)
             return certified ? ApiRole.Read : null;
         if (isLocal)
@@ -166,9 +168,12 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     // Health probes need no token, since their responses contain no data.
     private static bool IsProbe(PathString path) => path.Value?.TrimEnd('/').ToLowerInvariant() is "/healthz" or "/readyz";
 
-    private static string? Bearer(string header)
+    /// <summary>Returns null without a token. Other schemes than Bearer are meant for a proxy, which has passed them on.</summary>
+    private static string? TokenOf(HttpRequest request)
     {
-        const string scheme = "Bearer ";
-        return header.StartsWith(scheme, StringComparison.OrdinalIgnoreCase) ? header[scheme.Length..].Trim() : null;
+        if (request.Headers[TokenHeader].ToString() is [_, ..] token)
+            return token;
+        string[] words = request.Headers.Authorization.ToString().Split(' ', 2, StringSplitOptions.TrimEntries);
+        return words[0].Equals("Bearer", StringComparison.OrdinalIgnoreCase) ? words.ElementAtOrDefault(1) ?? "" : null;
     }
 }

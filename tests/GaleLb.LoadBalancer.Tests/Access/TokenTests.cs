@@ -122,6 +122,25 @@ public sealed class TokenTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task PasswordOfAProxy_IsIgnored_AndATokenWorksBesideIt()
+    {
+        string reader = await _lb.CreateAsync("a", "reader"), writer = await _lb.CreateAsync("b", "operator");
+
+        (await SendAsync("")).Should().Be((200, 403));
+        (await SendAsync("wrong")).Should().Be((401, 401));
+        (await SendAsync(reader)).Should().Be((200, 403));
+        (await SendAsync(writer)).Should().Be((200, 404));
+
+        async Task<(int Read, int Write)> SendAsync(string token)
+        {
+            (string, string)[] headers = [("Authorization", "Basic bWU6c2VjcmV0"), ("Gale-Token", token)];
+            using HttpResponseMessage read = await _lb.Api.SendRawAsync("GET", "/api/v1/nodes", null, headers);
+            using HttpResponseMessage write = await _lb.Api.SendRawAsync("DELETE", "/api/v1/groups/shop", null, headers);
+            return ((int)read.StatusCode, (int)write.StatusCode);
+        }
+    }
+
+    [Fact]
     public async Task Token_OfAnotherKey_IsAFinding()
     {
         await _lb.CreateAsync("ours", "node");

@@ -52,6 +52,7 @@ public sealed class HttpSemanticsTests : IAsyncLifetime
 
         head.StatusCode.Should().Be(HttpStatusCode.OK);
         head.Content.Headers.ContentType!.MediaType.Should().Be("text/event-stream");
+        head.Headers.GetValues("X-Accel-Buffering").Should().Equal("no");
         _api.DataPlane.Running.Should().BeNull();
         _api.Watchers.Open.Should().Be(0);
     }

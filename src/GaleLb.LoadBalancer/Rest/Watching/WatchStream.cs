@@ -93,6 +93,8 @@ internal sealed class WatchStream(WatchHub hub, IWatchFeed feed, Func<Problem?> 
     {
         response.ContentType = "text/event-stream";
         response.Headers.CacheControl = "no-store";
+        // Otherwise, nginx holds the events back until its buffer is full.
+        response.Headers["X-Accel-Buffering"] = "no";
     }
 
     private async Task SendAsync(HttpResponse response, byte[] bytes, CancellationToken left)

@@ -39,7 +39,8 @@ const silenceMax = 20_000;
 async function send(path, options) {
   const headers = new Headers(options.headers);
   const shown = token;
-  if (token) headers.set("Authorization", `Bearer ${token}`);
+  // In Authorization, the token would displace the password of a proxy.
+  if (token) headers.set("Gale-Token", token);
   /** @type {Response} */
   let response;
   try {
