@@ -18,6 +18,19 @@ public static class OwnSections
             .Select(key => $"{section.Name}.{key.Name}")),
     ];
 
+    /// <summary>Returns a file without accept_plain and former_cluster_key, unless they remain.</summary>
+    public static LoadBalancerOptions AfterSecurityChange(LoadBalancerOptions file, LoadBalancerSecurityOptions remaining)
+    {
+        return file with { Security = remaining, OwnEntries = [.. file.OwnEntries.Select(Trim)] };
+
+        FileEntry Trim(FileEntry entry) =>
+            entry.Section == LoadBalancerSchema.Security.Section.Name ? entry with { Keys = entry.Keys.RemoveAll(HasEnded) } : entry;
+
+        bool HasEnded(Setting setting) => setting.Key == LoadBalancerSchema.Security.AcceptPlain.Name
+            ? !remaining.AcceptsPlain
+            : setting.Key == LoadBalancerSchema.Security.FormerClusterKey.Name && remaining.FormerClusterKeyFile is null;
+    }
+
     /// <summary>Returns the keys that a valid file has, in the order of the schema.</summary>
     internal static ImmutableArray<FileEntry> Of(TomlTable root) =>
         [.. All.Select(section => new FileEntry(section.Name, "", [.. KeysIn(root, section)])).Where(entry => !entry.Keys.IsEmpty)];

@@ -19,6 +19,7 @@ internal sealed class AccessMonitor : PeriodicWork
     private readonly string _path;
     private readonly Func<AccessState> _state;
     private readonly Func<bool> _hasCaughtUp;
+    private volatile AccessReport _reviewed;
     private string _stored;
     private long? _servesSince;
 
@@ -26,13 +27,21 @@ internal sealed class AccessMonitor : PeriodicWork
         : base(TimeSpan.FromMilliseconds(500), time, log)
     {
         (_tls, _path, _state, _hasCaughtUp) = (tls, Path.Combine(directory, "secured"), state, hasCaughtUp);
-        (Callers, Report) = (new OpenCallers(tls, time), new AccessReport { Credentials = tls.Name });
+        (Callers, Configured) = (new OpenCallers(tls, time), tls.Name);
+        _reviewed = new AccessReport { Credentials = tls.Name };
         Allow(_stored = File.Exists(_path) ? File.ReadAllText(_path) : "");
     }
 
     public OpenCallers Callers { get; }
 
-    public AccessReport Report { get; private set; }
+    /// <summary>The last result of <see cref="ConfiguredCredentials.Read"/>.</summary>
+    public string Configured { get; set; }
+
+    public AccessReport Report => new(_reviewed)
+    {
+        UnappliedCredentials = Configured == _tls.Name ? "" : Configured,
+        FormerKey = _tls.Change?.Former?.Name ?? "",
+    };
 
     public IEnumerable<Finding> Read()
     {
@@ -43,7 +52,7 @@ internal sealed class AccessMonitor : PeriodicWork
             yield return new(FindingCode.TokenOfOtherKey, $"this replica uses {_tls.Name}, and refuses these tokens: {names}");
         }
 
-        if (_tls.Change is not { } change)
+        if (_tls.Change is not { } change || change is { WantsPlain: false, WantedFormer: null })
             yield break;
         if (!change.Fallbacks.Any())
         {
@@ -53,7 +62,7 @@ internal sealed class AccessMonitor : PeriodicWork
         }
 
         string kind = change.AcceptsPlain ? "without TLS" : "with the former key";
-        string who = Report.FormerCallers is { Length: > 0 } callers ? $"they come from {callers}" : "it gets none";
+        string who = _reviewed.FormerCallers is { Length: > 0 } callers ? $"they come from {callers}" : "it gets none";
         yield return new(FindingCode.SecurityChanging, $"this replica still takes calls {kind}; {who}");
     }
 
@@ -66,7 +75,7 @@ internal sealed class AccessMonitor : PeriodicWork
         _servesSince ??= isCurrent ? Time.GetTimestamp() : null;
         AccessReport report = Callers.Review(state);
         report.IsComplete = _servesSince is { } since && Time.GetElapsedTime(since) >= CallersReturn;
-        Report = report;
+        _reviewed = report;
         if (securedBy != _stored)
             DurableFile.Replace(_path, Encoding.UTF8.GetBytes(securedBy));
         _stored = securedBy;

@@ -25,10 +25,11 @@ internal sealed record ReloadResult(bool IsOk, IReadOnlyList<string> Lines);
 /// </summary>
 /// <param name="findObstacle">Returns why this replica refuses services or nodes; null if it does not.</param>
 /// <param name="ownAddresses">Returns the addresses of the public interface that do not move.</param>
+/// <param name="followSecurity">Gets [security] of the file, and returns the options with which this process goes on.</param>
 internal sealed class FileReloader(
     string path, FileSettings running, ClusterMachine machine, IReplica replica, CommandProposer proposer, MemberDigests members,
-    PendingChanges pending, Func<ClusterSettings, string?> findObstacle, Func<IEnumerable<IPAddress>> ownAddresses, TimeProvider time,
-    ILogger<FileReloader> log)
+    PendingChanges pending, Func<ClusterSettings, string?> findObstacle, Func<IEnumerable<IPAddress>> ownAddresses,
+    Func<LoadBalancerSecurityOptions, LoadBalancerSecurityOptions> followSecurity, TimeProvider time, ILogger<FileReloader> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log, Work.Files)
 {
     /// <summary>The other replicas often reload at the same time, and one change wins in each attempt.</summary>
@@ -44,7 +45,6 @@ internal sealed class FileReloader(
     private readonly SemaphoreSlim _turn = new(1);
     private volatile Finding[] _findings = [];
     private string? _failure;
-    private bool _wasSecurityFinished;
     private bool _isUnapplied;
     private long _reloadedAt;
 
@@ -62,9 +62,6 @@ internal sealed class FileReloader(
     /// <summary>Whether the log is applied as far as it was committed at the start.</summary>
     public Func<bool> HasCaughtUp { get; init; } = static () => true;
 
-    /// <summary>Whether accept_plain and former_cluster_key of this process have lost their effect.</summary>
-    public Func<bool> IsSecurityFinished { get; init; } = static () => false;
-
     /// <summary>Called after each reload that has succeeded.</summary>
     public Action Reloaded { get; init; } = static () => { };
 
@@ -81,6 +78,7 @@ internal sealed class FileReloader(
         try
         {
             _file.Read();
+            FollowSecurity();
             foreach (ConfigurationMessage warning in _file.Warnings)
                 Log.LogWarning("{Warning}", warning);
             List<string> lines = [];
@@ -125,17 +123,15 @@ internal sealed class FileReloader(
         await _turn.WaitAsync(stop);
         try
         {
-            bool hasChanged = _file.HasChanged;
-            if (!hasChanged && _wasSecurityFinished == IsSecurityFinished() && HasSameDefinitions(_compared, machine.State))
-                return;
-            _wasSecurityFinished = IsSecurityFinished();
-            if (hasChanged)
+            if (_file.HasChanged)
             {
                 _file.Read();
-                (_failure, _isUnapplied) = (null, true);
+                (_failure, _isUnapplied, _compared) = (null, true, null);
             }
 
-            await CompareAsync(stop);
+            FollowSecurity();
+            if (!HasSameDefinitions(_compared, machine.State))
+                await CompareAsync(stop);
         }
         finally
         {
@@ -229,8 +225,14 @@ internal sealed class FileReloader(
             new CommandEnvelope(command) { Origin = $"reload {replica.Self}", IfMatch = state.SettingsLastChange }, timeout.Token);
     }
 
-    private bool IsRemovedLeftover(string key) => IsSecurityFinished() && (key, _file.Options.Security)
-        is ("security.accept_plain", { AcceptsPlain: false }) or ("security.former_cluster_key", { FormerClusterKeyFile: null });
+    private void FollowSecurity()
+    {
+        LoadBalancerSecurityOptions remaining = followSecurity(_file.Options.Security);
+        if (remaining == running.Started.Security)
+            return;
+        running.EndSecurityChange(remaining);
+        _compared = null;
+    }
 
     private string Describe(CommandAnswer refusal) => OverrideNames.Find(refusal.Field) is not Overrides.None and var needed
         ? $"{refusal.Message} (galectl apply {needed.Option()} {path})"
@@ -253,14 +255,14 @@ internal sealed class FileReloader(
         List<Finding> found = [];
         if (_file.Errors.Count > 0)
         {
-            string message = $"the configuration file has errors, so a reload or a restart fails: {_file.Errors[0]}";
+            string message = $"the configuration file has errors, so a reload or a restart fails: {_file.Errors[0].WithoutValues()}";
             found.Add(new(FindingCode.FileInvalid, message));
         }
         else if (_failure is not null)
         {
             found.Add(new(FindingCode.FileInvalid, $"the last reload of {path} failed: {_failure}"));
         }
-        if (OwnSections.Differences(running.Started, _file.Options).RemoveAll(IsRemovedLeftover) is { IsEmpty: false } own)
+        if (OwnSections.Differences(running.Started, _file.Options) is { IsEmpty: false } own)
         {
             found.Add(new(FindingCode.FileNotApplied, $"{path} has changes that need a restart (systemctl restart gale-lb): {List(own)}")
             {

@@ -16,14 +16,15 @@ namespace GaleLb.LoadBalancer.Hosting;
 internal sealed class SecurityModule : IAsyncDisposable
 {
     private readonly CertificateWatch? _certificates;
-    private readonly string[] _secretFiles;
-
-    /// <summary>The cluster key, and the former one.</summary>
-    private readonly KeyFile[] _keys;
+    private readonly ConfiguredCredentials _configured = new();
+    private readonly KeyFile? _key, _formerKey;
 
     /// <summary>The interface in whose subnets nodes may be; null if the configuration says something else.</summary>
     private readonly string? _interfaceOfNodes;
     private readonly ILogger _log;
+
+    /// <summary>The options of the start, without those that <see cref="FollowFile"/> has dropped.</summary>
+    private volatile LoadBalancerSecurityOptions _running;
 
     /// <exception cref="StartException">A token file cannot be used.</exception>
     /// <exception cref="InvalidDataException">A certificate cannot be used.</exception>
@@ -34,9 +35,9 @@ internal sealed class SecurityModule : IAsyncDisposable
         _log = logging.CreateLogger("gale-lb");
         Refusals = new Refusals(time, logging.CreateLogger<Refusals>()) { HasKey = options.ClusterKeyFile is not null };
         Secrets = new CheckSecrets(options.SecretsDirectory);
-        string[] keyFiles = [.. new[] { options.ClusterKeyFile, options.FormerClusterKeyFile }.OfType<string>()];
-        _secretFiles = [.. new[] { options.ApiTokenFile, options.NodeTokenFile }.OfType<string>(), .. keyFiles];
-        _keys = [.. keyFiles.Select(path => new KeyFile(path, time))];
+        _running = options;
+        _key = options.ClusterKeyFile is { } keyPath ? new KeyFile(keyPath, time) : null;
+        _formerKey = options.FormerClusterKeyFile is { } formerPath ? new KeyFile(formerPath, time) : null;
         Tls = Identify(options, [.. privateSide.Addresses.Select(a => a.Address).Union([identity.Endpoint.Address])], time);
         if (Tls is not null)
         {
@@ -44,8 +45,8 @@ internal sealed class SecurityModule : IAsyncDisposable
             _certificates = Watch(Tls, identity.Endpoint.Address, time, _log);
         }
 
-        if (_keys is [var key, ..])
-            Tokens = new(key.Key, () => Tls!.Change?.Former is null ? null : _keys[1].Key, () => State(), () => HasCaughtUp());
+        if (_key is not null)
+            Tokens = new(_key.Key, () => Tls!.Change?.Former is null ? null : _formerKey!.Key, () => State(), () => HasCaughtUp());
         Api = new ApiAccess(options.ApiTokenFile is { } tokens ? ApiTokens.Load(tokens) : null, Tls is not null, Refusals)
         {
             Tokens = Tokens,
@@ -94,10 +95,29 @@ internal sealed class SecurityModule : IAsyncDisposable
     public CertificateHealth? CertificateHealth => _certificates?.Health;
 
     /// <summary>Files with tokens and keys that others on this machine can read.</summary>
-    public IEnumerable<string> Warnings => _secretFiles.Select(path => FileExposure.Find(path, isSecret: true)).OfType<string>();
+    public IEnumerable<string> Warnings =>
+        new[] { _running.ApiTokenFile, _running.NodeTokenFile, _running.ClusterKeyFile, _running.FormerClusterKeyFile }
+            .OfType<string>().Select(path => FileExposure.Find(path, isSecret: true)).OfType<string>();
 
-    public IEnumerable<Finding> ReadFindings() =>
-        [.. _keys.SelectMany(key => key.Read()), .. Monitor?.Read() ?? [], .. Refusals.ReadFindings()];
+    public IEnumerable<Finding> ReadFindings()
+    {
+        KeyFile? former = _running.FormerClusterKeyFile is null ? null : _formerKey;
+        return [.. _key?.Read() ?? [], .. former?.Read() ?? [], .. Monitor?.Read() ?? [], .. Refusals.ReadFindings()];
+    }
+
+    /// <summary>
+    /// Notes the credentials that the file names now. Drops accept_plain and former_cluster_key once their change is finished and the file
+    /// lacks them. Returns the options that remain. Not thread-safe.
+    /// </summary>
+    public LoadBalancerSecurityOptions FollowFile(LoadBalancerSecurityOptions onDisk)
+    {
+        Monitor?.Configured = _configured.Read(onDisk);
+        if (Tls?.Change is not { } change)
+            return _running;
+        change.Keep(plain: onDisk.AcceptsPlain, formerKey: onDisk.FormerClusterKeyFile is not null);
+        string? former = change.WantedFormer is null ? null : _running.FormerClusterKeyFile;
+        return _running = _running with { AcceptsPlain = change.WantsPlain, FormerClusterKeyFile = former };
+    }
 
     /// <summary>Begins to reload renewed certificates.</summary>
     public void Start() => _certificates?.Start();
@@ -125,8 +145,8 @@ internal sealed class SecurityModule : IAsyncDisposable
     {
         TlsIdentity? tls = options is { CaFile: { } ca, CertificateFile: { } certificate, KeyFile: { } key }
             ? TlsIdentity.Load(ca, certificate, key, time)
-            : _keys.FirstOrDefault()?.Issue(addresses);
-        TlsIdentity? former = _keys.ElementAtOrDefault(1)?.Issue(addresses);
+            : _key?.Issue(addresses);
+        TlsIdentity? former = _formerKey?.Issue(addresses);
         if (former is not null && former.KeyId == tls!.KeyId)
             throw new InvalidDataException($"former_cluster_key and cluster_key are both {tls.KeyId}; expected two keys");
         if (options.AcceptsPlain || former is not null)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Configuration.Options;
+using GaleLb.Configuration.Writing;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Local;
@@ -9,8 +10,8 @@ internal sealed class FileSettings(LoadBalancerOptions options)
 {
     private volatile ListedSettings _shared = new(options.ToClusterSettings());
 
-    /// <summary>The whole file as this process has read it at its start.</summary>
-    public LoadBalancerOptions Started => options;
+    /// <summary>The whole file as this process has read it at its start, except for what <see cref="EndSecurityChange"/> drops.</summary>
+    public LoadBalancerOptions Started { get; private set; } = options;
 
     public ClusterSettings Cluster => _shared.Settings;
 
@@ -19,7 +20,7 @@ internal sealed class FileSettings(LoadBalancerOptions options)
 
     public string Digest => _shared.Digest;
 
-    public bool Enforce => options.Quorum.EnforceSingleConfiguration;
+    public bool Enforce => Started.Quorum.EnforceSingleConfiguration;
 
     /// <summary>Continues with a later version of the file, which the cluster has taken.</summary>
     public void Adopt(ClusterSettings settings)
@@ -27,6 +28,9 @@ internal sealed class FileSettings(LoadBalancerOptions options)
         if (!ReferenceEquals(settings, Cluster))
             _shared = new ListedSettings(settings);
     }
+
+    /// <summary>Continues without the keys of a finished change of security.</summary>
+    public void EndSecurityChange(LoadBalancerSecurityOptions remaining) => Started = OwnSections.AfterSecurityChange(Started, remaining);
 
     /// <summary>The settings that another replica sent, in the order in which they are compared.</summary>
     public static ImmutableArray<Setting> ListOf(IEnumerable<Rpc.V1.Setting> settings) =>

@@ -19,21 +19,40 @@ internal sealed class AccessApi(
         routes.Map(ApiEndpoints.Tokens, request => states.ReadAsync(request, List));
         routes.Map(ApiEndpoints.CreateToken, CreateAsync);
         routes.Map(ApiEndpoints.RevokeToken, (request, name) => RunAsync(request, options => Revoke(name, options.Force)));
-        routes.Map(ApiEndpoints.FinishSecurity, request => RunAsync(request, options => Finish(options.Force)));
+        routes.Map(ApiEndpoints.FinishSecurity, FinishAsync);
         routes.Map(ApiEndpoints.ReopenSecurity, request => RunAsync(request, options => Reopen(options.Force)));
     }
 
     private static Problem Refused(string detail, string? field = null) => new(StatusCodes.Status409Conflict, "Refused", detail, field);
 
-    /// <summary>Returns why the end of the change would shut out a member or its callers; null if it would not.</summary>
-    private static string? FindObstacle(AccessReport? report, string credentials) => report switch
+    /// <summary>Returns why a member's change would not end with these credentials, even by force; null if it would.</summary>
+    private static string? FindOtherChange(AccessReport? report, string credentials) => report switch
     {
+        { UnappliedCredentials: [_, ..] named } when report.Credentials == credentials =>
+            $"runs with {ConfiguredCredentials.Describe(credentials)}, but its files name {ConfiguredCredentials.Describe(named)}",
+        not null when report.FormerKey == credentials => $"already uses {report.Credentials}, but this one still {credentials}",
+        _ => null,
+    };
+
+    /// <summary>Returns why the end of the change would shut out a member or its callers; null if it would not.</summary>
+    private static string? FindObstacle(AccessReport? report, string credentials, bool isFinished) => report switch
+    {
+        not null when report.Credentials != credentials => $"uses {report.Credentials}, but this one {credentials}",
+        _ when isFinished => null,
         null => "has no TLS yet, or cannot be reached",
-        _ when report.Credentials != credentials => $"uses {report.Credentials}, but this one {credentials}",
         { FormerCallers.Length: > 0 } => $"is still called by {report.FormerCallers}",
         { IsComplete: false } => "has only just started, and may not have seen all callers",
         _ => null,
     };
+
+    private static string DescribeFinish(AccessState before, string credentials)
+    {
+        string accepted = $"the cluster accepts only TLS with {ConfiguredCredentials.Describe(credentials)}";
+        if (before.SecuredBy == credentials)
+            return $"nothing to change; {accepted}";
+        string[] revoked = [.. before.Tokens.Values.Where(token => token.Key != credentials).Select(token => token.Name)];
+        return $"{accepted}; revoked tokens: {string.Join(", ", revoked.DefaultIfEmpty("none"))}";
+    }
 
     private IResult List()
     {
@@ -91,20 +110,33 @@ internal sealed class AccessApi(
 
     private string? FindSilent() => Reports().Skip(1).FirstOrDefault(member => member.Report is null).Address;
 
-    private SetSecuredBy Finish(bool force)
+    private async Task<IResult> FinishAsync(HttpRequest request)
     {
-        string credentials = own()?.Credentials ?? throw Refused("this replica has no TLS yet; see docs/operations/security.md");
-        string[] obstacles =
-        [
-            .. from member in Reports()
-               let obstacle = FindObstacle(member.Report, credentials)
-               where obstacle is not null
-               select $"replica {member.Address} {obstacle}",
-        ];
-        return force || obstacles.Length == 0 || states.State.Access.SecuredBy == credentials
-            ? new SetSecuredBy(credentials)
-            : throw Refused($"{string.Join("; ", obstacles)}. Try again a minute after the last change; force shuts them out", "force");
+        string credentials = own()?.Credentials
+            ?? throw Refused("this replica has no TLS yet, which needs a restart; see docs/operations/security.md");
+        await runner.CatchUpAsync(request);
+        AccessState before = states.State.Access;
+        IResult result = await RunAsync(request, options => Finish(credentials, before.SecuredBy == credentials, options.Force));
+        (result as JsonHttpResult<WriteDocument>)?.Value!.Detail = DescribeFinish(before, credentials);
+        (result as JsonHttpResult<DryRunDocument>)?.Value!.Detail = DescribeFinish(before, credentials);
+        return result;
     }
+
+    private SetSecuredBy Finish(string credentials, bool isFinished, bool force)
+    {
+        if (DescribeMembers(report => FindOtherChange(report, credentials)) is [_, ..] changes)
+            throw Refused($"{changes}. First restart each replica with the key that is to stay; a reload does not change it");
+        return !force && DescribeMembers(report => FindObstacle(report, credentials, isFinished)) is [_, ..] obstacles
+            ? throw Refused($"{obstacles}. Try again a minute after the last change; force shuts them out", "force")
+            : new SetSecuredBy(credentials);
+    }
+
+    private string DescribeMembers(Func<AccessReport?, string?> find) => string.Join(
+        "; ",
+        from member in Reports()
+        let found = find(member.Report)
+        where found is not null
+        select $"replica {member.Address} {found}");
 
     private long NodesWith(string token) => Reports().Sum(member => member.Report?.NodeTokens.GetValueOrDefault(token) ?? 0);
 

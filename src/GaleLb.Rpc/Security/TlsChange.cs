@@ -9,7 +9,13 @@ public sealed class TlsChange(bool acceptsPlain, TlsIdentity? former)
 {
     private readonly List<(Socket Socket, TlsIdentity? Tls)> _dialled = [];
 
-    public bool MayEverBePlain => acceptsPlain;
+    public bool MayEverBePlain { get; } = acceptsPlain;
+
+    /// <summary>Whether calls without TLS are taken if the cluster allows them.</summary>
+    public bool WantsPlain { get; private set; } = acceptsPlain;
+
+    /// <summary>The identity that is <see cref="Former"/> if the cluster allows it.</summary>
+    public TlsIdentity? WantedFormer { get; private set; } = former;
 
     public bool AcceptsPlain { get; private set; }
 
@@ -32,11 +38,18 @@ public sealed class TlsChange(bool acceptsPlain, TlsIdentity? former)
     {
         lock (_dialled)
         {
-            (AcceptsPlain, Former) = (acceptsPlain && plain, formerKey ? former : null);
+            (AcceptsPlain, Former) = (WantsPlain && plain, formerKey ? WantedFormer : null);
             foreach ((Socket socket, _) in _dialled.Where(one => !Fallbacks.Contains(one.Tls)))
                 socket.Dispose();
             _dialled.RemoveAll(one => one.Socket.SafeHandle.IsClosed);
         }
+    }
+
+    /// <summary>Says what the operator still asks for. Anything else is given up for good, unless it is in effect.</summary>
+    public void Keep(bool plain, bool formerKey)
+    {
+        lock (_dialled)
+            (WantsPlain, WantedFormer) = (plain ? WantsPlain : AcceptsPlain, formerKey ? WantedFormer : Former);
     }
 
     /// <summary>Notes a connection with one of the <see cref="Fallbacks"/>.</summary>

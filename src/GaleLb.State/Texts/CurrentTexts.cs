@@ -65,10 +65,11 @@ internal static class CurrentTexts
         TextCode.Restored => "the state of cluster {0} at index {1}; services: {2}, nodes: {3}",
         TextCode.RestoredUnlikeFiles => "{0}. The backup lacks or overrides this in the replicas' files: {1}",
 
-        TextCode.RestoredWithoutTokens => "{0}; left out {1} of its tokens, such as '{2}', which may have been revoked or replaced",
+        TextCode.RestoredWithoutTokens => "{0}; left out {1} of its tokens, such as '{2}', which may have been revoked or replaced; "
+            + "create new ones, or empty all replicas and restore only this backup",
         TextCode.TokenCreated => "created with the role {0}",
         TextCode.TokenRevoked => "revoked",
-        TextCode.SecurityFinished => "the change is finished: calls without TLS, or with a former key, are refused",
+        TextCode.SecurityFinished => "only TLS with the key or the certificates in use is accepted",
         TextCode.SecurityReopened => "accept_plain and former_cluster_key have an effect again",
         TextCode.NoReplicaPasses => "no replica passes its checks",
         TextCode.GroupBound => "bound to the controller {0}",

@@ -1,4 +1,5 @@
 using GaleLb.Configuration.Options;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -87,6 +88,68 @@ public sealed class SecurityChangeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Finish_WhileTheFilesNameOtherCredentials_IsRefusedEvenByForce()
+    {
+        await _lb.StartAsync(FromPlain);
+        string next = ClusterKey.Read(_lb.Key("b")).Id;
+        _lb.Security.FollowFile(FromPlain);
+        (await FinishAsync("?force=true")).Being(200)["detail"].Should().EndWith("revoked tokens: none");
+
+        File.Copy(_lb.Key("b"), _lb.Key("a"), overwrite: true);
+
+        await IsRefusedAsync(FromPlain, $"the cluster key {next}");
+        await IsRefusedAsync(new() { ClusterKeyFile = _lb.Folder }, "a cluster key that it cannot read");
+        await IsRefusedAsync(new() { CaFile = "a", CertificateFile = "b", KeyFile = "c" }, "your own certificates");
+        await IsRefusedAsync(new(), "no TLS");
+
+        async Task IsRefusedAsync(LoadBalancerSecurityOptions onDisk, string named)
+        {
+            _lb.Security.FollowFile(onDisk);
+            (await FinishAsync("?force=true")).Being(409)["detail"].Should().Contain($"its files name {named}. First restart");
+        }
+    }
+
+    [Fact]
+    public async Task Finish_WhileAnotherMemberHasBegunTheNextChange_IsRefused()
+    {
+        await _lb.StartAsync(FromPlain);
+        (await FinishAsync("?force=true")).Being(200);
+        _lb.Api.Replica.Membership = new([.. _lb.Api.Replica.Membership.Members, new(new(2), "10.98.2.2:9090", MemberRole.Voter)]);
+        (await FinishAsync()).Being(200);
+
+        await IsRefusedAsync(new() { Credentials = "next" }, "", "uses next");
+        await IsRefusedAsync(_lb.Module(ToNextKey).Monitor!.Report, "?force=true", "already uses");
+        await IsRefusedAsync(new() { Credentials = _lb.Security.Tls!.Name, UnappliedCredentials = "next" }, "?force=true", "runs with");
+
+        async Task IsRefusedAsync(AccessReport report, string query, string words)
+        {
+            _lb.Api.Meet(new() { MemberId = 2, Address = "10.98.2.2:9090", Access = report });
+            (await FinishAsync(query)).Being(409)["detail"].Should().StartWith($"replica 10.98.2.2:9090 {words}");
+        }
+    }
+
+    [Fact]
+    public async Task Change_FinishedAndRemovedFromTheFile_LeavesNothing()
+    {
+        LoadBalancerSecurityOptions during = ToNextKey, after = during with { AcceptsPlain = false, FormerClusterKeyFile = null };
+        await _lb.StartAsync(during);
+        _lb.Security.FollowFile(after).Should().Be(during, "callers may still need both");
+        (await FinishAsync("?force=true")).Being(200);
+        _lb.Security.FollowFile(during).Should().Be(during);
+
+        _lb.Security.FollowFile(after).Should().Be(after);
+        File.Delete(during.FormerClusterKeyFile!);
+        await _lb.ReviewAsync(seconds: 10);
+
+        _lb.Security.ReadFindings().Should().BeEmpty();
+        (await _lb.Api.SendAsync("POST", "security/reopen")).Being(200);
+        _lb.Security.FollowFile(during).Should().Be(after, "another change needs a restart");
+        await _lb.ReviewAsync();
+        _lb.Security.Tls!.Change!.Fallbacks.Should().BeEmpty();
+        await _lb.Awaiting(lb => lb.ConnectAsync(tls: null)).Should().ThrowAsync<RpcException>();
+    }
+
+    [Fact]
     public async Task TokenOfTheFormerKey_WorksUntilTheEnd()
     {
         await _lb.StartAsync(ToNextKey);
@@ -97,7 +160,10 @@ public sealed class SecurityChangeTests : IAsyncLifetime
         await _lb.ReviewAsync();
 
         (await FinishAsync()).Being(409)["detail"].Should().Contain("(node port, former key)");
-        (await FinishAsync("?force=true")).Being(200);
+        string outcome = $"the cluster accepts only TLS with the cluster key {_lb.Security.Tls!.Name}";
+        (await FinishAsync("?force=true&dry_run=true")).Being(200)["detail"].Should().Be($"{outcome}; revoked tokens: old");
+        (await FinishAsync("?force=true")).Being(200)["detail"].Should().Be($"{outcome}; revoked tokens: old");
+        (await FinishAsync()).Being(200)["detail"].Should().Be($"nothing to change; {outcome}");
 
         await ended();
         _lb.Security.Monitor!.Report.NodeTokens.Keys.Should().Equal("new");

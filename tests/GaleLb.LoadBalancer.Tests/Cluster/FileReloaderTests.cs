@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Configuration.Options;
+using GaleLb.Configuration.Writing;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
@@ -34,6 +35,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     private FileSettings _running = null!;
     private FileReloader _reloader = null!;
     private bool _isReplaying;
+    private bool _isSecurityFinished;
     private PeerHandshake _handshake = null!;
     private MemberDigests _members = null!;
     private string? _obstacle;
@@ -490,6 +492,31 @@ public sealed class FileReloaderTests : IAsyncLifetime
         (await ReloadAsync()).Lines[0].Should().Be("changed service web: target_port from default to 81");
     }
 
+    [Fact]
+    public async Task Round_FinishedChangeOfSecurityHasLeftTheFile_NeedsNoRestartAndIsNotExported()
+    {
+        const string Key = "[security]\ncluster_key = 'new'\n";
+        await StartAsync(Web + Key + "former_cluster_key = 'old'\naccept_plain = true\n");
+        await EditAsync(Web + Key);
+        _reloader.Findings.Texts().Should().ContainMatch("*need a restart*former_cluster_key*accept_plain");
+
+        _isSecurityFinished = true;
+        await _reloader.RunOnceAsync(CancellationToken.None);
+
+        _reloader.Findings.Should().BeEmpty();
+        SettingsWriter.Write(_running.Cluster, _running.Started, _ => null)
+            .Should().Contain("cluster_key = \"new\"").And.NotContainAny("former_cluster_key", "accept_plain");
+    }
+
+    [Fact]
+    public async Task Round_FileWithAnError_NamesOnlyItsPlace()
+    {
+        await EditAsync(Web + "scheduler = 'hunter2'\n");
+
+        _reloader.Findings.Texts().Should().ContainSingle().Which
+            .Should().Match($"*{_path}:*: services[0].scheduler: *--check-config*").And.NotContain("hunter2");
+    }
+
     private static ClusterSettings Settings(string services) => SampleOptions.Of(services: services).ToClusterSettings();
 
     private void Apply(string services) =>
@@ -534,7 +561,8 @@ public sealed class FileReloaderTests : IAsyncLifetime
         PendingChanges pending = new(_machine, _replica, proposer, _members, _ => "w: refused", _time);
         _reloader = new FileReloader(
             _path, _running, _machine, _replica, proposer, _members, pending, _ => _obstacle,
-            () => [IPAddress.Parse("10.98.1.1")], _time, NullLogger<FileReloader>.Instance)
+            () => [IPAddress.Parse("10.98.1.1")], onDisk => _isSecurityFinished ? onDisk : options.Security, _time,
+            NullLogger<FileReloader>.Instance)
         {
             FindConflict = whole => whole.Services.Length > 1 ? _conflict : null,
             HasCaughtUp = () => !_isReplaying,
