@@ -97,11 +97,10 @@ internal static class TomlSyntaxError
     /// <remarks>A word that no = has followed yet does not count. It can be a pasted token, or the rest of a misquoted password.</remarks>
     private static string KeyAt(DocumentSyntax document, string text, int at)
     {
-        SyntaxNodeBase? node = document.Descendants().OfType<KeyValueSyntax>()
-            .Where(
-                k => k.Span.Offset <= at
-                && (k.Span.End.Offset >= at || !text.AsSpan(k.Span.End.Offset, at - k.Span.End.Offset).Contains('\n')))
-            .Where(k => text.AsSpan(k.Span.Offset, at - k.Span.Offset).Contains('='))
+        IEnumerable<KeyValueSyntax> begun = document.Descendants().OfType<KeyValueSyntax>()
+            .Where(k => k.Span.Offset <= at && text.AsSpan(k.Span.Offset, at - k.Span.Offset).Contains('='));
+        SyntaxNodeBase? node = begun
+            .Where(k => k.Span.End.Offset >= at || !text.AsSpan(k.Span.End.Offset, at - k.Span.End.Offset).Contains('\n'))
             .MaxBy(k => k.Span.Offset);
         List<string> path = [];
         for (; node is not null; node = node.Parent)
