@@ -45,6 +45,15 @@ public sealed class AccessCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Show_KeyOfARelease_HasTheLineByWhichThePlaybooksKnowIt()
+    {
+        string path = ReleasedData.PathOf("test-only.key");
+
+        for (int call = 0; call < 10; call++)
+            (await File.ReadAllLinesAsync(path)).Should().Contain((await GalectlRun.OfAsync("key", "show", path)).Lines[2]);
+    }
+
+    [Fact]
     public async Task Token_InPlaceOfItsFile_IsNotPrinted()
     {
         foreach (string token in new[] { ClusterToken.Create("a", new ClusterKey(ClusterKey.Create()).Authority), "c2VjcmV0/c2VjcmV0==" })

@@ -35,7 +35,7 @@ internal sealed class ClusterKey
     public static string Create()
     {
         using ECDsa key = CertificateRequests.NewKey();
-        using X509Certificate2 made = SignAuthority(key, BeginInFile);
+        using X509Certificate2 made = RequestAuthority(key).CreateSelfSigned(BeginInFile, End);
         return $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
     }
 
@@ -75,20 +75,30 @@ internal sealed class ClusterKey
         return made.CopyWithPrivateKey(key);
     }
 
-    /// <summary>Returns the authority as PEM, with dates that all clients can read. Serial number and signature are new.</summary>
+    /// <summary>Returns the authority as PEM, with dates that all clients can read, and a new signature.</summary>
+    /// <remarks>
+    /// The playbooks recognize a key by the first line of its base64, which has the length and the serial number. So both stay as in the
+    /// file. The length of an ECDSA signature varies at random by a few bytes.
+    /// </remarks>
     public string IssuePublicAuthority()
     {
+        const int AttemptsMax = 10_000;
         using ECDsa key = Authority.GetECDsaPrivateKey()!;
-        using X509Certificate2 made = SignAuthority(key, Begin);
-        return made.ExportCertificatePem();
+        CertificateRequest request = RequestAuthority(key);
+        X509SignatureGenerator signer = X509SignatureGenerator.CreateForECDsa(key);
+        for (int attempt = 1; ; attempt++)
+        {
+            using X509Certificate2 made = request.Create(Authority.SubjectName, signer, Begin, End, Authority.SerialNumberBytes.Span);
+            if (made.RawDataMemory.Length == Authority.RawDataMemory.Length || attempt == AttemptsMax)
+                return made.ExportCertificatePem();
+        }
     }
 
     /// <summary>Returns what the log keeps of a token.</summary>
     public string DigestOf(string role, string token) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(_tokenKey, Encoding.UTF8.GetBytes($"{token}\n{role}")));
 
-    private static X509Certificate2 SignAuthority(ECDsa key, DateTimeOffset begin) =>
-        CertificateRequests.ForAuthority(NameOf(KeyNames.IdOf(new(key))), key).CreateSelfSigned(begin, End);
+    private static CertificateRequest RequestAuthority(ECDsa key) => CertificateRequests.ForAuthority(NameOf(KeyNames.IdOf(new(key))), key);
 
     private static string NameOf(string id) => $"GaleLB {id}";
 }

@@ -79,8 +79,8 @@
     != (lb_tokens_there.results[lb_token].stat.checksum | default(''))
   no_log: true
 
-- name: Read the beginning of the certificate in the present cluster key
-  ansible.builtin.shell: galectl key show >/dev/null && grep -m 1 -A 1 'BEGIN CERTIFICATE' /etc/gale-lb/cluster.key
+- name: Read the id of the present cluster key
+  ansible.builtin.command: galectl key show /etc/gale-lb/cluster.key
   register: lb_key_there
   changed_when: false
   failed_when: false
@@ -100,8 +100,8 @@
     lb_new_keys: >-
       {{ query('ansible.builtin.file', *([gale_cluster_key_file, gale_former_cluster_key_file] | select)) | join }}
       {{ gale_cluster_key ~ gale_former_cluster_key }}
-    # The second line has the random serial number. A file that cannot be read may be replaced.
-    lb_keeps_key: "{{ lb_key_there.stdout_lines[1] | default('') in lb_new_keys }}"
+    # The third line has the random serial number. A file that cannot be read may be replaced.
+    lb_keeps_key: "{{ lb_key_there.stdout_lines[2] | default('') in lb_new_keys }}"
   when: inventory_hostname in lb_ready and 'cluster_key' in lb_security
 
 - name: Read whether a change of security is under way
