@@ -171,9 +171,10 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     /// <summary>Returns null without a token. Other schemes than Bearer are meant for a proxy, which has passed them on.</summary>
     private static string? TokenOf(HttpRequest request)
     {
-        if (request.Headers[TokenHeader].ToString() is [_, ..] token)
-            return token;
+        // A bearer token comes first, because a proxy may have set it to limit its clients.
         string[] words = request.Headers.Authorization.ToString().Split(' ', 2, StringSplitOptions.TrimEntries);
-        return words[0].Equals("Bearer", StringComparison.OrdinalIgnoreCase) ? words.ElementAtOrDefault(1) ?? "" : null;
+        if (words[0].Equals("Bearer", StringComparison.OrdinalIgnoreCase))
+            return words.ElementAtOrDefault(1) ?? "";
+        return request.Headers[TokenHeader].ToString() is [_, ..] token ? token : null;
     }
 }

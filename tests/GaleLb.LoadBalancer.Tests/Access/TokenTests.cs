@@ -130,10 +130,11 @@ public sealed class TokenTests : IAsyncLifetime
         (await SendAsync("wrong")).Should().Be((401, 401));
         (await SendAsync(reader)).Should().Be((200, 403));
         (await SendAsync(writer)).Should().Be((200, 404));
+        (await SendAsync(writer, $"Bearer {reader}")).Should().Be((200, 403), "the proxy's own token limits its clients");
 
-        async Task<(int Read, int Write)> SendAsync(string token)
+        async Task<(int Read, int Write)> SendAsync(string token, string ofProxy = "Basic bWU6c2VjcmV0")
         {
-            (string, string)[] headers = [("Authorization", "Basic bWU6c2VjcmV0"), ("Gale-Token", token)];
+            (string, string)[] headers = [("Authorization", ofProxy), ("Gale-Token", token)];
             using HttpResponseMessage read = await _lb.Api.SendRawAsync("GET", "/api/v1/nodes", null, headers);
             using HttpResponseMessage write = await _lb.Api.SendRawAsync("DELETE", "/api/v1/groups/shop", null, headers);
             return ((int)read.StatusCode, (int)write.StatusCode);
