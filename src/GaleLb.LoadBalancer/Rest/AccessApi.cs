@@ -110,6 +110,10 @@ internal sealed class AccessApi(
 
     private string? FindSilent() => Reports().Skip(1).FirstOrDefault(member => member.Report is null).Address;
 
+    /// <summary>Returns a running member that would keep accepting calls without TLS.</summary>
+    private string? FindPlain() => parts.Replica.Status.Membership.Members.FirstOrDefault(
+        member => parts.Network.Accepted.Any(theirs => theirs.MemberId == member.Id.Value && theirs.Access is null))?.Address;
+
     private async Task<IResult> FinishAsync(HttpRequest request)
     {
         string credentials = own()?.Credentials
@@ -124,6 +128,8 @@ internal sealed class AccessApi(
 
     private SetSecuredBy Finish(string credentials, bool isFinished, bool force)
     {
+        if (!isFinished && FindPlain() is { } plain)
+            throw Refused($"replica {plain} has no TLS yet. First restart it with the key, or stop it; a reload does not turn on TLS");
         if (DescribeMembers(report => FindOtherChange(report, credentials)) is [_, ..] changes)
             throw Refused($"{changes}. First restart each replica with the key that is to stay; a reload does not change it");
         return !force && DescribeMembers(report => FindObstacle(report, credentials, isFinished)) is [_, ..] obstacles

@@ -61,9 +61,9 @@ public sealed class SecurityChangeTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(null, "has no TLS yet")]
-    [InlineData("other", "uses other")]
-    public async Task Finish_BeforeAnotherMemberHasTheKey_IsRefused(string? credentials, string words)
+    [InlineData(null, "has no TLS yet", 409)]
+    [InlineData("other", "uses other", 200)]
+    public async Task Finish_BeforeAnotherMemberHasTheKey_IsRefused(string? credentials, string words, int byForce)
     {
         await _lb.StartAsync(FromPlain);
         _lb.Api.Replica.Membership = new([.. _lb.Api.Replica.Membership.Members, new(new(2), "10.98.2.2:9090", MemberRole.Voter)]);
@@ -71,6 +71,7 @@ public sealed class SecurityChangeTests : IAsyncLifetime
         _lb.Api.Meet(new() { MemberId = 2, Address = "10.98.2.2:9090", Access = report });
 
         (await FinishAsync()).Being(409)["detail"].Should().Contain($"replica 10.98.2.2:9090 {words}");
+        (await FinishAsync("?force=true")).Being(byForce);
     }
 
     [Theory]
