@@ -84,6 +84,8 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
             try
             {
                 string token = ReadToken(file);
+                if (ClusterToken.NameOf(_usable.Token ?? "") is not null && token.Contains(' ', StringComparison.Ordinal))
+                    return $"{file}: contains several words, such as an error message; expected a token";
                 if (token != _usable.Token)
                     _usable = (token, IdentityOf(token, file, time));
                 return null;

@@ -1,5 +1,8 @@
 using System.Runtime.Versioning;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using GaleLb.Configuration.Options;
+using GaleLb.Executable;
 using GaleLb.Node.Hosting;
 using GaleLb.Rpc.Security;
 
@@ -46,6 +49,20 @@ public sealed class ReplicaCredentialsTests : IDisposable
         _time.Advance(CertificateWatch.Interval);
         output.ToString().Should().EndWith("has a token again\n");
         credentials.Read(_time).Headers.GetValue("authorization").Should().Be("Bearer second");
+    }
+
+    [Fact]
+    public void Token_OfAClusterKeyIsOverwrittenByAnErrorMessage_StaysInUse()
+    {
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using X509Certificate2 authority = new CertificateRequest("CN=a", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(500));
+        string token = ClusterToken.Create("web", authority);
+        ReplicaCredentials credentials = Load(token);
+
+        File.WriteAllText(_file, "galectl: the token web exists\n");
+
+        credentials.Read(_time).Headers.GetValue("authorization").Should().Be($"Bearer {token}");
     }
 
     [Theory]
