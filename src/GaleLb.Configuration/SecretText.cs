@@ -15,8 +15,16 @@ public static partial class SecretText
     /// <summary>Returns a message if a token may have been given in place of its file; null if the path can be quoted.</summary>
     public static string? FindTokenAsPath(string path)
     {
-        string name = Path.IsPathRooted(path) ? Path.GetFileName(path) : path;
-        bool mayBeToken = IsCredential(path) || (name.Length >= TokenLengthMin && !name.Contains('.', StringComparison.Ordinal));
+        // A token in base64 can contain slashes, and the caller may have put a directory before it.
+        string? directory = Path.GetDirectoryName(path);
+        while (directory is { Length: > 0 } && !Directory.Exists(directory))
+        {
+            directory = Path.GetDirectoryName(directory);
+        }
+
+        string missing = path[(directory?.Length ?? 0)..].TrimStart('/');
+        bool isLikeAFile = missing.Contains('.', StringComparison.Ordinal) || missing.Contains("token", StringComparison.Ordinal);
+        bool mayBeToken = IsCredential(path) || (missing.Length >= TokenLengthMin && !isLikeAFile);
         return mayBeToken && !Path.Exists(path)
             ? "the token file cannot be found, and its name may be a token; expected the path of a file that this account can read"
             : null;

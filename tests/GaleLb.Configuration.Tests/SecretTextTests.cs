@@ -49,6 +49,15 @@ public sealed class SecretTextTests
     }
 
     [Theory]
+    [InlineData("/etc/c2VjcmV0c2VjcmV0/cmV0==", true)]
+    [InlineData("0123456789ab", true)]
+    [InlineData("/etc/0123456789a", false)]
+    [InlineData("/etc/gale-missing/cluster-token", false)]
+    [InlineData("secrets/node.secret", false)]
+    public void FindTokenAsPath_MissingFile_HidesOnlyWhatLooksRandom(string path, bool isHidden) =>
+        (SecretText.FindTokenAsPath(path) is not null).Should().Be(isHidden);
+
+    [Theory]
     [InlineData(Token, false)]
     [InlineData("galelb1.token", true)]
     [InlineData("/etc/galelb1.example.com/my token", true)]
