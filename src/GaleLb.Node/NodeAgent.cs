@@ -35,13 +35,6 @@ internal sealed class NodeAgent(
     /// </summary>
     public static readonly TimeSpan SetUpInterval = TimeSpan.FromSeconds(10);
 
-    // The number of responses after which a replica counts as working. One is not enough: if a replica answers once and then ends each
-    // stream, the node must still wait between attempts.
-    private const int AnswersToTrust = 2;
-
-    // The limits of the connect timeout. The maximum also applies until the cluster's interval is known.
-    private static readonly TimeSpan ConnectTimeoutMax = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ConnectTimeoutMin = TimeSpan.FromMilliseconds(500);
     private readonly Lock _reporting = new();
     private readonly KnownServices _known = new();
     private readonly ReplicaSelector _selector = new(options.LoadBalancers.Length, random);
@@ -53,7 +46,6 @@ internal sealed class NodeAgent(
     private NodeState _state;
     private string _reason = "";
     private string _elsewhere = "";
-    private TimeSpan _connectTimeout = ConnectTimeoutMax;
     private bool _hasToldListFailed;
     private readonly LoadMeter _load = new(
         options.Load.CountsConnections ? new ConnectionLoad() : new NodeLoad(options.Load), time, log.Write);
@@ -91,16 +83,16 @@ internal sealed class NodeAgent(
         await using TrialChecks trials = new(options, time, log.Write);
         await using SecondAddressMonitor second = new(new(options, time, log.Write), options.HealthCheck.Interval, time);
         await using FaultMonitor faults = new(options, host, time, log.Write);
+        Caller caller = new(identity.Name, options.Node.Ip, () => credentials.Read(time));
+        ReplicaConnector connector = new(options.LoadBalancers, _selector, caller, time, Progress, TakeFailure, WarnOfFailedList);
         try
         {
             while (true)
             {
-                if (stop.IsCancellationRequested && _selector.HasListFailed)
+                using ReplicaConnection? connection = await connector.ConnectAsync(stop, giveUp.Token);
+                if (connection is null)
                     return false;
-                (int index, TimeSpan delay) = _selector.Next();
-                if (!await WaitAsync(delay, stop))
-                    return false;
-                if (await ServeAsync(options.LoadBalancers[index], checks, trials, second, faults, giveUp.Token))
+                if (await ServeAsync(connection, connector.Turn * 2, checks, trials, second, faults, giveUp.Token))
                     return true;
             }
         }
@@ -110,47 +102,23 @@ internal sealed class NodeAgent(
         }
     }
 
-    private async Task<bool> WaitAsync(TimeSpan delay, CancellationToken stop)
+    private void WarnOfFailedList()
     {
-        Progress.Expect(delay);
-        if (delay == TimeSpan.Zero)
-            return true;
         if (!_hasToldListFailed)
-        {
-            _hasToldListFailed = true;
             log.Warn($"no replica is usable; retrying at least every {DurationText.Format(_selector.BackoffMax)}");
-        }
-        await Task.Delay(delay, time, stop).ContinueWith(
-            static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        return !stop.IsCancellationRequested;
+        _hasToldListFailed = true;
     }
 
-    /// <summary>
-    /// Uses one replica, from connecting to the end of the stream. Returns true if it has confirmed that this node has left.
-    /// </summary>
+    /// <summary>Uses one replica until the end of the stream. Returns true if it has confirmed that this node has left.</summary>
     private async Task<bool> ServeAsync(
-        LoadBalancerAddress replica, NodeChecks checks, TrialChecks trials, SecondAddressMonitor second, FaultMonitor faults,
-        CancellationToken giveUp)
+        ReplicaConnection connection, TimeSpan configTimeout, NodeChecks checks, TrialChecks trials, SecondAddressMonitor second,
+        FaultMonitor faults, CancellationToken giveUp)
     {
+        (LoadBalancerAddress replica, RpcChannel channel) = (connection.Replica, connection.Channel);
         try
         {
-            (Rpc.Security.TlsIdentity? tls, Metadata metadata) = credentials.Read(time);
-            using RpcChannel channel = new(new RpcChannelOptions
-            {
-                Host = replica.Host,
-                Port = replica.Port,
-                Time = time,
-                SourceAddress = options.Node.Ip,
-                Tls = tls,
-                ConnectTimeout = _connectTimeout,
-            });
-            NodeService.NodeServiceClient client = new(channel);
-            Progress.Expect(_connectTimeout * 2);
-            GetConfigResponse config = await AskConfigAsync(giveUp);
+            GetConfigResponse config = await connection.FirstConfig;
             TimeSpan interval = HeartbeatSession.IntervalOf(config.HeartbeatIntervalMs);
-            _selector.Fit(TimeSpan.FromMilliseconds(config.ChecksTimeoutMs));
-            _connectTimeout = TimeSpan.FromTicks(Math.Clamp(interval.Ticks, ConnectTimeoutMin.Ticks, ConnectTimeoutMax.Ticks));
-
             IPAddress own = options.Node.Ip ?? channel.LocalEndPoint!.Address;
             Progress.Expect(options.HealthCheck.Timeout);
             host.AddReplica(channel.RemoteAddress!);
@@ -158,8 +126,7 @@ internal sealed class NodeAgent(
             TakeServices(own, config);
             Channel<NodeEvent> events = Channel.CreateUnbounded<NodeEvent>();
             ServiceReport report = await CheckAsync(checks, trials, second, config, own, events, giveUp);
-            using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = client.Heartbeat(
-                metadata, cancellationToken: giveUp);
+            using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = connection.OpenHeartbeats(giveUp);
             HeartbeatSession session = new(interval, report, _isLeaving);
             TaskCompletionSource outdated = new(TaskCreationOptions.RunContinuationsAsynchronously);
             ulong newest = config.ConfigVersion;
@@ -200,11 +167,6 @@ internal sealed class NodeAgent(
                 return request;
             }
 
-            Task<GetConfigResponse> AskConfigAsync(CancellationToken cancellationToken) => time.CallAsync(
-                _connectTimeout * 2,
-                ended => client.GetConfigAsync(new GetConfigRequest { Node = identity.Name }, metadata, cancellationToken: ended),
-                cancellationToken);
-
             async Task<StreamEnd> RunAsync()
             {
                 try
@@ -228,7 +190,7 @@ internal sealed class NodeAgent(
             {
                 try
                 {
-                    GetConfigResponse next = await AskConfigAsync(ended.Token);
+                    GetConfigResponse next = await connection.AskConfigAsync(configTimeout, ended.Token);
                     TakeServices(own, next);
                     await CheckAsync(checks, trials, second, next, own, events, ended.Token);
                     config = next;
@@ -245,13 +207,9 @@ internal sealed class NodeAgent(
                 }
             }
         }
-        catch (RpcException e) when (!giveUp.IsCancellationRequested)
+        catch (Exception e) when (e is InvalidDataException || (e is RpcException && !giveUp.IsCancellationRequested))
         {
-            TakeFailure(replica, ReplicaFailure.Describe(replica, e, options.Security is not { CaFile: null, NodeTokenFile: null }));
-        }
-        catch (InvalidDataException e)
-        {
-            TakeFailure(replica, e.Message);
+            TakeFailure(replica, e);
         }
         return false;
     }
@@ -329,7 +287,7 @@ internal sealed class NodeAgent(
                 + $"{DurationText.Format(session.Interval)}");
         }
 
-        if (session.Answers == AnswersToTrust)
+        if (session.Answers == ReplicaSelector.AnswersToTrust)
         {
             _selector.Succeed();
             _failures.Clear();
@@ -341,6 +299,12 @@ internal sealed class NodeAgent(
         _reason = response.Reason;
         Admission.Take(response);
         Interlocked.Increment(ref _answers);
+    }
+
+    private void TakeFailure(LoadBalancerAddress replica, Exception failure)
+    {
+        bool hasCredentials = options.Security is not { CaFile: null, NodeTokenFile: null };
+        TakeFailure(replica, failure is RpcException call ? ReplicaFailure.Describe(replica, call, hasCredentials) : failure.Message);
     }
 
     // Logs a failure, but not the same one repeatedly.

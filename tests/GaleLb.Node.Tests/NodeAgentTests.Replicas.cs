@@ -115,10 +115,10 @@ public sealed partial class NodeAgentTests
     }
 
     [Theory]
-    [InlineData(400u, 1000)]
-    [InlineData(700u, 1400)]
-    [InlineData(60_000u, 4000)]
-    public async Task RunAsync_NextReplicaDoesNotAnswer_WaitsTwoIntervalsWithinLimits(uint intervalMs, int limitMs)
+    [InlineData(400u, 500)]
+    [InlineData(700u, 700)]
+    [InlineData(60_000u, 2000)]
+    public async Task RunAsync_NextReplicaDoesNotAnswer_WaitsOneIntervalWithinLimits(uint intervalMs, int limitMs)
     {
         TaskCompletionSource asked = new(TaskCreationOptions.RunContinuationsAsynchronously), never = new();
         _second.Configuring = () =>
@@ -136,5 +136,68 @@ public sealed partial class NodeAgentTests
         await _time.UntilDueAsync(ReplicaSelector.BackoffMin / 2).WaitAsync(Watchdog);
 
         Lines().Should().Contain($"127.0.0.1:{_second.Port} did not answer in time.");
+    }
+
+    [Fact]
+    public async Task RunAsync_OnlyReplicaAnswersAfterSeveralTurns_UsesTheFirstConnection()
+    {
+        TaskCompletionSource answer = Hold(_first);
+        await using Running node = Start(_first);
+        await UntilAsync(() => _first.Calls == 1);
+        await PassAsync(2 * Second, ReplicaSelector.BackoffMin / 2, 2 * Second);
+
+        answer.SetResult();
+
+        await _first.NextAsync();
+        _first.Calls.Should().Be(1);
+    }
+
+    [Fact]
+    public async Task RunAsync_FirstReplicaHangs_UsesTheSecondAfterOneTurn()
+    {
+        _ = Hold(_first);
+        await using Running node = Start(_first, _second);
+        await UntilAsync(() => _first.Calls == 1);
+
+        await PassAsync(2 * Second);
+
+        (await _second.NextAsync()).Sequence.Should().Be(1);
+    }
+
+    [Fact]
+    public async Task RunAsync_ReplicaAnswersOutOfTurnAndThenFails_TriesTheOtherFirst()
+    {
+        TaskCompletionSource first = Hold(_first), second = Hold(_second);
+        await using Running node = Start(_first, _second);
+        await UntilAsync(() => _first.Calls == 1);
+        await PassAsync(2 * Second);
+        await UntilAsync(() => _second.Calls == 1);
+        first.SetResult();
+        await node.AnsweredAsync(1);
+        second.SetResult();
+
+        _first.End(new Status(StatusCode.Unavailable, "no leader"));
+        await PassAsync(ReplicaSelector.BackoffMin / 2);
+
+        await _second.NextAsync();
+        (_first.Calls, _second.Calls).Should().Be((1, 2));
+    }
+
+    /// <summary>Lets a replica answer no request for the configuration until the result is set.</summary>
+    private static TaskCompletionSource Hold(FakeReplica replica)
+    {
+        TaskCompletionSource answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        replica.Configuring = () => answer.Task;
+        return answer;
+    }
+
+    /// <summary>Lets the node begin and end one wait after the other.</summary>
+    private async Task PassAsync(params TimeSpan[] waits)
+    {
+        foreach (TimeSpan wait in waits)
+        {
+            await _time.UntilDueAsync(wait).WaitAsync(Watchdog);
+            _time.Advance(wait);
+        }
     }
 }

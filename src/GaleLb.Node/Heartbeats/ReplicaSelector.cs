@@ -4,6 +4,12 @@ namespace GaleLb.Node.Heartbeats;
 /// <remarks>Each node uses a different order. So if a replica fails, its nodes are distributed over all the others.</remarks>
 internal sealed class ReplicaSelector
 {
+    /// <summary>
+    /// The number of responses after which a replica counts as working. One is not enough: if a replica answers once and then ends each
+    /// stream, the node must still wait between attempts.
+    /// </summary>
+    public const int AnswersToTrust = 2;
+
     /// <summary>The delay after all replicas have failed once. It doubles with each further round.</summary>
     public static readonly TimeSpan BackoffMin = TimeSpan.FromMilliseconds(200);
 
@@ -50,6 +56,9 @@ internal sealed class ReplicaSelector
         _failures++;
         return (index, delay);
     }
+
+    /// <summary>Makes the replica that is now in use the last one to try, also if it has answered out of turn.</summary>
+    public void ContinueAfter(int index) => _next = (Array.IndexOf(_order, index) + 1) % _order.Length;
 
     /// <summary>Records that a replica works. The count of failures restarts at 0.</summary>
     public void Succeed() => _failures = 0;

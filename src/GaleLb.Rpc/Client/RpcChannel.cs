@@ -109,7 +109,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
                 _options.Tls!.Change!.Dialled(stream.Socket, tls);
             try
             {
-                return tls is null ? stream : await SecureAsync(stream, tls, cancellationToken);
+                return tls is null ? stream : await SecureAsync(stream, tls, _options.HandshakeEnd ?? cancellationToken);
             }
             catch (Exception e) when (e is AuthenticationException or IOException && kinds.Count > 0)
             {

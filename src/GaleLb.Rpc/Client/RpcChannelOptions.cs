@@ -23,6 +23,9 @@ public sealed class RpcChannelOptions
     /// <summary>The time limit for name resolution, TCP connect and TLS handshake together.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
+    /// <summary>If set, this token limits the TLS handshake instead of <see cref="ConnectTimeout"/>.</summary>
+    public CancellationToken? HandshakeEnd { get; init; }
+
     /// <summary>
     /// A connection with open calls is pinged after this time without traffic. Some servers, such as gRPC's own, drop clients that ping
     /// more often than about every 10 s. .NET does not ping a connection that has reached its maximum number of calls; its user must detect
