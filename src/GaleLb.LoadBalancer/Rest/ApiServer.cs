@@ -48,7 +48,7 @@ internal static class ApiServer
             });
         });
         if (options.Listeners.Any(listener => listener.Tls is not null))
-            new ConnectionAdmission(options.Threads.Handshakes, time).AddTo(builder.Services);
+            new ConnectionAdmission(options.Threads.Handshakes, options.Threads.Handshakes, time).AddTo(builder.Services);
         WebApplication application = builder.Build();
         ILogger log = logging.CreateLogger("gale-lb.rest");
         ResponseBuffers buffers = new(time, log);

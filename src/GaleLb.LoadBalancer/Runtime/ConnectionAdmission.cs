@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Rpc.Security;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -10,12 +11,13 @@ namespace GaleLb.LoadBalancer.Runtime;
 /// thread pool, where thousands at once would delay Raft. The others wait in the kernel, which costs nothing.
 /// </summary>
 /// <param name="thread">Serves the connections.</param>
-internal sealed class ConnectionAdmission(WorkThread thread, TimeProvider time)
+/// <param name="handshakes">Makes the key exchanges of TLS, each of which can take milliseconds.</param>
+internal sealed class ConnectionAdmission(WorkThread thread, WorkThread handshakes, TimeProvider time) : IHandshakeQueue
 {
     /// <summary>So many are accepted before the next one waits behind their work.</summary>
     public const int Group = 16;
 
-    /// <summary>The kernel keeps so many. gale-node gives up after a second, and would leave a longer queue before its turn.</summary>
+    /// <summary>The kernel keeps so many. Even at the slowest pace, each gets its turn within the 20 s that gale-node waits.</summary>
     private const int QueuedMax = 256;
 
     /// <summary>The pause after a group is so many times longer than the wait behind earlier work.</summary>
@@ -49,7 +51,24 @@ internal sealed class ConnectionAdmission(WorkThread thread, TimeProvider time)
         .RemoveAll<IConnectionListenerFactory>()
         .AddSingleton<IConnectionListenerFactory>(provider => new Factory(provider.GetRequiredService<SocketTransportFactory>(), this));
 
+    public Task RunAsync(Func<Task> begin) => BeginAsync(begin).Unwrap();
+
     internal IConnectionListener Pace(IConnectionListener sockets) => new Listener(sockets, this);
+
+    private async Task<Task> BeginAsync(Func<Task> begin)
+    {
+        await handshakes.Enter();
+        // Otherwise, Kestrel would serve the connection on this thread for good.
+        SynchronizationContext.SetSynchronizationContext(null);
+        try
+        {
+            return begin();
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(handshakes);
+        }
+    }
 
     private void CountBusy(int change)
     {
@@ -70,6 +89,9 @@ internal sealed class ConnectionAdmission(WorkThread thread, TimeProvider time)
         await Work.EnterPool();
         thread.Delay.Note(Backlog);
         TimeSpan pause = TimeSpan.FromTicks(Math.Clamp(PauseFactor * time.GetElapsedTime(begun).Ticks, PauseMin.Ticks, PauseMax.Ticks));
+        // Handshakes delay no other work, so they may follow each other without a pause.
+        await handshakes.Enter();
+        await Work.EnterPool();
         if (groupAt is { } last && pause - time.GetElapsedTime(last) is { Ticks: > 0 } left)
             await Task.Delay(left, time);
         return time.GetTimestamp();
@@ -99,7 +121,9 @@ internal sealed class ConnectionAdmission(WorkThread thread, TimeProvider time)
             if (hasWaited != _isBusy)
                 admission.CountBusy(hasWaited ? 1 : -1);
             _isBusy = hasWaited;
-            return await next;
+            ConnectionContext? connection = await next;
+            connection?.Features.Set<IHandshakeQueue>(admission);
+            return connection;
         }
 
         public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => sockets.UnbindAsync(cancellationToken);

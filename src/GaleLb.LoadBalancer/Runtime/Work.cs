@@ -12,6 +12,9 @@ internal static class Work
     /// <summary>Takes the heartbeats of nodes, and decides about their health.</summary>
     public static readonly WorkThread Nodes = new("nodes");
 
+    /// <summary>Begins the TLS handshakes of nodes.</summary>
+    public static readonly WorkThread NodeHandshakes = new("node_handshakes");
+
     public static readonly WorkThread Checks = new("checks");
 
     /// <summary>Probes the paths to nodes.</summary>
@@ -29,7 +32,7 @@ internal static class Work
     /// <summary>The default for periodic work.</summary>
     public static readonly WorkThread Background = new("background");
 
-    public static IEnumerable<WorkThread> All => [Leases, Copies, Nodes, Checks, Probes, Tables, Files, Peers, Background];
+    public static IEnumerable<WorkThread> All => [Leases, Copies, Nodes, NodeHandshakes, Checks, Probes, Tables, Files, Peers, Background];
 
     /// <summary>Continues an asynchronous method in the thread pool. That is only for Raft, and for waiting behind it.</summary>
     public static System.Runtime.CompilerServices.ConfiguredTaskAwaitable EnterPool() =>

@@ -49,7 +49,7 @@ public static class TlsListening
             connection.Features.Set(handshake);
             // Without a first byte, Kestrel would wait for the handshake timeout again.
             if (first != ClientOpening.Nothing)
-                await next(connection);
+                await BeginInTurnAsync(connection, first, next);
             if (!handshake.IsSettled)
                 refused?.Invoke(connection.RemoteEndPoint as IPEndPoint, handshake.Refusal);
         });
@@ -72,6 +72,21 @@ public static class TlsListening
 
     /// <summary>Returns the identity with which this server has secured the connection of a request; null if it has no TLS.</summary>
     public static TlsIdentity? SecuredBy(this HttpContext request) => request.Features.Get<TlsIdentity>();
+
+    /// <summary>The client's first message is already here, so the key exchange is done before Kestrel waits for anything.</summary>
+    private static Task BeginInTurnAsync(ConnectionContext connection, ClientOpening first, ConnectionDelegate handshake)
+    {
+        if (first != ClientOpening.Tls || connection.Features.Get<IHandshakeQueue>() is not { } queue)
+            return handshake(connection);
+        return queue.RunAsync(() =>
+        {
+            if (!connection.ConnectionClosed.IsCancellationRequested)
+                return handshake(connection);
+            // The client has left the queue, which is no refusal. A key exchange would delay those that still wait.
+            connection.Features.Get<Handshake>()!.IsSettled = true;
+            return Task.CompletedTask;
+        });
+    }
 
     /// <summary>Returns the identity of the key that the client asks for. With another key, the client learns this one's id.</summary>
     private static TlsIdentity Choose(TlsIdentity tls, TlsHandshakeCallbackContext context, Action<IPEndPoint?, TlsRefusal>? refused)
@@ -156,7 +171,7 @@ public static class TlsListening
 
     private sealed class Handshake
     {
-        /// <summary>Whether the handshake is complete, or its refusal was reported.</summary>
+        /// <summary>Whether the handshake is complete or needless, or its refusal was reported.</summary>
         public bool IsSettled { get; set; }
 
         public required TlsRefusal Refusal { get; set; }

@@ -1,13 +1,14 @@
 using System.Net;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.Security;
 using Microsoft.AspNetCore.Connections;
 
 namespace GaleLb.LoadBalancer.Tests.Runtime;
 
 public sealed class ConnectionAdmissionTests
 {
-    private readonly WorkThread _thread = new("nodes");
+    private readonly WorkThread _thread = new("nodes"), _handshakes = new("handshakes");
     private readonly ManualTime _time = new();
 
     [Theory]
@@ -16,7 +17,7 @@ public sealed class ConnectionAdmissionTests
     [InlineData(900, 100)]
     public async Task Accept_AfterAGroup_PausesLongerWhileWorkWaits(int waitMs, int pauseMs)
     {
-        await using IConnectionListener listener = new ConnectionAdmission(_thread, _time).Pace(new Sockets(waiting: 100));
+        await using IConnectionListener listener = new ConnectionAdmission(_thread, _handshakes, _time).Pace(new Sockets(waiting: 100));
         for (int i = 0; i < 2 * ConnectionAdmission.Group; i++)
             await listener.AcceptAsync();
 
@@ -40,7 +41,7 @@ public sealed class ConnectionAdmissionTests
     [InlineData(1, 59, 0)]
     public async Task Lag_LastsWhileConnectionsWait_ForAMinuteAtMost(int waiting, int seconds, int lag)
     {
-        ConnectionAdmission admission = new(_thread, _time);
+        ConnectionAdmission admission = new(_thread, _handshakes, _time);
         await using IConnectionListener listener = admission.Pace(new Sockets(waiting));
         _time.Advance(TimeSpan.FromHours(1));
         await listener.AcceptAsync();
@@ -49,6 +50,37 @@ public sealed class ConnectionAdmissionTests
         _ = listener.AcceptAsync().AsTask();
 
         admission.Lag.Should().Be(TimeSpan.FromSeconds(lag));
+    }
+
+    [Fact]
+    public async Task Accept_WhileHandshakesWait_TakesNoFurtherGroup()
+    {
+        await using IConnectionListener listener = new ConnectionAdmission(_thread, _handshakes, _time).Pace(new Sockets(waiting: 100));
+        for (int i = 0; i < ConnectionAdmission.Group; i++)
+            await listener.AcceptAsync();
+
+        Task<ConnectionContext?> next;
+        using (new BlockedThread(_handshakes))
+        {
+            next = listener.AcceptAsync().AsTask();
+            await Task.Delay(100);
+            next.IsCompleted.Should().BeFalse();
+        }
+
+        (await next).Should().NotBeNull();
+    }
+
+    [Fact]
+    public async Task Handshake_OfAnAcceptedConnection_BeginsOnItsThreadAndContinuesInThePool()
+    {
+        await using IConnectionListener listener = new ConnectionAdmission(_thread, _handshakes, _time).Pace(new Sockets(waiting: 1));
+
+        await (await listener.AcceptAsync())!.Features.Get<IHandshakeQueue>()!.RunAsync(async () =>
+        {
+            Thread.CurrentThread.Name.Should().Be("handshakes");
+            await Task.Yield();
+            Thread.CurrentThread.IsThreadPoolThread.Should().BeTrue();
+        });
     }
 
     private sealed class Sockets(int waiting) : IConnectionListener

@@ -4,6 +4,10 @@ using System.Security.Authentication;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;
 using GaleLb.Rpc.Tests.Support;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using static GaleLb.Rpc.Tests.Support.Failures;
 
 namespace GaleLb.Rpc.Tests.Security;
@@ -63,6 +67,36 @@ public sealed class TlsListeningTests : IDisposable
         (await _refused.Task.WaitAsync(Watchdog)).Should().Be(new TlsRefusal(IsCertificate: true, "it shows no certificate"));
     }
 
+    [Fact]
+    public async Task Handshake_WhoseClientLeavesTheQueue_IsNeitherMadeNorReported()
+    {
+        TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using RpcServer server = await new Replica().StartAsync(new RpcServerOptions
+        {
+            EndPoints = [Replica.AnyPort],
+            Tls = _certificates.Issue("replica"),
+            Time = new ManualTime(),
+            TlsRefused = (_, refusal) => _refused.TrySetResult(refusal),
+            ConfigureServices = services => services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<KestrelServerOptions>>(
+                new ConfigureOptions<KestrelServerOptions>(kestrel => kestrel.ConfigureEndpointDefaults(listen => listen.Use(Queue))))),
+        });
+        using TcpClient client = new();
+        await client.ConnectAsync(server.EndPoints[0]);
+
+        await client.Client.SendAsync(Convert.FromHexString("160301"));
+        client.Close();
+
+        await ended.Task.WaitAsync(Watchdog);
+        _refused.Task.IsCompleted.Should().BeFalse();
+
+        ConnectionDelegate Queue(ConnectionDelegate next) => async connection =>
+        {
+            connection.Features.Set<IHandshakeQueue>(new QueueUntil(connection.ConnectionClosed));
+            await next(connection);
+            ended.SetResult();
+        };
+    }
+
     private Task<RpcServer> StartAsync(TlsIdentity identity) => new Replica().StartAsync(new RpcServerOptions
     {
         EndPoints = [Replica.AnyPort],
@@ -70,4 +104,13 @@ public sealed class TlsListeningTests : IDisposable
         Time = new ManualTime(),
         TlsRefused = (_, refusal) => _refused.TrySetResult(refusal),
     });
+
+    private sealed class QueueUntil(CancellationToken turn) : IHandshakeQueue
+    {
+        public async Task RunAsync(Func<Task> begin)
+        {
+            await Task.WhenAny(Task.Delay(Timeout.Infinite, turn));
+            await begin();
+        }
+    }
 }
