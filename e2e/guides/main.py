@@ -49,7 +49,8 @@ def main() -> int:
     print(f"\n{options.name}", flush=True)
     if options.imported:
         options.config = logs / "imported.toml"
-        options.config.write_bytes(subprocess.check_output([ROOT / "bin/galectl", "import", "--strict", OTHERS / f"{options.name}.cfg"]))
+        imported = subprocess.check_output([ROOT / "bin/galectl", "import", "--strict", OTHERS / f"{options.name}.cfg"], text=True)
+        options.config.write_text(imported.replace("# cluster_key =", "cluster_key ="))  # as the comment above that line advises
     report = Report()
     with Lab(options.prefix, options.usr, logs) as lab:
         # The clients' libraries exist only now, with the packages over /usr.

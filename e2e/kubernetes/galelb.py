@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 import network
 from checks import Failed, becomes
-from guides.lab import ROOT, logged_findings
+from guides.lab import ROOT, call, logged_findings
 from network import PREFIX, REPLICAS
 from rest import Api, Json
 
@@ -99,7 +99,7 @@ class Program:
 
 
 class Replicas(Program):
-    """They have failover by ARP, copies of connections, tokens and pools. Everything else has its default, or comes from a base file."""
+    """They have failover by ARP, copies of connections, a key, tokens and pools. All else has its default, or comes from a base file."""
 
     def __init__(self, files: pathlib.Path, base: Mapping[str, Json], one_file: bool) -> None:
         super().__init__("gale-lb", files)
@@ -119,6 +119,8 @@ class Replicas(Program):
         return ["unshare", "--mount", "sh", "-c", mount, "sh", ROOT / "bin/gale-lb", "--config", self.files / "lb-1.toml"]
 
     def write_files(self) -> None:
+        (self.files / "replicas.key").unlink(missing_ok=True)
+        call(ROOT / "bin/galectl", "key", "create", self.files / "replicas.key")
         lines = [f"group:{group} pools:{','.join(ALLOWED_POOLS)} {self.tokens[group]}" for group in GROUPS]
         write_secret(self.files / "api-tokens", "\n".join([f"order {self.tokens['admin']}", *lines]))
         for name, token in self.tokens.items():
@@ -136,7 +138,10 @@ class Replicas(Program):
                 "data_directory": f"{DATA}/lb-{n}",
             },
             "data_plane": {"pin_path": f"/sys/fs/bpf/{PREFIX[:-1]}"},
-            "security": {"api_token_file": str(self.files / "api-tokens"), "allowed_nodes": NODE_NETWORKS},
+            "security": {
+                "cluster_key": str(self.files / "replicas.key"), "api_token_file": str(self.files / "api-tokens"),
+                "allowed_nodes": NODE_NETWORKS,
+            },
         }
         tables = {**self.base, **{name: {**self.base.get(name, {}), **keys} for name, keys in own.items()}}
         tables["pools"] = [{"name": name, "addresses": addresses} for name, addresses in pools.items()]

@@ -47,7 +47,7 @@ class Lab:
         self.staging = Cluster("staging", self.files, (4,), (5, 6), proxy_mode)
         text = (ROOT / "configs/examples/kubernetes-api.toml").read_text()
         example = tomllib.loads(text.replace("10.0.0.50", API_SERVICE_ADDRESS).replace("10.0.0.", "10.98.2."))
-        del example["security"]  # these replicas have a file of tokens
+        del example["security"]  # these replicas have their key elsewhere
         if layout.shared:  # as docs/guides/kubernetes-api.md says
             example["services"][0]["flow_grace"] = "0s"
             for n, node in enumerate(example["nodes"], 1):
