@@ -8,12 +8,14 @@ using GaleLb.Bench.Raft;
 namespace GaleLb.Bench.Cluster;
 
 /// <summary>
-/// The servers of nodes without gale-node. All addresses of one network lead to this process, which answers each HTTP request with 200.
+/// The servers of simulated nodes. All addresses of one network lead to this process, which answers each HTTP request with 200.
 /// </summary>
 internal sealed class CheckedServers : IDisposable
 {
+    public const int HttpPort = 8082;
+
     /// <summary>By the type of the check.</summary>
-    public static readonly (string Type, int Port)[] Ports = [("https", 8083), ("tcp", 8081), ("http", 8082)];
+    public static readonly (string Type, int Port)[] Ports = [("https", 8083), ("tcp", 8081), ("http", HttpPort)];
 
     private const string Network = "10.60.0.0/16";
 

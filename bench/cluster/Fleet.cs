@@ -18,9 +18,9 @@ internal sealed class Fleet : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChecksTimeout = TimeSpan.FromSeconds(5);
-    private const ulong AnswersToTrust = 2;
 
     private readonly CancellationTokenSource _stop = new();
+    private readonly NodeCredentials _credentials;
     private readonly RpcChannel[] _channels;
     private readonly NodeService.NodeServiceClient[] _clients;
     private readonly CancellationTokenSource?[] _alive;
@@ -33,12 +33,11 @@ internal sealed class Fleet : IAsyncDisposable
     private long _answered;
     private volatile int _hurried;
 
-    public Fleet(int count)
+    public Fleet(int count, NodeCredentials credentials)
     {
         _alive = [.. Enumerable.Range(0, count).Select(_ => CancellationTokenSource.CreateLinkedTokenSource(_stop.Token))];
-        _channels = [.. Replicas.All.Select(
-            replica => new RpcChannel(
-                new RpcChannelOptions { Host = $"{Site.Address(replica)}", Port = 7070, Time = TimeProvider.System }))];
+        _credentials = credentials;
+        _channels = [.. Replicas.All.Select(Connect)];
         _clients = [.. _channels.Select(channel => new NodeService.NodeServiceClient(channel))];
         _answering = [.. _channels.Select(_ => CancellationTokenSource.CreateLinkedTokenSource(_stop.Token))];
         _probing = [.. Enumerable.Range(0, _channels.Length).Select(ProbeAsync)];
@@ -110,6 +109,9 @@ internal sealed class Fleet : IAsyncDisposable
         _stop.Dispose();
     }
 
+    private RpcChannel Connect(int replica) =>
+        new(new RpcChannelOptions { Host = $"{Site.Address(replica)}", Port = 7070, Time = TimeProvider.System, Tls = _credentials.Tls });
+
     private async Task RunAsync(int node, CancellationToken stop)
     {
         HeartbeatRequest request = new()
@@ -141,15 +143,14 @@ internal sealed class Fleet : IAsyncDisposable
     /// <summary>Ends the streams to a replica that has not answered for two intervals, as each gale-node would do.</summary>
     private async Task ProbeAsync(int replica)
     {
-        using RpcChannel channel = new(
-            new RpcChannelOptions { Host = $"{Site.Address(replica + 1)}", Port = 7070, Time = TimeProvider.System });
+        using RpcChannel channel = Connect(replica + 1);
         NodeService.NodeServiceClient client = new(channel);
         while (!_stop.IsCancellationRequested)
         {
             try
             {
                 await TimeProvider.System.CallAsync(
-                    2 * Interval, late => client.GetConfigAsync(new GetConfigRequest { Node = "probe" }, cancellationToken: late),
+                    2 * Interval, late => client.GetConfigAsync(new() { Node = "probe" }, _credentials.Headers, cancellationToken: late),
                     _stop.Token);
             }
             catch (RpcException error) when (error.StatusCode == StatusCode.DeadlineExceeded)
@@ -171,7 +172,8 @@ internal sealed class Fleet : IAsyncDisposable
     private async Task BeatAsync(int node, int replica, HeartbeatRequest request, ReplicaSelector replicas, CancellationToken stop)
     {
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = _clients[replica].Heartbeat(cancellationToken: stop);
+        using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call =
+            _clients[replica].Heartbeat(_credentials.Headers, cancellationToken: stop);
         using SemaphoreSlim answers = new(0);
         Task reading = TakeAnswersAsync();
         try
@@ -208,7 +210,7 @@ internal sealed class Fleet : IAsyncDisposable
             {
                 for (ulong answered = 1; await call.ResponseStream.MoveNext(ended.Token); answered++)
                 {
-                    if (answered == AnswersToTrust)
+                    if (answered == ReplicaSelector.AnswersToTrust)
                         replicas.Succeed();
                     Volatile.Write(ref _served[node], replica + 1);
                     Interlocked.Increment(ref _answered);

@@ -24,13 +24,19 @@ internal sealed class Replicas : IDisposable
 
     private readonly Site _site;
     private readonly Process?[] _processes = new Process?[Count + 1];
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(5) };
+    private readonly ClusterKey? _key;
+    private readonly HttpClient _http;
 
     public Replicas(Site site)
     {
         _site = site;
+        _key = site.HasKey ? new ClusterKey(site, Path.Combine(site.Root, "bin"), Path.Combine(site.Data, "cluster.key")) : null;
+        _http = new(new SocketsHttpHandler { UseProxy = false, SslOptions = _key?.Trust }) { Timeout = TimeSpan.FromSeconds(5) };
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Token);
     }
+
+    /// <summary>Whether the replicas keep half of the nodes' priority. Without any, the handshakes of the nodes starve Raft.</summary>
+    public bool HasPriority { get; init; }
 
     public static IEnumerable<int> All => Enumerable.Range(1, Count);
 
@@ -47,14 +53,22 @@ internal sealed class Replicas : IDisposable
             File.WriteAllText(
                 ConfigOf(replica),
                 config + $"\n[security]\napi_token_file = \"{Path.Combine(_site.Data, "token")}\"\nallowed_nodes = [\"10.0.0.0/8\"]\n"
-                + sections);
+                + _key?.Setting + sections);
             Start(replica);
         }
     }
 
     public void Start(int replica) => _processes[replica] = _site.Start(
         replica, Path.Combine(_site.Data, $"lb-{replica}", "log"),
-        ["nice", "-n", Nice, Path.Combine(_site.Root, "bin", "gale-lb"), "--config", ConfigOf(replica)]);
+        ["nice", "-n", HasPriority ? "5" : Nice, Path.Combine(_site.Root, "bin", "gale-lb"), "--config", ConfigOf(replica)]);
+
+    /// <summary>Waits for a leader, and returns what nodes need.</summary>
+    public async Task<NodeCredentials> AdmitNodesAsync() => _key?.AdmitNodes(await LeaderAsync(All), 5555) ?? NodeCredentials.None;
+
+    /// <summary>Stops the process. Its kernel still accepts connections.</summary>
+    public void Pause(int replica) => Site.Run("kill", "-STOP", $"{_processes[replica]!.Id}");
+
+    public void Resume(int replica) => Site.Run("kill", "-CONT", $"{_processes[replica]!.Id}");
 
     public void Kill(int replica)
     {
@@ -203,7 +217,7 @@ internal sealed class Replicas : IDisposable
         }
     }
 
-    private static Uri UriOf(int replica, string path) => new($"http://{Site.Address(replica)}:5555/api/v1/{path}");
+    private Uri UriOf(int replica, string path) => new($"{_site.Scheme}://{Site.Address(replica)}:5555/api/v1/{path}");
 
     private void SetCables(int replica, string state)
     {

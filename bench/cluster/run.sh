@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # run.sh [--quick] [--json FILE] [--nodes N] [--seconds N] [--idle SECONDS] [--elections N] [--checks N] [--services N] [--defined N]
-# - a cluster with many nodes.
+#   [--connections N] - a cluster with many nodes.
 #
 # Three replicas with their programs in the kernel, in the network namespaces of e2e/topology.sh, and in one more a process that is
 # N nodes, each with a stream of its own and a heartbeat a second. The default is 2,500 for each core, and at most 10,000.
@@ -10,6 +10,8 @@
 #   N / 10 by HTTPS, at most 50.
 # --services N, --defined N: instead of all that, the cost of a write and of a status with so many services and nodes in the replicas' files.
 #   Each service has at least two nodes of its own.
+# --connections N: instead of all that, N nodes with their own connections and the code of gale-node. The run fails unless they return
+#   within 15 s when their only replica restarts, and none is removed when one of three replicas is lost. --quick leaves out the losses.
 # --quick: a few seconds, to see that the benchmark works. These figures are no measurement.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)

@@ -16,6 +16,11 @@ internal sealed record Site(string Root, string Prefix, string Data)
     /// <summary>The directory with another build of gale-lb, which takes the place of etcd; null if there is none.</summary>
     public string? Against { get; init; }
 
+    /// <summary>Whether gale-lb has a cluster key, and other products have TLS.</summary>
+    public bool HasKey { get; init; } = string.IsNullOrEmpty(Environment.GetEnvironmentVariable("GALE_BENCH_NO_KEY"));
+
+    public string Scheme => HasKey ? "https" : "http";
+
     public static IPAddress Address(int replica) => IPAddress.Parse($"10.98.2.{replica}");
 
     /// <summary>Starts a program in a replica's namespace. Its output goes to a file beside its data.</summary>

@@ -14,6 +14,11 @@ public sealed class BenchmarkTests
     public Task Cluster_Quick_MeasuresHeartbeats() => MeasuresAsync("cluster", "heartbeats answered", "1/s");
 
     [RootFact]
+    public async Task Cluster_QuickWithOwnConnections_CountsTheNodesThatReturn() =>
+        (await RunAsync("cluster", "--connections", "30")).Single(figure => figure.Name == "restart: nodes back within 15 s")
+            .Median.Should().Be(30);
+
+    [RootFact]
     public Task Tables_Quick_MeasuresMapOperations() => MeasuresAsync("tables", "5 services share 100 nodes: map operations", "");
 
     [RootFact]

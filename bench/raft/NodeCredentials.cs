@@ -1,0 +1,11 @@
+using GaleLb.Rpc.Security;
+using Grpc.Core;
+
+namespace GaleLb.Bench.Raft;
+
+/// <summary>What simulated nodes need to call a replica.</summary>
+internal sealed record NodeCredentials(TlsIdentity? Tls, Metadata Headers)
+{
+    /// <summary>For a cluster without a key.</summary>
+    public static NodeCredentials None { get; } = new(Tls: null, []);
+}
