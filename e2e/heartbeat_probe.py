@@ -1,12 +1,15 @@
 #!/usr/bin/python3
 """A node in another language, which sends one heartbeat, right or wrong, and tells what came of it.
 
-    heartbeat_probe.py ADDRESS:PORT valid|malformed|bad-name|oversized
+    heartbeat_probe.py ADDRESS:PORT valid|malformed|bad-name|oversized [TOKEN-FILE]
 
 Prints "answered STATE REASON" or "refused CODE DETAILS". The messages are written by hand from proto/galelb/v1/node.proto,
 so that this does not share a mistake with generated code.
 """
 
+import base64
+import pathlib
+import ssl
 import sys
 
 import grpc
@@ -67,12 +70,19 @@ REQUESTS = {
 }
 
 
-def main(address, kind):
-    with grpc.insecure_channel(address) as channel:
+def secure_channel(address, token):
+    """The last part of a token is the certificate of the cluster's authority."""
+    authority = ssl.DER_cert_to_PEM_cert(base64.urlsafe_b64decode(token.split(".")[-1] + "=="))
+    return grpc.secure_channel(address, grpc.ssl_channel_credentials(authority.encode()))
+
+
+def main(address, kind, token_file=None):
+    token = token_file and pathlib.Path(token_file).read_text().strip()
+    with secure_channel(address, token) if token else grpc.insecure_channel(address) as channel:
         call = channel.stream_stream(
             "/galelb.v1.NodeService/Heartbeat", request_serializer=bytes, response_deserializer=bytes
         )
-        answers = call(iter([REQUESTS[kind]()]), timeout=60)
+        answers = call(iter([REQUESTS[kind]()]), timeout=60, metadata=[("authorization", f"Bearer {token}")] if token else None)
         try:
             answer = fields(next(answers))
             print("answered", answer.get(2, 0), answer.get(6, b"").decode())
@@ -85,6 +95,6 @@ def main(address, kind):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 3 or sys.argv[2] not in REQUESTS:
+    if len(sys.argv) not in (3, 4) or sys.argv[2] not in REQUESTS:
         sys.exit(__doc__)
-    main(sys.argv[1], sys.argv[2])
+    main(*sys.argv[1:])

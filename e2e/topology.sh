@@ -53,6 +53,8 @@
 #   GALE_FAILOVER            failover, with the service addresses .50 to .52 of both families: with "bgp" of the service network, otherwise
 #                            of the public one. Without it, the service is on the replicas' own addresses
 #   GALE_SERVICE_NETWORK     1 or 9: the network of these addresses
+#   GALE_CLUSTER_KEY         the file of the cluster key
+#   GALE_NODE_TOKEN          the file with the token of a node
 #   GALE_FLOWS               the value of established_flows and half_open_flows
 #   GALE_SHARED_MACHINES     the value of shared_machines
 #   GALE_MOVING_SOURCES      if set, replica N has the NAT source addresses .5N, for use with GALE_FAILOVER

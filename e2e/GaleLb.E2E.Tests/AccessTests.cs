@@ -36,18 +36,6 @@ public sealed class AccessTests(QuietClusterFixture fixture) : ClusterTests(fixt
     });
 
     [RootFact]
-    public Task ChangingCall_FromAnotherMachine_IsForbiddenAndSaysWhatWouldAllowIt() => ObserveAsync(async () =>
-    {
-        using var http = Topology.Node(1).CreateHttpClient(Eventually.Patience);
-        using var response = await http.DeleteAsync(new Uri(ReplicaApi.PrivateBase(1), "/api/v1/nodes/node-2"));
-
-        response.StatusCode.Should().Be(HttpStatusCode.Forbidden);
-        response.Content.Headers.ContentType?.MediaType.Should().Be("application/problem+json");
-        (await response.Content.ReadAsStringAsync()).Should().Contain("api_token_file");
-        (await Cluster.Api(1).NodeAsync("node-2"))!.State.Should().Be("routable");
-    });
-
-    [RootFact]
     public Task ReadingCalls_OnEveryReplica_AreAnsweredByLeaderAndFollowersAlike() => ObserveAsync(async () =>
     {
         string[] paths =
@@ -100,10 +88,11 @@ public sealed class AccessTests(QuietClusterFixture fixture) : ClusterTests(fixt
         await AllIsWellAsync();
     });
 
-    private static async Task<string> ProbeAsync(string kind)
+    private async Task<string> ProbeAsync(string kind)
     {
         var result = await Command.InAsync(
-            Topology.Node(4), Repository.Script("heartbeat_probe.py"), $"{Topology.PrivateAddress(1)}:{Topology.NodePort}", kind);
+            Topology.Node(4), Repository.Script("heartbeat_probe.py"), $"{Topology.PrivateAddress(1)}:{Topology.NodePort}", kind,
+            await Cluster.Key.TokenFileAsync("node"));
         result.ExitCode.Should().Be(0, result.ToString());
         return result.Output;
     }

@@ -10,7 +10,7 @@ public sealed class UnsecuredClusterFixture : ClusterFixture
     protected override string[] Settings =>
         ["GALE_ENFORCE_SINGLE_CONFIGURATION=true", "GALE_ON_EXIT=keep", "GALE_FAILOVER=arp", "GALE_MOVING_SOURCES=true"];
 
-    protected override ClusterShape Shape => ClusterShape.Plain with { HasPriority = true };
+    protected override ClusterShape Shape => ClusterShape.Plain with { HasPriority = true, HasKey = false };
 }
 
 /// <summary>Follows docs/operations/security.md with real processes and clients.</summary>

@@ -43,7 +43,7 @@ public sealed class ConsensusEngineTests : BareReplicaTests
     {
         foreach (var replica in Cluster.AllReplicas)
         {
-            await Replicas.RestartAsync(replica, [$"GALE_CONSENSUS={engine}"]);
+            await Replicas.RestartAsync(replica, [$"GALE_CONSENSUS={engine}", BareReplicas.NoKey]);
         }
 
         await Replicas.AgreeAsync([.. Cluster.AllReplicas]);

@@ -84,6 +84,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await page.GoAsync("Nodes");
         await page.ClickAsync("node-1", "[role=row] button");
         await page.ClickAsync("Drain…", "dialog button");
+        await page.EnterLocalTokenAsync(1);
         await page.SeesAsync("slots move", "dialog .preview");
         (await Cluster.Api(1).NodeAsync("node-1"))!.State.Should().Be("routable");
 
@@ -113,6 +114,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await page.GoAsync("Connections");
         await page.SeesAsync("10.98.1.100", "td");
         await page.ClickAsync("End…", "td button");
+        await page.EnterLocalTokenAsync(1);
         await page.SeesAsync("Open connections: 6.", "dialog");
         held.Open.Should().HaveCount(6);
         await page.ClickAsync("End them", "dialog button");
@@ -153,7 +155,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         const int spare = 4;
         var config = Path.Combine(Cluster.Directory, "hostile.toml");
         await File.WriteAllTextAsync(
-            config, (await Topology.NodeConfigAsync(spare)).Replace($"\"node-{spare}\"", $"\"{HostileName}\"", StringComparison.Ordinal));
+            config, (await Cluster.NodeConfigAsync(spare)).Replace($"\"node-{spare}\"", $"\"{HostileName}\"", StringComparison.Ordinal));
         using var service = Daemon.Start(
             Topology.Node(spare), Path.Combine(Cluster.Directory, "hostile-http.log"), Repository.Script("http_node.py"), HostileName,
             $"{Topology.NodeAddress(spare)}", "8080");

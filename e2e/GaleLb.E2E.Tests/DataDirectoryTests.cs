@@ -99,7 +99,7 @@ public sealed class DataDirectoryTests : BareReplicaTests
     private async Task<Daemon> StartNodeAsync(int node)
     {
         var config = Path.Combine(_copies, "node.toml");
-        await File.WriteAllTextAsync(config, await Topology.NodeConfigAsync(node));
+        await File.WriteAllTextAsync(config, await Topology.NodeConfigAsync(node, await Replicas.Key.NodeSettingAsync()));
         return Daemon.Start(Topology.Node(node), Path.Combine(_copies, "node-log"), Repository.Binary("gale-node"), "--config", config);
     }
 

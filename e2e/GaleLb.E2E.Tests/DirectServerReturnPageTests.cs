@@ -56,13 +56,12 @@ public sealed class DirectServerReturnPageTests
     private async Task<string> InstallAsync()
     {
         var files = PageMachines.Files("install.md")
-            .Select(file => string.Join('\n', file.Split('\n').Where(IsNoOtherReplica)
-                .Where(line => line.Split(' ')[0] is not ("cluster_key" or "node_token_file"))))
+            .Select(file => string.Join('\n', file.Split('\n').Where(IsNoOtherReplica)))
             .ToList();
+        var key = await ClusterKey.CreateAsync(_machines.Home(Replica));
+        files[0] = files[0].Replace("/etc/gale-lb/cluster.key", key.KeyFile, StringComparison.Ordinal);
         var replica = $"{files[0]}data_directory = \"{_machines.Home(Replica)}/data\"\n\n[data_plane]\npin_path = \"{Topology.Pins}\"\n";
         await File.WriteAllTextAsync(_machines.Config(Replica, "gale-lb"), replica);
-        await File.WriteAllTextAsync(_machines.Config(Node, "gale-node"), files[1]);
-        await AddNodeKeyAsync($"name = \"{Node}\"\n");
         foreach (var node in (string[])[Node, ByHand])
         {
             _machines.Start(node, "default", Repository.Script("http_node.py"), node, "0.0.0.0", "8080");
@@ -71,6 +70,9 @@ public sealed class DirectServerReturnPageTests
         }
 
         await _machines.RunAsync(Replica, "systemctl restart gale-lb", $"{Curl} http://127.0.0.1:5555/readyz && echo yes # → yes");
+        files[1] = files[1].Replace("/etc/gale-node/token", await key.TokenFileAsync("node"), StringComparison.Ordinal);
+        await File.WriteAllTextAsync(_machines.Config(Node, "gale-node"), files[1]);
+        await AddNodeKeyAsync($"name = \"{Node}\"\n");
         return replica;
 
         static bool IsNoOtherReplica(string line) =>

@@ -2,16 +2,27 @@ using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
 
-public sealed class RecoveryPageFixture : ClusterFixture
+public class RecoveryPageFixture : ClusterFixture
 {
     protected override string[] Settings => ["GALE_FAILOVER=arp", "GALE_MOVING_SOURCES=true", "GALE_ENFORCE_SINGLE_CONFIGURATION=true"];
 
     protected override ClusterShape Shape => ClusterShape.Plain with { HasPriority = true };
 }
 
-/// <summary>Runs the commands of docs/operations/recovery.md. Each procedure continues with the cluster of the one before.</summary>
+public sealed class KeylessRecoveryPageFixture : RecoveryPageFixture
+{
+    protected override ClusterShape Shape => base.Shape with { HasKey = false };
+}
+
 [Trait("Category", "Long")]
-public sealed class RecoveryPageTests(RecoveryPageFixture fixture) : ManualPageTests(fixture), IClassFixture<RecoveryPageFixture>
+public sealed class RecoveryPageTests(RecoveryPageFixture fixture) : RecoveryPage(fixture), IClassFixture<RecoveryPageFixture>;
+
+[Trait("Category", "Long")]
+public sealed class KeylessRecoveryPageTests(KeylessRecoveryPageFixture fixture)
+    : RecoveryPage(fixture), IClassFixture<KeylessRecoveryPageFixture>;
+
+/// <summary>Runs the commands of docs/operations/recovery.md. Each procedure continues with the cluster of the one before.</summary>
+public abstract class RecoveryPage(RecoveryPageFixture fixture) : ManualPageTests(fixture)
 {
     public const string Name = "recovery.md";
 
@@ -152,8 +163,32 @@ public sealed class RecoveryPageTests(RecoveryPageFixture fixture) : ManualPageT
             }
 
             await Page.RunBlockAsync("Restore", 1, All);
-            await Cluster.WaitForRoutableAsync(3, All);
+            // With a key, the nodes are refused until the backup has brought their token back.
+            await (Cluster.Shape.HasKey ? RestoreTokenAsync() : Cluster.WaitForRoutableAsync(3, All));
         });
+        if (!Cluster.Shape.HasKey)
+        {
+            await RestoreUnderTrafficAsync();
+        }
+
+        await WaitForDecisionsAsync(decisions);
+        (await Cluster.Api(3).RingAsync(Cluster.Service)).Should().Equal(shares);
+        (await Cluster.Api(3).RefusedAsync()).Should().BeEmpty();
+        (await Cluster.Api(3).GetAsync("/api/v1/blocks")).GetProperty("blocks")[0].GetProperty("ms_left").GetInt64()
+            .Should().BeInRange(3_600_000, 7_200_000);
+    }
+
+    private async Task RestoreTokenAsync()
+    {
+        await Cluster.WaitForReadyAsync();
+        var logged = Cluster.Node(1).Log.Length;
+        await Page.RunBlockAsync("Restore", 2, 2);
+        await Eventually.HoldsAsync(
+            "node-1 is back", () => Task.FromResult(Cluster.Node(1).Log[logged..].Contains("connected to", StringComparison.Ordinal)));
+    }
+
+    private async Task RestoreUnderTrafficAsync()
+    {
         await using var held = new HeldConnections(TimeSpan.FromMilliseconds(500));
         await held.OpenAsync(24, Services);
 
@@ -162,10 +197,5 @@ public sealed class RecoveryPageTests(RecoveryPageFixture fixture) : ManualPageT
         await held.AnswerAsync(100);
         (await held.StopAsync()).Where(connection => connection.Node != "node-3").Should().NotBeEmpty()
             .And.OnlyContain(connection => connection.Failure == null, "the backup bans only node-3");
-        await WaitForDecisionsAsync(decisions);
-        (await Cluster.Api(3).RingAsync(Cluster.Service)).Should().Equal(shares);
-        (await Cluster.Api(3).RefusedAsync()).Should().BeEmpty();
-        (await Cluster.Api(3).GetAsync("/api/v1/blocks")).GetProperty("blocks")[0].GetProperty("ms_left").GetInt64()
-            .Should().BeInRange(3_600_000, 7_200_000);
     }
 }

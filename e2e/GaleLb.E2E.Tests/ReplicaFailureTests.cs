@@ -142,10 +142,10 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         var old = await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
         var survivors = Cluster.AllReplicas.Remove(old);
         IEnumerable<string> addresses = survivors.Insert(0, old)
-            .SelectMany(replica => new[] { "--api", ReplicaApi.PrivateBase(replica).ToString() });
+            .SelectMany(replica => new[] { "--api", $"{Topology.PrivateAddress(replica)}:{Topology.ApiPort}" });
         using var follower = Daemon.Start(
             Topology.Replica(survivors[0]), Path.Combine(Cluster.Directory, $"events-{old}"), Repository.Binary("galectl"),
-            [.. addresses, "events", "--follow", "--output", "json"]);
+            [.. addresses, "--token-file", await Cluster.Key.TokenFileAsync("reader"), "events", "--follow", "--output", "json"]);
         await Eventually.HoldsAsync(
             "the leader's events arrive", () => Task.FromResult(follower.Log.Contains("\"kind\"", StringComparison.Ordinal)));
 

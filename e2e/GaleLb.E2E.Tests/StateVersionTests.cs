@@ -4,7 +4,7 @@ namespace GaleLb.E2E.Tests;
 
 /// <summary>
 /// Tests replicas of two releases in one cluster. The older one is the same build with GALE_STATE_VERSION_MAX=1: it supports and advertises
-/// only state version 1.
+/// only state version 1, which knows no cluster key.
 /// </summary>
 public sealed class StateVersionTests : BareReplicaTests
 {
@@ -19,13 +19,13 @@ public sealed class StateVersionTests : BareReplicaTests
     {
         foreach (var replica in Cluster.AllReplicas)
         {
-            await Replicas.RestartAsync(replica, [], OfTheOlderRelease);
+            await Replicas.RestartAsync(replica, [BareReplicas.NoKey], OfTheOlderRelease);
         }
 
         await AgreeAsync(version: 1);
         foreach (var replica in Cluster.AllReplicas)
         {
-            await Replicas.RestartAsync(replica, []);
+            await Replicas.RestartAsync(replica, [BareReplicas.NoKey]);
             await Replicas.AgreeAsync([.. Cluster.AllReplicas]);
             await WriteThroughEachAsync();
             if (replica < Topology.Replicas)
@@ -45,11 +45,11 @@ public sealed class StateVersionTests : BareReplicaTests
     {
         foreach (var replica in Cluster.AllReplicas)
         {
-            await Replicas.RestartAsync(replica, []);
+            await Replicas.RestartAsync(replica, [BareReplicas.NoKey]);
         }
 
         await AgreeAsync(Newest);
-        await Replicas.RestartAsync(3, [], OfTheOlderRelease);
+        await Replicas.RestartAsync(3, [BareReplicas.NoKey], OfTheOlderRelease);
 
         foreach (var replica in new[] { 1, 2 })
         {
@@ -63,24 +63,24 @@ public sealed class StateVersionTests : BareReplicaTests
         await Replicas.AgreeAsync(1, 2);
         await Replicas.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.250" });
 
-        await Replicas.RestartAsync(3, []);
+        await Replicas.RestartAsync(3, [BareReplicas.NoKey]);
         await AgreeAsync(Newest);
     }
 
     [RootFact]
     public async Task Bootstrap_TwoOfThreeReplicas_HasTheNewestVersionAndAnOlderThirdJoinsOnceItIsUpgraded()
     {
-        await Replicas.RestartAsync(1, []);
-        await Replicas.RestartAsync(2, []);
+        await Replicas.RestartAsync(1, [BareReplicas.NoKey]);
+        await Replicas.RestartAsync(2, [BareReplicas.NoKey]);
         await Eventually.HoldsAsync("two replicas have the newest state version", async () =>
             (await Replicas.Api(2).GetAsync("/api/v1/state")).GetProperty("state_version").GetUInt32() == Newest);
 
-        await Replicas.RestartAsync(3, [], OfTheOlderRelease);
+        await Replicas.RestartAsync(3, [BareReplicas.NoKey], OfTheOlderRelease);
         await Eventually.HoldsAsync("lb-1 refuses the older release", async () =>
             (await Replicas.Api(1).RefusedAsync()).TryGetValue(BareReplicas.Address(3), out var refusal)
             && refusal.GetProperty("reason").GetString()!.Contains($"state has version {Newest}", StringComparison.Ordinal));
 
-        await Replicas.RestartAsync(3, []);
+        await Replicas.RestartAsync(3, [BareReplicas.NoKey]);
         await AgreeAsync(Newest);
     }
 

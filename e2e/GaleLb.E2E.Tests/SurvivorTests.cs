@@ -34,7 +34,7 @@ public sealed class ManualPageCoverageTests
     [Fact]
     public void Headings_WithCommands_AreThoseThatTheTestsRun()
     {
-        ManualPage.Blocks(RecoveryPageTests.Name).Select(block => block.Heading).Distinct().Should().Equal(RecoveryPageTests.Headings);
+        ManualPage.Blocks(RecoveryPage.Name).Select(block => block.Heading).Distinct().Should().Equal(RecoveryPage.Headings);
         ManualPage.Blocks(UpgradePageTests.Name).Select(block => block.Heading).Distinct().Should().Equal(UpgradePageTests.Headings);
     }
 }

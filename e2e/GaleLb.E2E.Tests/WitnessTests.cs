@@ -93,7 +93,7 @@ public sealed class WitnessTests(WitnessFixture fixture) : ClusterTests(fixture)
     {
         var address = Topology.PrivateAddress(Witness);
         var configuration = Path.Combine(Cluster.Directory, "shared.toml");
-        await File.WriteAllTextAsync(configuration, (await Topology.NodeConfigAsync(1))
+        await File.WriteAllTextAsync(configuration, (await Cluster.NodeConfigAsync(1))
             .Replace("node-1", "shared", StringComparison.Ordinal)
             .Replace($"{Topology.NodeAddress(1)}", $"{address}", StringComparison.Ordinal));
         using var service = Daemon.Start(

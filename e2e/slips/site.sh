@@ -91,6 +91,7 @@ start_agent() { # MACHINE MODE
 		health_check.exec = ["/bin/true"]
 		health_check.fall = 3
 		forwarding.mode = "$2"
+		security.node_token_file = "$directory/test.node.token"
 	TOML
 	start "$1" agent "$e2e/../bin/gale-node" --config "$files/$1.toml"
 }
@@ -174,7 +175,7 @@ down() {
 
 prepare() {
 	on_replicas sysctl -qw net.ipv4.conf.all.arp_announce=2
-	edit_files '$ a [security]\nallowed_nodes = ["10.96.0.0/14", "fd90::/12"]'
+	edit_files '/^cluster_key/ a allowed_nodes = ["10.96.0.0/14", "fd90::/12"]'
 	edit_files 's/^addresses = \["10.98.1.50".*/addresses = ["10.98.1.50"]/'
 }
 

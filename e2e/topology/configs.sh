@@ -8,6 +8,7 @@ lb_config() { # N DIRECTORY
 	network=${GALE_SERVICE_NETWORK:-$network}
 	[[ ${GALE_SERVICES:-default} == default ]] || port=''
 	for ((n = 1; n <= ${GALE_LISTED:-$replicas}; n++)); do peers+=("    { ip = \"10.98.2.$n\", port = 9090 },"); done
+	[[ -z ${GALE_CLUSTER_KEY:-} ]] || printf '[security]\ncluster_key = "%s"\n\n' "$GALE_CLUSTER_KEY"
 	cat <<CONFIG
 [private_interface]
 node_port = 7070
@@ -95,6 +96,7 @@ node_config() { # N
 	own=$(address 2 $((10 + $1)) "$family")
 	health=$own:8080
 	[[ $family == 4 ]] || health="[$own]:8080"
+	[[ -z ${GALE_NODE_TOKEN:-} ]] || printf '[security]\nnode_token_file = "%s"\n\n' "$GALE_NODE_TOKEN"
 	echo "[load_balancer]"
 	echo "addresses = ["
 	for ((n = 1; n <= replicas; n++)); do echo "    { ip = \"$(address 2 "$n" "$family")\", port = 7070 },"; done

@@ -5,6 +5,8 @@ namespace GaleLb.E2E.Tests.Harness;
 /// </summary>
 public sealed class BareReplicas : IAsyncDisposable
 {
+    public const string NoKey = "GALE_CLUSTER_KEY=";
+
     private const string NoCluster = "0000000000000000";
 
     private readonly Topology _topology;
@@ -13,12 +15,19 @@ public sealed class BareReplicas : IAsyncDisposable
     private readonly Dictionary<int, ReplicaApi> _apis = Cluster.AllReplicas.ToDictionary(
         replica => replica, replica => new ReplicaApi(replica));
 
-    private BareReplicas(Topology topology, string directory) => (_topology, _directory) = (topology, directory);
+    private BareReplicas(Topology topology, string directory, ClusterKey key) => (_topology, _directory, Key) = (topology, directory, key);
+
+    /// <summary>All files name it, unless their settings have <see cref="NoKey"/>.</summary>
+    public ClusterKey Key { get; }
 
     /// <summary>Creates the namespaces. No replica is running yet.</summary>
     /// <param name="name">The name of the directory for configurations, logs and data.</param>
-    public static async Task<BareReplicas> UpAsync(string name) =>
-        new(await Topology.UpAsync(), Repository.Scratch(Path.Combine(Lane.Directory, name)));
+    public static async Task<BareReplicas> UpAsync(string name)
+    {
+        var directory = Repository.Scratch(Path.Combine(Lane.Directory, name));
+        var key = await ClusterKey.CreateAsync(directory);
+        return new(await Topology.UpAsync(), directory, key);
+    }
 
     public ReplicaApi Api(int replica) => _apis[replica];
 
@@ -36,7 +45,8 @@ public sealed class BareReplicas : IAsyncDisposable
     {
         var path = PathOf(replica, "lb.toml");
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        await File.WriteAllTextAsync(path, await Topology.ReplicaConfigAsync(replica, _directory, [.. settings, "GALE_XDP_MODE=off"]));
+        await File.WriteAllTextAsync(
+            path, await Topology.ReplicaConfigAsync(replica, _directory, [Key.Setting, .. settings, "GALE_XDP_MODE=off"]));
         return path;
     }
 

@@ -51,9 +51,10 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
         await Command.SucceedAsync(Repository.Script("bgp/network.sh"), Topology.Prefix, $"{replicas}", $"{nodeRack}");
         StartServer(Four);
         StartServer(Six);
+        var key = await ClusterKey.CreateAsync(_directory);
         foreach (var replica in All)
         {
-            await File.WriteAllTextAsync($"{_directory}/lb-{replica}.toml", Complete(file(replica), replica));
+            await File.WriteAllTextAsync($"{_directory}/lb-{replica}.toml", Complete(file(replica), replica, key));
             StartReplica(replica);
         }
     }
@@ -137,12 +138,13 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
     private string NodeAddress(IPEndPoint service) => service.Equals(Four) ? $"10.0.{nodeRack}.11" : $"fd00:{nodeRack}::11";
 
     /// <summary>Adds what the page leaves to the installation. The node has a server for each IP version.</summary>
-    private string Complete(string file, int replica)
+    private string Complete(string file, int replica, ClusterKey key)
     {
         const string Quorum = "[load_balancer_quorum]\n";
         var entries = string.Join(", ", All.Select(n => $"{{ ip = '10.0.{n}.2', port = 9090 }}"));
         file = file.Contains(Quorum) ? file : WithKey(file, Quorum, $"addresses = [{entries}]");
         file = WithKey(file, Quorum, $"data_directory = '{_directory}/lb-{replica}'");
+        file = WithKey(file, "[security]\n", $"cluster_key = '{key.KeyFile}'");
         return $"""
             {WithKey(file, "[data_plane]\n", $"pin_path = '{Topology.Pins}'")}
             [private_interface]

@@ -19,6 +19,7 @@ public sealed class Cluster : IAsyncDisposable
     private readonly HashSet<int> _starting = [];
     private readonly List<SwitchCapture?> _captures = [];
     private Credentials? _credentials;
+    private ClusterKey? _key;
     private readonly Dictionary<int, ReplicaApi> _apis = AllReplicas.ToDictionary(replica => replica, replica => new ReplicaApi(replica));
 
     private Cluster(Topology topology, ClusterShape shape, string directory)
@@ -39,7 +40,7 @@ public sealed class Cluster : IAsyncDisposable
     /// <summary>Returns the path of the executable for replicas and nodes, by its name.</summary>
     public Func<string, string> Binary { get; set; }
 
-    /// <summary>Returns the last part of a node's configuration, in a cluster without <see cref="Credentials"/>.</summary>
+    /// <summary>Returns the last part of a node's configuration, in a cluster without a key or <see cref="Credentials"/>.</summary>
     public Func<int, string> NodeSecurity { get; set; } = _ => "";
 
     /// <summary>Creates the namespaces, three replicas and the nodes of the shape, and waits until all nodes are routable.</summary>
@@ -60,6 +61,12 @@ public sealed class Cluster : IAsyncDisposable
         {
             cluster._captures.Add(SwitchCapture.Begin(Topology.PublicSwitch, cluster.PathOf("switch-pub")));
             cluster._captures.Add(SwitchCapture.Begin(Topology.PrivateSwitch, cluster.PathOf("switch-priv")));
+            if (shape.HasKey)
+            {
+                cluster._key = await ClusterKey.CreateAsync(cluster.Directory);
+                settings = [cluster._key.Setting, .. settings];
+            }
+
             if (shape.IsSecured)
             {
                 cluster._credentials = await Credentials.CreateAsync(cluster.PathOf("pki"), shape.Nodes);
@@ -98,6 +105,8 @@ public sealed class Cluster : IAsyncDisposable
     public Credentials Credentials =>
         _credentials ?? throw new InvalidOperationException("This cluster has neither certificates nor tokens.");
 
+    public ClusterKey Key => _key ?? throw new InvalidOperationException("This cluster has no key.");
+
     public ReplicaApi Api(int replica) => _apis[replica];
 
     public Daemon Replica(int replica) => _replicas[replica];
@@ -119,12 +128,12 @@ public sealed class Cluster : IAsyncDisposable
             StartServices(node);
         }
 
+        await WaitForReadyAsync();
         foreach (var node in Shape.Nodes)
         {
             await StartNodeAsync(node);
         }
 
-        await WaitForReadyAsync();
         await Task.WhenAll(AllReplicas.Select(replica => Api(replica).CatchUpAsync()));
         await WaitForRoutableAsync(Shape.Nodes.Length, AllReplicas);
     }
@@ -184,12 +193,16 @@ public sealed class Cluster : IAsyncDisposable
         }
     }
 
+    /// <summary>Returns the file of gale-node, with what the replicas need to admit it.</summary>
+    public async Task<string> NodeConfigAsync(int node) => _key is null
+        ? await Topology.NodeConfigAsync(node, Shape.NodeSettings(node)) + (_credentials?.OfNode(node) ?? NodeSecurity(node))
+        : await Topology.NodeConfigAsync(node, Shape.NodeSettings(node).Add(await _key.NodeSettingAsync()));
+
     /// <summary>Writes the file of gale-node and starts it. As with systemctl restart, a running one does not announce its end.</summary>
     /// <param name="launcher">The start of the command, such as env or nice.</param>
     public async Task RestartNodeAsync(int node, params string[] launcher)
     {
-        await WriteAsync($"node-{node}/node.toml",
-            await Topology.NodeConfigAsync(node, Shape.NodeSettings(node)) + (_credentials?.OfNode(node) ?? NodeSecurity(node)));
+        await WriteAsync($"node-{node}/node.toml", await NodeConfigAsync(node));
         string[] command = [.. launcher, Binary("gale-node"), "--config", PathOf($"node-{node}/node.toml")];
         _nodes.GetValueOrDefault(node)?.Dispose();
         _nodes[node] = Daemon.Start(Topology.Node(node), PathOf($"node-{node}/log"), command[0], command[1..]);

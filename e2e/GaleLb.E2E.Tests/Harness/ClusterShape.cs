@@ -57,6 +57,9 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     /// <summary>The replica whose clock is ahead of the others; 0 for none.</summary>
     public int AheadReplica { get; init; }
 
+    /// <summary>Whether the cluster has a key and its nodes a token, as in the README. <see cref="IsSecured"/> replaces both.</summary>
+    public bool HasKey { get => field && !IsSecured; init; } = true;
+
     /// <summary>Whether all processes use certificates, and callers and nodes also tokens.</summary>
     public bool IsSecured { get; init; }
 

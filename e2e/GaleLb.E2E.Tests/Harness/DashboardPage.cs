@@ -91,6 +91,13 @@ public sealed class DashboardPage : IAsyncDisposable
 
     public async Task TypeAsync(string field, string text) => await _page.TypeAsync($"[name={field}]", text);
 
+    /// <summary>Waits until the page asks for a token, and enters that of the replica which serves it.</summary>
+    public async Task EnterLocalTokenAsync(int replica)
+    {
+        await SeesAsync("Token", "dialog label");
+        await TypeAsync("token", LocalTokenHandler.Read(Topology.Replica(replica)) + "\n");
+    }
+
     public async Task GoAsync(string view)
     {
         await ClickAsync(view, "header nav a");

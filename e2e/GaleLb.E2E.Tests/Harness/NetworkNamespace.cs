@@ -65,7 +65,10 @@ public sealed partial record NetworkNamespace(string Name)
     /// <summary>Creates an HTTP client whose connections begin in the namespace.</summary>
     /// <param name="timeout">The timeout of each request.</param>
     /// <param name="tls">For https: the client certificate and the trusted authorities.</param>
-    public HttpClient CreateHttpClient(TimeSpan timeout, SslClientAuthenticationOptions? tls = null) => new(new SocketsHttpHandler
+    public HttpClient CreateHttpClient(TimeSpan timeout, SslClientAuthenticationOptions? tls = null) =>
+        new(CreateHttpHandler(tls)) { Timeout = timeout };
+
+    public SocketsHttpHandler CreateHttpHandler(SslClientAuthenticationOptions? tls = null) => new()
     {
         UseProxy = false,
         SslOptions = tls ?? new(),
@@ -74,10 +77,10 @@ public sealed partial record NetworkNamespace(string Name)
             var to = new IPEndPoint(IPAddress.Parse(context.DnsEndPoint.Host), context.DnsEndPoint.Port);
             return new NetworkStream(await ConnectAsync(to, cancellation), ownsSocket: true);
         },
-    })
-    {
-        Timeout = timeout,
     };
+
+    /// <summary>Returns the number by which the kernel knows the namespace.</summary>
+    public string ReadInode() => Within(() => string.Concat(new FileInfo("/proc/thread-self/ns/net").LinkTarget!.Where(char.IsDigit)));
 
     /// <summary>Listens on an address of the namespace, so that no other process can use it.</summary>
     public Socket Listen(IPEndPoint at)

@@ -11,14 +11,18 @@ namespace GaleLb.E2E.Tests.Harness;
 public sealed class ReplicaApi(int replica) : IDisposable
 {
     private static readonly Uri Loopback = new($"http://127.0.0.1:{Topology.ApiPort}");
-    private readonly HttpClient _http = Topology.Replica(replica).CreateHttpClient(Eventually.Patience);
+    private readonly HttpClient _http = CreateClient(replica, Eventually.Patience);
 
     public int Replica { get; } = replica;
 
-    /// <summary>The address of the API for other machines.</summary>
+    /// <summary>The address of the API for other machines, in a cluster without TLS.</summary>
     public static Uri PrivateBase(int replica) => new($"http://{Topology.PrivateAddress(replica)}:{Topology.ApiPort}");
 
-    /// <summary>Uses a token for all further requests.</summary>
+    /// <summary>Creates a client with the rights of root on the replica's machine.</summary>
+    public static HttpClient CreateClient(int replica, TimeSpan timeout) =>
+        new(new LocalTokenHandler(Topology.Replica(replica))) { Timeout = timeout };
+
+    /// <summary>Uses a token for all further requests, instead of the local one.</summary>
     public void Authorize(string token) => _http.DefaultRequestHeaders.Authorization = new("Bearer", token);
 
     /// <param name="method">The HTTP method.</param>

@@ -24,7 +24,9 @@ public class ReleasedClusterFixture : ClusterFixture
         $"GALE_WITNESS={(HasWitness ? Topology.Replicas : "")}",
     ];
 
-    protected override ClusterShape Shape => ClusterShape.Plain with { StartsReleased = true, HasPriority = HasFailover };
+    /// <summary>Without failover, the files are those that every release can read, so they have no key.</summary>
+    protected override ClusterShape Shape =>
+        ClusterShape.Plain with { StartsReleased = true, HasPriority = HasFailover, HasKey = HasFailover };
 }
 
 /// <summary>Upgrades a cluster of a release, one replica after the other, with unchanged files and under load.</summary>

@@ -31,7 +31,7 @@ public sealed class WritingClients : IAsyncDisposable
     private readonly ConcurrentBag<AcknowledgedWrite> _acknowledged = [];
     private readonly ConcurrentQueue<string> _refusals = [];
     private readonly ImmutableDictionary<int, HttpClient> _http =
-        Cluster.AllReplicas.ToImmutableDictionary(replica => replica, replica => Topology.Replica(replica).CreateHttpClient(Patience));
+        Cluster.AllReplicas.ToImmutableDictionary(replica => replica, replica => ReplicaApi.CreateClient(replica, Patience));
 
     private readonly CancellationTokenSource _stop = new();
     private readonly int _seed;

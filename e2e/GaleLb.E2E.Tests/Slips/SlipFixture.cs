@@ -22,6 +22,16 @@ public class SlipFixture : ClusterFixture
         Prepare = cluster => new Site(cluster, 0, "layout", "").RunAsync($"prepare; {Layout}"),
     };
 
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        if (RootFactAttribute.CanRun)
+        {
+            // site.sh gives it to each gale-node.
+            await Cluster.Key.TokenFileAsync("node");
+        }
+    }
+
     /// <summary>Runs a test once all nodes of a new site get connections.</summary>
     public async Task WithSiteAsync(string name, string options, Func<Site, Task> test)
     {
