@@ -1,5 +1,6 @@
 """A cluster of gale-lb in the namespaces of e2e/topology.sh, for benchmarks that run in the namespace of a node without a service."""
 
+import ctypes
 import http.client
 import json
 import os
@@ -9,7 +10,12 @@ import signal
 import subprocess
 import time
 
+ROOT = pathlib.Path(__file__).resolve().parents[1]
 READY_TIMEOUT = 60
+CLONE_NEWNET = 0x40000000
+HAS_KEY = not os.environ.get("GALE_BENCH_NO_KEY")
+
+libc = ctypes.CDLL(None, use_errno=True)
 
 
 class Process:
@@ -58,9 +64,41 @@ def machine_cpu():
     return sum(int(fields[n]) for n in (1, 2, 3, 6, 7, 8)) / os.sysconf("SC_CLK_TCK")
 
 
-def get(replica, path):
+def create_key(binaries, directory):
+    """Creates a new cluster key, and returns its line for the top of lb.toml."""
+    if not HAS_KEY:
+        return ""
+    file = directory.resolve() / "cluster.key"
+    file.unlink(missing_ok=True)
+    subprocess.run([binaries / "galectl", "key", "create", file], stdout=subprocess.DEVNULL, check=True)
+    return f'security.cluster_key = "{file}"\n'
+
+
+def enter(namespace):
+    """Moves this thread to the network namespace of an open file."""
+    if libc.setns(namespace.fileno(), CLONE_NEWNET):
+        raise OSError(ctypes.get_errno(), f"cannot enter {namespace.name}")
+
+
+class LocalConnection(http.client.HTTPConnection):
+    """Calls the REST API on a replica's loopback, where reading needs no token, and costs no handshake."""
+
+    def __init__(self, prefix, replica, timeout):
+        super().__init__("127.0.0.1", 5555, timeout=timeout)
+        self.namespace = f"/run/netns/{prefix}lb-{replica}"
+
+    def connect(self):
+        with open("/proc/thread-self/ns/net", "rb") as own, open(self.namespace, "rb") as other:
+            enter(other)
+            try:
+                super().connect()
+            finally:
+                enter(own)
+
+
+def get(prefix, replica, path):
     """The status and body of a response; None while nothing listens."""
-    connection = http.client.HTTPConnection(f"10.98.2.{replica}", 5555, timeout=2)
+    connection = LocalConnection(prefix, replica, timeout=2)
     try:
         connection.request("GET", path)
         response = connection.getresponse()
@@ -81,13 +119,13 @@ def wait(condition, what, pause=0.1):
     return value
 
 
-def is_ready(replica):
-    response = get(replica, "/readyz")
+def is_ready(prefix, replica):
+    response = get(prefix, replica, "/readyz")
     return response is not None and response[0] == 200
 
 
-def status(replica):
-    response = get(replica, "/api/v1/status")
+def status(prefix, replica):
+    response = get(prefix, replica, "/api/v1/status")
     return json.loads(response[1]) if response and response[0] == 200 else {}
 
 
@@ -99,10 +137,26 @@ class Cluster:
         for n in range(1, replicas + 1):
             shutil.rmtree(data / f"lb-{n}", ignore_errors=True)
             (data / f"lb-{n}").mkdir()
+        self.secure("lb", range(1, replicas + 1), create_key(binaries, data))
         self.replicas = {n: self.replica(n) for n in range(1, replicas + 1)}
+        self.secure("node", (1, 2, 3), self.create_token())
         self.nodes = [self.start(f"node-{n}", "gale-node") for n in (1, 2, 3)]
-        wait(lambda: all(is_ready(n) and status(n)["nodes"]["routable"] == 3 for n in self.replicas),
+        wait(lambda: all(is_ready(self.prefix, n) and status(self.prefix, n)["nodes"]["routable"] == 3 for n in self.replicas),
              "not every replica was ready with three nodes")
+
+    def secure(self, kind, numbers, line):
+        """Puts a line at the top of files. An earlier cluster may have done so."""
+        for file in (self.data / f"{kind}-{n}.toml" for n in numbers):
+            file.write_text(line + file.read_text().removeprefix(line))
+
+    def create_token(self):
+        """Creates a token for the nodes, and returns its line for the top of node.toml."""
+        if not HAS_KEY:
+            return ""
+        file = self.data.resolve() / "node.token"
+        file.touch(0o600)
+        file.write_bytes(subprocess.check_output([ROOT / "e2e/token.sh", f"{self.prefix}lb-1", "node", self.binaries / "galectl"]))
+        return f'security.node_token_file = "{file}"\n'
 
     def start(self, namespace, program):
         return Process(self.prefix, namespace, self.data / "log", self.binaries / program, "--config", self.data / f"{namespace}.toml")
@@ -111,7 +165,7 @@ class Cluster:
         return self.start(f"lb-{n}", "gale-lb")
 
     def leader(self):
-        return next(n for n in self.replicas if status(n)["raft"]["role"].lower() == "leader")
+        return next(n for n in self.replicas if status(self.prefix, n)["raft"]["role"].lower() == "leader")
 
     def stop(self):
         processes = [*self.nodes, *self.replicas.values()]
@@ -129,7 +183,7 @@ class FailoverCluster(Cluster):
     def addresses(self):
         """The replica that holds each address; nothing while no replica leads."""
         for n in self.replicas:
-            status, body = get(n, "/api/v1/addresses") or (0, "")
+            status, body = get(self.prefix, n, "/api/v1/addresses") or (0, "")
             if status == 200:
                 return {a["address"]: int((a["holder_address"] or "0:").split(":")[0].split(".")[-1])
                         for a in json.loads(body)["addresses"]}
@@ -141,7 +195,7 @@ class FailoverCluster(Cluster):
     def has_recovered(self):
         """Whether every replica is ready and has its source address."""
         holders = self.addresses()
-        return all(is_ready(n) and holders.get(f"10.98.2.5{n}") == n for n in self.replicas)
+        return all(is_ready(self.prefix, n) and holders.get(f"10.98.2.5{n}") == n for n in self.replicas)
 
     def prepare(self, leads):
         """Lets the leader or another replica hold the service address."""

@@ -20,7 +20,6 @@ PATIENCE = 0.9  # of a new connection, in seconds; clients repeat a SYN after 1 
 SAMPLE_EVERY = 0.01
 CONNECTIONS, CONNECTIONS_BESIDE_OTHERS, WRITERS = 500, 30, 4
 SERVICE_PORT, SINK_PORT = 8080, 5001
-CLONE_NEWNET = 0x40000000
 
 COMPUTE = "SELECT max(md5(n::text)) FROM generate_series(1, 50000) n;"
 WRITE = """
@@ -34,25 +33,17 @@ BACKUP = 'while dd if=/dev/zero of="$0" bs=8M count=32 oflag=direct conv=notrunc
 
 class Gale(FailoverCluster):
     def __init__(self, options, contender, prefix, data, setting):
-        self.prefix, self.setting = prefix, setting
+        self.setting = setting
         self.limits = ("setpriv", "--bounding-set=-sys_nice", "--inh-caps=-sys_nice") if contender == "ordinary" else ()
-        self.enter()
         super().__init__(prefix, pathlib.Path(data), options.binaries)
         self.prepare(leads=False)
-
-    def enter(self):
-        """Moves this thread to the network of this cluster. All clusters have the same addresses."""
-        with open(f"/run/netns/{self.prefix}node-4", "rb") as namespace:
-            if Leases.libc.setns(namespace.fileno(), CLONE_NEWNET):
-                raise OSError(ctypes.get_errno(), f"cannot enter {namespace.name}")
 
     def start(self, namespace, program):
         return Process(self.prefix, namespace, self.data / "log", *ORDINARY, *self.limits, self.binaries / program,
                        "--config", self.data / f"{namespace}.toml")
 
     def term(self):
-        self.enter()
-        return max(wait(lambda: status(n), f"replica {n} did not answer")["raft"]["term"] for n in self.replicas)
+        return max(wait(lambda: status(self.prefix, n), f"replica {n} did not answer")["raft"]["term"] for n in self.replicas)
 
     def nice(self):
         """The nice value of the thread with the lowest priority."""

@@ -18,16 +18,16 @@ def pins(prefix, replica):
     return next(pathlib.Path("/sys/fs/bpf").glob(f"{prefix.rstrip('-')}/*/namespace-{number}")).parent
 
 
-def has_sources(replicas):
-    status, body = get(1, "/api/v1/addresses") or (0, "")
+def has_sources(site):
+    status, body = get(site.prefix, 1, "/api/v1/addresses") or (0, "")
     holders = {a["address"]: a["holder_address"] or "" for a in json.loads(body)["addresses"]} if status == 200 else {}
-    return all(holders.get(f"10.98.2.5{n}", "").startswith(f"10.98.2.{n}:") for n in replicas)
+    return all(holders.get(f"10.98.2.5{n}", "").startswith(f"10.98.2.{n}:") for n in site.replicas)
 
 
 def measure(site, options, copies):
     """The processor time of both followers in ms/s: one opens and closes connections, the other one can get copies of them."""
     if copies:
-        wait(lambda: has_sources(site.replicas), "not every replica had its source address")
+        wait(lambda: has_sources(site), "not every replica had its source address")
     leader = site.leader()
     followers = dict(zip(("sender", "receiver"), (n for n in site.replicas if n != leader)))
     time.sleep(options.settle)

@@ -27,7 +27,7 @@ class Gale(FailoverCluster):
         self.replicas[n].child.wait()
         self.replicas[n] = self.replica(n)
         # If it was stopped earlier, it would leave its packet programs, and the next round's cluster has other ids.
-        wait(lambda: is_ready(n), f"replica {n} was not ready again")
+        wait(lambda: is_ready(self.prefix, n), f"replica {n} was not ready again")
 
     def signal(self, n, number):
         self.replicas[n].child.send_signal(number)

@@ -37,7 +37,7 @@ def restarts(site, times):
         site.replicas[follower].stop()
         time.sleep(1)
         site.replicas[follower] = site.replica(follower)
-        wait(lambda: is_ready(follower), "the restarted follower was not ready", pause=0.005)
+        wait(lambda: is_ready(site.prefix, follower), "the restarted follower was not ready", pause=0.005)
         yield "follower: start until ready, ms", 1000 * (time.monotonic() - site.replicas[follower].started)
         time.sleep(1)
 

@@ -3,7 +3,6 @@
 import argparse
 import concurrent.futures
 import dataclasses
-import http.client
 import pathlib
 import random
 import subprocess
@@ -11,7 +10,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 
-from gale import wait
+from gale import LocalConnection, wait
 from network import ADDRESS, FARM, LOAD, PORT, Network, address_of, nodes, service
 from report import report
 
@@ -25,7 +24,7 @@ def read_metrics(network: Network) -> Figures:
     leader, end = network.leader(), time.monotonic() + 5
 
     def read(_: int) -> int:
-        connection, answers = http.client.HTTPConnection(f"10.98.2.{leader}", 5555, timeout=15), 0
+        connection, answers = LocalConnection(network.prefix, leader, timeout=15), 0
         while time.monotonic() < end:
             connection.request("GET", "/metrics")
             response = connection.getresponse()
@@ -82,6 +81,7 @@ class Load:
     seconds: int  # of the client
     definitions: str = ""  # at the start
     must_be_harmless: bool = True
+    has_key: bool = True  # fleet.py speaks no TLS
 
 
 LOADS = {
@@ -89,8 +89,8 @@ LOADS = {
     "checks": Load(add_checks, 20),
     "tls": Load(add_tls, 12),
     "silence": Load(silence, 20, service(80) + nodes(4000)),
-    "streams": Load(connect_nodes, 20, service(80), must_be_harmless=False),
-    "crowd": Load(lambda network: connect_nodes(network, 10_000), 40, service(80), must_be_harmless=False),
+    "streams": Load(connect_nodes, 20, service(80), must_be_harmless=False, has_key=False),
+    "crowd": Load(lambda network: connect_nodes(network, 10_000), 40, service(80), must_be_harmless=False, has_key=False),
     "apply": Load(add_lists, 20, must_be_harmless=False),
     "reload": Load(lambda network: add(network, UNCHECKED + nodes(10_000), Network.reload), 20, must_be_harmless=False),
 }
@@ -98,7 +98,7 @@ HARMS = "failed connections, in all", "expired leases, in all", "elections, in a
 
 
 def overload(network: Network, load: Load) -> Figures:
-    network.start(load.definitions)
+    network.start(load.definitions, load.has_key)
     time.sleep(1)
     term, expired = network.term(), network.expired_leases()
     client = network.run("client", "client", LOAD, "hold", ADDRESS, PORT, 1, 0, load.seconds)

@@ -5,7 +5,7 @@ import shutil
 import signal
 import subprocess
 
-from gale import Process, is_ready, output_in, status, wait
+from gale import Process, create_key, is_ready, output_in, status, wait
 
 ADDRESS, PORT, FARM = "10.98.1.50", 8080, "10.98.64.0/18"
 LOAD = pathlib.Path(".build/bench/wire/load").resolve()
@@ -32,6 +32,7 @@ class Network:
         self.prefix, self.data, self.binaries = prefix, data, binaries
         self.processes: list[Process] = []
         self.replicas: dict[int, Process] = {}
+        self.key = ""  # its line in the files
         self.pins = pathlib.Path("/sys/fs/bpf", prefix[:-1])
 
     def run(self, namespace: str, log: str, *command: object, nice: int = -10) -> Process:
@@ -42,7 +43,7 @@ class Network:
         peers = ", ".join(f'{{ ip = "10.98.2.{n}", port = 9090 }}' for n in REPLICAS)
         web = "".join(f'[[nodes]]\nname = "web-{n}"\nip = "10.98.2.1{n}"\nservices = ["s{PORT}"]\n' for n in (1, 2))
         path = self.data / f"lb-{replica}-{len(definitions)}.toml"
-        path.write_text(f"""
+        path.write_text(self.key + f"""
             private_interface.net_interface_private = "priv"
             public_interface = {{ net_interface_public = "pub", failover = "arp" }}
             load_balancer_quorum = {{ data_directory = "{self.data}/lb-{replica}", addresses = [{peers}] }}
@@ -51,8 +52,9 @@ class Network:
             """ + service(PORT, 'nodes = ["web-*"]\ncheck.type = "http"') + web + definitions)
         return path
 
-    def start(self, definitions: str) -> None:
+    def start(self, definitions: str, has_key: bool = True) -> None:
         self.data.mkdir()
+        self.key = create_key(self.binaries, self.data) if has_key else ""
         self.start_servers()
         for n in REPLICAS:
             self.replicas[n] = self.run(f"lb-{n}", f"lb-{n}", self.binaries / "gale-lb", "--config", self.file(n, definitions))
@@ -75,17 +77,18 @@ class Network:
 
     def serves(self, more_nodes: int = 0) -> bool:
         """Whether all replicas are ready, one has the address, and at least so many nodes of the farm are routable."""
-        return (all(is_ready(n) and self.count("routable", n) >= more_nodes + 2 for n in REPLICAS)
+        return (all(is_ready(self.prefix, n) and self.count("routable", n) >= more_nodes + 2 for n in REPLICAS)
                 and any(f" {ADDRESS}/" in output_in(self.prefix, f"lb-{n}", "ip", "address") for n in REPLICAS))
 
     def count(self, state: str, replica: int = 1) -> int:
-        return int(status(replica).get("nodes", {}).get(state, 0))
+        return int(status(self.prefix, replica).get("nodes", {}).get(state, 0))
 
     def leader(self) -> int:
-        return int(wait(lambda: [n for n in REPLICAS if status(n).get("raft", {}).get("role") == "leader"], "no replica led")[0])
+        return int(wait(
+            lambda: [n for n in REPLICAS if status(self.prefix, n).get("raft", {}).get("role") == "leader"], "no replica led")[0])
 
     def term(self) -> int:
-        return int(wait(lambda: status(self.leader()), "the leader did not answer")["raft"]["term"])
+        return int(wait(lambda: status(self.prefix, self.leader()), "the leader did not answer")["raft"]["term"])
 
     def expired_leases(self) -> int:
         return sum((self.data / f"lb-{n}.log").read_text().count("has expired: no leader") for n in REPLICAS)

@@ -5,12 +5,12 @@
 #
 # Each LOAD (all by default) gets three new replicas with failover = "arp" and default times, and a client with 100 connections a second.
 # The run fails if one of these loads costs a connection, a lease or an election:
-#   readers   64 clients read the leader's /metrics
+#   readers   64 clients read the leader's /metrics on its loopback
 #   checks    300 services with an HTTP check are added to 20 nodes
 #   tls       200 nodes with an HTTPS check are added
 #   silence   4,000 servers with a TCP check fall silent
 # It fails if the cluster does not recover from these:
-#   streams   6,000 nodes connect at once, and send heartbeats
+#   streams   6,000 nodes connect at once, and send heartbeats; this cluster has no key
 #   crowd     the same with 10,000; only on request, because their heartbeats alone fill two cores
 #   apply     a file of 6 MB is applied
 #   reload    all replicas reload a file with 10,000 new nodes

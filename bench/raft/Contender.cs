@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Text.Json;
 
@@ -31,6 +32,9 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
 
     protected Site Site { get; } = site;
 
+    /// <summary>What clients need for TLS; null without it.</summary>
+    protected SslClientAuthenticationOptions? Trust { get; private set; }
+
     protected TimeSpan Election { get; } = election;
 
     /// <summary>The heartbeat interval that both manuals recommend: a tenth of the election timeout.</summary>
@@ -43,7 +47,7 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
 
     public virtual async Task<Writer> ConnectAsync(int replica, int key)
     {
-        HttpConnection connection = new(Endpoint(replica));
+        HttpConnection connection = new(Endpoint(replica), Trust);
         byte[] request = Write(key);
         await connection.ConnectAsync(CancellationToken.None);
         return new(connection, async () => (await connection.CallAsync(request, CancellationToken.None)).Status == 200);
@@ -60,6 +64,8 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
     {
         if (Directory.Exists(Directory_))
             Directory.Delete(Directory_, recursive: true);
+        Directory.CreateDirectory(Directory_);
+        Trust = Site.HasKey ? Secure(Directory_) : null;
         for (int replica = 1; replica <= Site.Replicas; replica++)
         {
             Directory.CreateDirectory(DirectoryOf(replica));
@@ -121,7 +127,7 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
         using CancellationTokenSource timeout = new(limit);
         try
         {
-            using HttpConnection connection = new(Endpoint(replica));
+            using HttpConnection connection = new(Endpoint(replica), Trust);
             await connection.ConnectAsync(timeout.Token);
             return (await connection.CallAsync(Write(0), timeout.Token)).Status == 200;
         }
@@ -145,6 +151,9 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
                 Kill(replica);
         }
     }
+
+    /// <summary>Creates keys for TLS in a directory, and returns what clients need.</summary>
+    protected abstract SslClientAuthenticationOptions Secure(string directory);
 
     protected abstract void Prepare(int replica);
 
@@ -181,7 +190,7 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
         using CancellationTokenSource timeout = new(TimeSpan.FromSeconds(1));
         try
         {
-            using HttpConnection connection = new(Endpoint(replica));
+            using HttpConnection connection = new(Endpoint(replica), Trust);
             await connection.ConnectAsync(timeout.Token);
             (int status, ReadOnlyMemory<byte> body) = await connection.CallAsync(StatusRequest, timeout.Token);
             string text = System.Text.Encoding.UTF8.GetString(body.Span);

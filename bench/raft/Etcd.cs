@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using System.Net.Security;
 using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
@@ -17,8 +18,11 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
     private static readonly Marshaller<byte[]> Raw = new(bytes => bytes, bytes => bytes);
     private static readonly Method<byte[], byte[]> PutMethod = new(MethodType.Unary, "etcdserverpb.KV", "Put", Raw, Raw);
 
+    private string _certificates = "";
+
     /// <summary>All writers share a connection, as those of one process do with etcd's own client.</summary>
-    private static readonly SocketsHttpHandler Connections = new() { UseProxy = false, EnableMultipleHttp2Connections = true };
+    private SocketsHttpHandler Connections =>
+        field ??= new() { UseProxy = false, EnableMultipleHttp2Connections = true, SslOptions = Trust };
 
     public override string Name => "etcd";
 
@@ -40,7 +44,7 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
         }
 
         byte[] request = message.ToArray();
-        GrpcChannel channel = GrpcChannel.ForAddress($"http://{Endpoint(replica)}", new() { HttpHandler = Connections });
+        GrpcChannel channel = GrpcChannel.ForAddress($"{Site.Scheme}://{Endpoint(replica)}", new() { HttpHandler = Connections });
         CallInvoker calls = channel.CreateCallInvoker();
         return Task.FromResult(new Writer(channel, async () => (await calls.AsyncUnaryCall(PutMethod, null, default, request)).Length > 0));
     }
@@ -56,7 +60,7 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
 
     private async Task PostAsync(int replica, string path, string body)
     {
-        using HttpConnection connection = new(Endpoint(replica));
+        using HttpConnection connection = new(Endpoint(replica), Trust);
         await connection.ConnectAsync(CancellationToken.None);
         (int status, ReadOnlyMemory<byte> answer) =
             await connection.CallAsync(HttpConnection.Request("POST", path, "", body), CancellationToken.None);
@@ -69,13 +73,23 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
 
     public override async Task FillAsync(int leader, int records)
     {
-        using HttpConnection connection = new(Endpoint(leader));
+        using HttpConnection connection = new(Endpoint(leader), Trust);
         await connection.ConnectAsync(CancellationToken.None);
         for (int record = 0; record < records; record++)
         {
             if ((await connection.CallAsync(Put($"node-{record}"), CancellationToken.None)).Status != 200)
                 throw new InvalidOperationException($"{Name}: key {record} was not taken.");
         }
+    }
+
+    protected override SslClientAuthenticationOptions Secure(string directory)
+    {
+        string galectl = Path.Combine(Site.Root, "bin", "galectl");
+        _certificates = Path.Combine(directory, "certificates");
+        Site.Run(galectl, "certs", "init", _certificates);
+        for (int replica = 1; replica <= Site.Replicas; replica++)
+            Site.Run(galectl, "certs", "issue", _certificates, $"n{replica}", "--ip", $"{Site.Address(replica)}");
+        return ClusterKey.Trusting(File.ReadAllText($"{_certificates}/ca.pem"));
     }
 
     protected override void Prepare(int replica)
@@ -85,7 +99,7 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
 
     protected override Process Launch(int replica)
     {
-        string own = $"http://{Site.Address(replica)}";
+        string own = $"{Site.Scheme}://{Site.Address(replica)}";
         return Site.Start(
             replica, Path.Combine(DirectoryOf(replica), "log"),
             [
@@ -93,12 +107,20 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
                 "--listen-client-urls", $"{own}:2379", "--advertise-client-urls", $"{own}:2379",
                 "--listen-peer-urls", $"{own}:2380", "--initial-advertise-peer-urls", $"{own}:2380",
                 "--initial-cluster",
-                string.Join(',', Enumerable.Range(1, Site.Replicas).Select(n => $"n{n}=http://{Site.Address(n)}:2380")),
+                string.Join(',', Enumerable.Range(1, Site.Replicas).Select(n => $"n{n}={Site.Scheme}://{Site.Address(n)}:2380")),
                 "--election-timeout", Milliseconds(Election), "--heartbeat-interval", Milliseconds(Heartbeat),
                 "--snapshot-count", "10000", // as kubeadm sets it
                 "--quota-backend-bytes", $"{8L << 30}", "--logger", "zap", "--log-level", "error",
+                .. Site.HasKey ? TlsOptions($"{_certificates}/n{replica}") : [],
             ]);
     }
+
+    /// <summary>As with a cluster key, members verify each other, and clients verify the members.</summary>
+    private string[] TlsOptions(string own) =>
+    [
+        "--cert-file", $"{own}.pem", "--key-file", $"{own}-key.pem", "--peer-cert-file", $"{own}.pem", "--peer-key-file", $"{own}-key.pem",
+        "--peer-trusted-ca-file", $"{_certificates}/ca.pem", "--peer-client-cert-auth",
+    ];
 
     protected override string? Leader(JsonElement status) =>
         status.TryGetProperty("leader", out JsonElement leader) && leader.GetString() is { } id and not "0" ? id : null;

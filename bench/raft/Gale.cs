@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Security;
 using System.Text.Json;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
@@ -14,6 +15,7 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
 {
     private const string Token = "bench";
     private static readonly string Value = new('x', ValueBytes);
+    private ClusterKey? _key;
 
     public override string Name => name;
 
@@ -29,8 +31,9 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
     /// <summary>Registers nodes with one heartbeat each.</summary>
     public override async Task FillAsync(int leader, int records)
     {
+        NodeCredentials credentials = _key?.AdmitNodes(leader, Endpoint(leader).Port) ?? NodeCredentials.None;
         using RpcChannel channel = new(
-            new RpcChannelOptions { Host = $"{Site.Address(leader)}", Port = 7070 + portOffset, Time = TimeProvider.System });
+            new() { Host = $"{Site.Address(leader)}", Port = 7070 + portOffset, Time = TimeProvider.System, Tls = credentials.Tls });
         NodeService.NodeServiceClient nodes = new(channel);
         foreach (int[] some in Enumerable.Range(0, records).Chunk(64))
             await Task.WhenAll(some.Select(RegisterAsync));
@@ -39,7 +42,7 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
 
         async Task RegisterAsync(int node)
         {
-            using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = nodes.Heartbeat();
+            using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = nodes.Heartbeat(credentials.Headers);
             await call.RequestStream.SendAsync(new HeartbeatRequest
             {
                 Node = $"node-{node}",
@@ -53,6 +56,12 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
             await call.RequestStream.CompleteAsync();
             await call.ResponseStream.MoveNext();
         }
+    }
+
+    protected override SslClientAuthenticationOptions Secure(string directory)
+    {
+        _key = new ClusterKey(Site, programs, Path.Combine(directory, "cluster.key"));
+        return _key.Trust;
     }
 
     protected override void Prepare(int replica)
@@ -71,7 +80,7 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
                 $"[load_balancer_quorum]\nelection_timeout = \"{Election.TotalMilliseconds}ms\"\nheartbeat_interval = "
                 + $"\"{Heartbeat.TotalMilliseconds}ms\"\n",
                 StringComparison.Ordinal)
-            + $"\n[security]\napi_token_file = \"{token}\"\nallowed_nodes = [\"10.0.0.0/8\"]\n");
+            + $"\n[security]\napi_token_file = \"{token}\"\nallowed_nodes = [\"10.0.0.0/8\"]\n{_key?.Setting}");
     }
 
     protected override Process Launch(int replica) => Site.Start(

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 
@@ -8,24 +9,36 @@ namespace GaleLb.Bench.Raft;
 /// One HTTP/1.1 connection that sends prepared bytes and reads one response at a time. It does only what both servers need, to leave the
 /// two processor cores to them.
 /// </summary>
-internal sealed class HttpConnection(IPEndPoint to) : IDisposable
+/// <param name="trust">Null for a server without TLS.</param>
+internal sealed class HttpConnection(IPEndPoint to, SslClientAuthenticationOptions? trust) : IDisposable
 {
     private static readonly byte[] HeadEnd = "\r\n\r\n"u8.ToArray();
     private static readonly byte[] ChunksEnd = "0\r\n\r\n"u8.ToArray();
     private readonly byte[] _buffer = new byte[64 << 10];
     private readonly Socket _socket = new(to.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private Stream _stream = Stream.Null;
 
-    public async Task ConnectAsync(CancellationToken cancellation) => await _socket.ConnectAsync(to, cancellation);
+    public async Task ConnectAsync(CancellationToken cancellation)
+    {
+        await _socket.ConnectAsync(to, cancellation);
+        _stream = new NetworkStream(_socket);
+        if (trust is null)
+            return;
+        SslStream secure = new(_stream);
+        _stream = secure;
+        await secure.AuthenticateAsClientAsync(
+            new() { TargetHost = $"{to.Address}", CertificateChainPolicy = trust.CertificateChainPolicy }, cancellation);
+    }
 
     /// <summary>Sends a request and returns the status and body of the response.</summary>
     /// <exception cref="IOException">The server closed the connection, or the response is not understood.</exception>
     public async ValueTask<(int Status, ReadOnlyMemory<byte> Body)> CallAsync(ReadOnlyMemory<byte> request, CancellationToken cancellation)
     {
-        await _socket.SendAsync(request, cancellation);
+        await _stream.WriteAsync(request, cancellation);
         int used = 0;
         while (true)
         {
-            int read = await _socket.ReceiveAsync(_buffer.AsMemory(used), cancellation);
+            int read = await _stream.ReadAsync(_buffer.AsMemory(used), cancellation);
             if (read == 0)
                 throw new IOException($"{to} closed the connection.");
             used += read;
@@ -43,7 +56,11 @@ internal sealed class HttpConnection(IPEndPoint to) : IDisposable
         }
     }
 
-    public void Dispose() => _socket.Dispose();
+    public void Dispose()
+    {
+        _stream.Dispose();
+        _socket.Dispose();
+    }
 
     public static byte[] Request(string method, string path, string headers, string body) => Encoding.ASCII.GetBytes(
         $"{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n{headers}Content-Length: "

@@ -30,18 +30,20 @@ string[] parts = isQuick && options.Text("--only") is null
     ? ["orders"]
     : options.Parts("--only", "orders", "failover", "memory", "restart");
 
+// Two parts ask with a new connection every few milliseconds. With TLS, they would measure the handshakes.
+Site plain = site with { HasKey = false };
 Report report = new();
 if (parts.Contains("orders"))
     await Writes.MeasureAsync(site, report, rounds, seconds, warmUp: TimeSpan.FromSeconds(isQuick ? 0.2 : 4));
 if (parts.Contains("failover"))
 {
     foreach (int milliseconds in new[] { 1000, 300 })
-        await Failover.MeasureAsync(site, report, TimeSpan.FromMilliseconds(milliseconds), kills);
+        await Failover.MeasureAsync(plain, report, TimeSpan.FromMilliseconds(milliseconds), kills);
 }
 
 if (parts.Contains("memory"))
     await Memory.MeasureAsync(site, report);
 if (parts.Contains("restart"))
-    await Restart.MeasureAsync(site, report, rounds, entries);
+    await Restart.MeasureAsync(plain, report, rounds, entries);
 report.Print(site, options.Text("--json"));
 return 0;

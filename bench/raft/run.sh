@@ -9,6 +9,7 @@
 #   failover   the leader is killed, --kills (20) times with each of two election timeouts
 #   memory     resident memory with 10,000 records, measured once
 #   restart    a follower is restarted in each of --rounds, after --entries (1000000) writes
+# In orders and memory, gale-lb has a cluster key and etcd has TLS. In the other parts, neither has TLS.
 # --against: the gale-lb in DIRECTORY takes the place of etcd.
 # --quick: gale-lb without etcd for a few seconds, to see that the benchmark works. These figures are no measurement.
 set -euo pipefail

@@ -3,16 +3,14 @@
 import argparse
 import dataclasses
 import ipaddress
-import json
 import os
 import pathlib
 import resource
 import shutil
-import subprocess
 import time
 
 import rounds
-from gale import Process, machine_cpu, output_in, wait
+from gale import Process, create_key, is_ready, machine_cpu, output_in, status, wait
 from report import report
 
 ADDRESS, PORT, NODES = "10.98.1.1", 8080, (1, 2, 3)
@@ -29,20 +27,10 @@ class Site:
     data: pathlib.Path
 
 
-def is_ready(site):
-    try:
-        answer = output_in(
-            site.prefix, "lb-1", "curl", "-fs", "--fail-early", "--max-time", 2, "-o", os.devnull, "http://10.98.2.1:5555/readyz",
-            "http://10.98.2.1:5555/api/v1/status")
-    except subprocess.CalledProcessError:
-        return False
-    return json.loads(answer)["nodes"]["routable"] == 3
-
-
 def start_gale(site, log_format):
     shutil.rmtree(site.data / "lb", ignore_errors=True)
     file = site.data / "lb.toml"
-    file.write_text(f"""
+    file.write_text(create_key(pathlib.Path("bin"), site.data) + f"""
         private_interface.net_interface_private = "priv"
         public_interface.net_interface_public = "pub"
         node_health.checks_timeout = "10s"
@@ -61,7 +49,8 @@ def start_gale(site, log_format):
         log_connections = {'true' if log_format else 'false'}
         """ + "".join(f'[[nodes]]\nname = "node-{n}"\nip = "10.98.2.1{n}"\n' for n in NODES))
     replica = Process(site.prefix, "lb-1", site.data / "log", "bin/gale-lb", "--config", file)
-    wait(lambda: is_ready(site), "the replica was not ready with three nodes")
+    wait(lambda: is_ready(site.prefix, 1) and status(site.prefix, 1)["nodes"]["routable"] == 3,
+         "the replica was not ready with three nodes")
     return replica
 
 

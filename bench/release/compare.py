@@ -4,6 +4,7 @@ import argparse
 import dataclasses
 import filecmp
 import json
+import os
 import pathlib
 import signal
 import statistics
@@ -138,7 +139,7 @@ def conclude(options, results, failures):
 
 
 def build_problem(clone, needs_optimized):
-    for program in (clone / "bin/gale-lb", clone / "bin/gale-node"):
+    for program in (clone / "bin/gale-lb", clone / "bin/gale-node", clone / "bin/galectl"):
         if not program.is_file():
             return f"{program} is missing"
         # build.sh copies the builds for tests and for the demo from directories with a suffix.
@@ -146,6 +147,10 @@ def build_problem(clone, needs_optimized):
         if needs_optimized and any(filecmp.cmp(program, slow, shallow=False) for slow in slow_builds):
             return f"{program} is not optimized"
     return None
+
+
+def knows_keys(clone):
+    return "\n  tokens " in subprocess.check_output([clone / "bin/galectl", "--help"], text=True)
 
 
 def main():
@@ -174,6 +179,9 @@ def main():
         if problem := build_problem(clone, needs_optimized=not options.quick):
             print(f"Not compared: {problem}; run {clone}/build.sh build")
             return 3
+    if not knows_keys(options.against):
+        print("Both builds run without a cluster key, because the other one has none.")
+        os.environ["GALE_BENCH_NO_KEY"] = "1"
     LOGS.mkdir(parents=True, exist_ok=True)
     for log in LOGS.glob("*.log"):
         log.unlink()

@@ -52,6 +52,8 @@ class CommandTests(unittest.TestCase):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for program in ("bin/gale-lb", "bin/gale-node", "old/bin/gale-lb", "old/bin/gale-node"):
             self.write(program, program)
+        for program in ("bin/galectl", "old/bin/galectl"):
+            self.write(program, "#!/bin/sh\necho Commands:; echo '  tokens  List the tokens'\n")
         self.measures([100] * 9)
 
     def write(self, name, text):
@@ -113,6 +115,12 @@ class CommandTests(unittest.TestCase):
         self.expect(3, "old/bin/gale-lb is not optimized")
         self.measures([100], [100])
         self.expect(0, "--quick compares nothing", "--quick")
+
+    def test_Release_OnlyIfItKnowsNoKey_IsComparedWithoutOne(self):
+        self.write("bench/wire/run.sh", '#!/bin/sh\nexit "7$GALE_BENCH_NO_KEY"\n')
+        self.assertNotIn("status 71", self.expect(3, "status 7"))
+        self.write("old/bin/galectl", "#!/bin/sh\necho Commands:\n")
+        self.assertIn("without a cluster key", self.expect(3, "status 71"))
 
     def test_Release_UnknownPart_IsRefused(self):
         self.expect(2, "there is no part reads", "--only", "reads")

@@ -177,9 +177,11 @@ up_nginx() {
 }
 
 up_gale() { # FORWARDING XDP_MODE DECAPSULATION [LINE OF data_plane]
-	local n name
+	local n name key=$work/gale/cluster.key token=$work/gale/node.token
 	mkdir -p "$work/gale"
+	if [[ -n ${GALE_BENCH_NO_KEY:-} ]]; then key='' token=''; else "$programs/galectl" key create "$key" >>"$work/galectl.log"; fi
 	{
+		[[ -z $key ]] || printf 'security.cluster_key = "%s"\n' "$key"
 		cat <<-CONFIG
 			[private_interface]
 			net_interface_private = "priv"
@@ -204,6 +206,7 @@ up_gale() { # FORWARDING XDP_MODE DECAPSULATION [LINE OF data_plane]
 		done
 	} >"$work/gale/lb.toml"
 	background lb-1 gale-lb.log "$programs/gale-lb" --config "$work/gale/lb.toml"
+	[[ -z $token ]] || (umask 077 && "$root/e2e/token.sh" "${prefix}lb-1" node "$programs/galectl" >"$token")
 	for n in 1 2 3; do
 		cat >"$work/gale/node-$n.toml" <<-CONFIG
 			[load_balancer]
@@ -216,11 +219,12 @@ up_gale() { # FORWARDING XDP_MODE DECAPSULATION [LINE OF data_plane]
 			[health_check]
 			tcp = "10.98.2.1$n:$http"
 		CONFIG
+		[[ -z $token ]] || printf '[security]\nnode_token_file = "%s"\n' "$token" >>"$work/gale/node-$n.toml"
 		background "node-$n" "gale-node-$n.log" "$programs/gale-node" --config "$work/gale/node-$n.toml"
 	done
 	# All three in the ring: the load is to be spread over as many as the others'.
 	for ((n = 0; n < 300; n++)); do
-		[[ $(in_ns lb-1 curl -fs --max-time 2 http://10.98.2.1:5555/api/v1/status 2>/dev/null | jq .nodes.routable) == 3 ]] && return
+		[[ $(in_ns lb-1 curl -fs --max-time 2 http://127.0.0.1:5555/api/v1/status 2>/dev/null | jq .nodes.routable) == 3 ]] && return
 		sleep 0.1
 	done
 	echo "bench wire: no three nodes are routable: see $work/gale-*.log" >&2
