@@ -44,9 +44,11 @@ internal readonly record struct ClientPath(string Service, IPAddress? Address, s
     public IEnumerable<ClientPath> OfClients(ClusterState state)
     {
         ClientPath probed = this;
-        return Address is null
-            ? state.Services[Service].Endpoints.Select(e => probed with { Address = e.Address }).Where(path => !path.IsToSecond(state))
-            : [probed];
+        bool isToSecond = IsToSecond(state);
+        if (Address is not null && !isToSecond)
+            return [probed];
+        return state.Services[Service].Endpoints.Select(e => probed with { Address = e.Address })
+            .Where(path => path.IsToSecond(state) == isToSecond);
     }
 
     /// <summary>Whether the path leads to the second address of its node.</summary>

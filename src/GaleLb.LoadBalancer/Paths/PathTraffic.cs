@@ -64,8 +64,18 @@ internal sealed class PathTraffic(bool isUdp)
 
     public bool IsIdle => _rounds.Count == 0;
 
-    /// <summary>Whether the node keeps refusing clients, and serves none. Such clients repeat no SYN.</summary>
-    public bool RefusesAll { get; private set; }
+    private IEnumerable<TimeSpan> RefusedAt =>
+        _rounds.Where(round => round.Counts.Refused > 0 && !(round.At <= _forgottenUntil)).Select(round => round.At);
+
+    /// <summary>Whether a port keeps refusing clients, and serves none. Such clients repeat no SYN.</summary>
+    /// <param name="paths">Those from all service addresses that lead to the port.</param>
+    public static bool RefusesAll(PathTraffic[] paths, TimeSpan now)
+    {
+        TimeSpan? succeededAt = paths.Max(path => path.SucceededAt);
+        IEnumerable<TimeSpan> since = paths.SelectMany(path => path.RefusedAt).Where(at => !(at <= succeededAt));
+        List<TimeSpan> refusals = [.. since.Distinct().Order()];
+        return AreLasting(refusals) && now - refusals[^1] < Lasting;
+    }
 
     public long Successes(Handshakes counts) => isUdp ? counts.Answered : counts.Completed;
 
@@ -82,7 +92,7 @@ internal sealed class PathTraffic(bool isUdp)
         while (_rounds.Count > 0 && now - _rounds.Peek().At > Window)
             _rounds.Dequeue();
         (Recent, Failed) = (default, default);
-        List<TimeSpan> troubles = [], refusals = [];
+        List<TimeSpan> troubles = [];
         HashSet<IPAddress?> failing = [];
         foreach ((TimeSpan at, Handshakes round, IPAddress? last) in _rounds)
         {
@@ -90,8 +100,6 @@ internal sealed class PathTraffic(bool isUdp)
             if (at <= SucceededAt || at <= _forgottenUntil)
                 continue;
             Failed = Failed.Plus(round);
-            if (round.Refused > 0)
-                refusals.Add(at);
             if ((isUdp ? round.Begun : round.Repeated) > 0)
             {
                 troubles.Add(at);
@@ -107,7 +115,6 @@ internal sealed class PathTraffic(bool isUdp)
         bool hasSucceeded = now - SucceededAt < WithoutSuccess;
         HasFailed = isRecent && !hasSucceeded && AreClients(Failed);
         IsFailing = HasFailed && AreLasting(troubles);
-        RefusesAll = AreLasting(refusals) && now - refusals[^1] < Lasting;
         if ((long?)packets - Total.Begun - Total.Repeated is { } others)
         {
             _otherPackets = _otherPackets is { } was && Math.Abs(others - was.Count) <= Skew
@@ -120,7 +127,7 @@ internal sealed class PathTraffic(bool isUdp)
 
     /// <summary>Lets the failures so far count no longer, because their cause is gone.</summary>
     public void ForgetFailures(TimeSpan now) =>
-        (_forgottenUntil, _otherPackets, Failed, HasFailed, IsFailing, RefusesAll) = (now, null, default, false, false, false);
+        (_forgottenUntil, _otherPackets, Failed, HasFailed, IsFailing) = (now, null, default, false, false);
 
     private static bool AreLasting(List<TimeSpan> rounds) => rounds.Count >= RoundsMin && rounds[^1] - rounds[0] >= Lasting;
 

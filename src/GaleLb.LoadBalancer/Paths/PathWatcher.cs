@@ -141,7 +141,7 @@ internal sealed class PathWatcher(
             _table.Running.Remove(path);
             foreach (ClientPath repaired in outcome.HasPassed && _table[path].IsFaulty ? path.OfClients(state) : [])
                 _traffic.ForgetFailures(repaired, sentAt);
-            _table[path] = _table[path].After(outcome, _traffic.Supports(outcome, path, state), sentAt);
+            _table[path] = _table[path].After(outcome, _traffic.Supports(outcome, path, state, sentAt), sentAt);
         }
 
         // Throws the error of a probe, after the results of the others are recorded.

@@ -43,12 +43,12 @@ internal sealed class TrafficRecord
         : probed.OfClients(state).Select(_failing.GetValueOrDefault).OfType<FailingPath>().MaxBy(path => path.OthersSucceed);
 
     /// <summary>Whether the clients of a probed path fail, or are refused as its probes are.</summary>
-    public bool Supports(ProbeOutcome outcome, ClientPath probed, ClusterState state)
+    public bool Supports(ProbeOutcome outcome, ClientPath probed, ClusterState state, TimeSpan now)
     {
         PathTraffic[] used = outcome.Code == FindingCode.PortClosed
             ? [.. probed.OfClients(state).Select(_nodes.GetValueOrDefault).OfType<PathTraffic>()]
             : [];
-        return FindFailing(probed, state) is not null || (used.Length > 0 && used.All(traffic => traffic.RefusesAll));
+        return FindFailing(probed, state) is not null || PathTraffic.RefusesAll(used, now);
     }
 
     public void Add(ImmutableArray<PathHandshakes> round, ClusterState state, ForwardingTable table, TimeSpan now)

@@ -37,6 +37,6 @@ public sealed class PathTrafficTests
                 traffic.ForgetFailures(now);
         }
 
-        traffic.RefusesAll.Should().Be(expected);
+        PathTraffic.RefusesAll([traffic], now).Should().Be(expected);
     }
 }
