@@ -92,6 +92,12 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>Until when the server may still be starting, because the service has just given the node weight.</summary>
     public TimeSpan StartsUntil { get; set; }
 
+    /// <summary>Whether it does not pass yet, but will if the next check does.</summary>
+    public bool NeedsOnePass => State != CheckOutcome.Passed && (_lastCounted == CheckOutcome.Passed ? _inRow + 1 : 1) >= Check.Rise;
+
+    /// <summary>The results of checks that have begun until then do not count, because a later check has passed.</summary>
+    public TimeSpan? OutdatedUntil { get; private set; }
+
     /// <summary>Takes the verdict of the log while it has none of its own. It may have begun with a partly applied log.</summary>
     public void Follow(CheckOutcome? agreed)
     {
@@ -150,6 +156,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
 
     private static CheckOutcome Counted(CheckResult result) =>
         result.Outcome == CheckOutcome.Unreached ? CheckOutcome.Failed : result.Outcome;
+
+    /// <summary>Lets a single check decide, which has run out of turn.</summary>
+    public void Pass(TimeSpan begun) => (State, _inRow, _isDecided, OutdatedUntil) = (CheckOutcome.Passed, 0, true, begun);
 
     /// <summary>Clients cannot connect: the checks have to pass from the start.</summary>
     public void Fail() => (State, _inRow, _isDecided) = (CheckOutcome.Failed, 0, true);

@@ -11,19 +11,45 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <content>Repeats the checks at the second addresses of nodes. The results decide only about the clients of that IP version.</content>
 internal sealed partial class NodeChecker
 {
-    private static readonly TimeSpan SecondResultTime = TimeSpan.FromMilliseconds(200);
+    /// <summary>An address that is silent while the first one answers may be filtered, so a failover waits only so long for it.</summary>
+    private const long SilentSecondMs = 200;
 
-    /// <summary>Whether these services have only begun to pass, and may do so at the second address in a moment.</summary>
-    private static bool AwaitSecond(CheckedNode node, CheckedService[] changed) =>
-        Array.TrueForAll(changed, service => service.State == CheckOutcome.Passed)
-        && changed.Any(first => node.AtSecond.Any(s => s is { IsRunning: true, State: CheckOutcome.Failed } && s.Service == first.Service));
-
-    /// <summary>Also a periodic report waits. Any other change is reported at once, and takes this one along.</summary>
-    private void PostponeReport(CheckedNode node)
+    /// <summary>
+    /// Checks the second address before a service returns at the first, so that both return in one report. Its regular checks can be late
+    /// or one pass behind, and a new writer would refuse the clients of that IP version meanwhile.
+    /// </summary>
+    /// <param name="result">The result at the first address, which these services have yet to take.</param>
+    private Task CatchUpSecondAsync(CheckedNode node, CheckedService[] services, CheckResult result)
     {
-        bool hasOtherChange = node.ReportAt == TimeSpan.Zero;
-        node.ReportAt = hasOtherChange ? TimeSpan.Zero : Now + SecondResultTime;
-        VisitBy(node, node.ReportAt);
+        if (node.AtSecond.IsEmpty || result.Outcome != CheckOutcome.Passed)
+            return Task.CompletedTask;
+        lock (_gate)
+        {
+            HashSet<string> returning = [.. services.Where(s => s is { IsTrial: false, NeedsOnePass: true }).Select(s => s.Service)];
+            IEnumerable<CheckedService> behind = node.AtSecond.Where(s => s.State != CheckOutcome.Passed && returning.Contains(s.Service));
+            bool hasAnswered = Array.Exists(services, IsReached);
+            return Task.WhenAll(behind.GroupBy(s => s.Probe).Select(equal => RecheckSecondAsync(node, [.. equal], hasAnswered)));
+        }
+    }
+
+    /// <summary>One pass is enough, because the first address has shown that the server is stable.</summary>
+    private async Task RecheckSecondAsync(CheckedNode node, CheckedService[] services, bool hasFirstAnswered)
+    {
+        (ProbeTarget target, TimeSpan begun) = (services[0].Probe, Now);
+        if (!isAllowed(target.EndPoint.Address))
+            return;
+        if (hasFirstAnswered && !IsReached(services[0]) && !target.PassesOnSilence)
+            target = target with { Check = target.Check with { TimeoutMs = Math.Min(target.Check.TimeoutMs, SilentSecondMs) } };
+        CheckResult result = await RunAsync(target, services);
+        lock (_gate)
+        {
+            foreach (CheckedService service in services.Where(s => s.State != CheckOutcome.Passed && WorksAtSecond(node, s, result)))
+            {
+                service.Pass(begun);
+                LogChange($"{node.Record.Name} at {service.Target.Address}", [service], result);
+                ReportBy(node, TimeSpan.Zero);
+            }
+        }
     }
 
     /// <summary>A service without a result stays as the cluster has it.</summary>
@@ -70,16 +96,23 @@ internal sealed partial class NodeChecker
         }
     }
 
-    /// <summary>Returns whether the state has changed. The first address alone decides about drains and fallbacks.</summary>
-    private bool TakeAtSecond(CheckedNode node, CheckedService service, CheckResult result, TimeSpan begun)
+    /// <summary>The first address alone decides about drains and fallbacks.</summary>
+    private static bool WorksAtSecond(CheckedNode node, CheckedService service, CheckResult result)
     {
         bool fallsBack = result.IsRefusal && service.Check.HasFallback
             && node.Services.Any(first => first.Service == service.Service && first.Last is { IsRefusal: true });
-        CheckOutcome? before = service.State;
         // A database that turns the check away has answered at this address.
         bool isBlocked = result.Login is LoginOutcome.Full or LoginOutcome.Refused;
-        bool works = fallsBack || isBlocked || result.Outcome == CheckOutcome.Draining;
-        service.Take(works ? result with { Outcome = CheckOutcome.Passed } : result, now: Now);
+        return fallsBack || isBlocked || result.Outcome is CheckOutcome.Passed or CheckOutcome.Draining;
+    }
+
+    /// <summary>Returns whether the state has changed.</summary>
+    private bool TakeAtSecond(CheckedNode node, CheckedService service, CheckResult result, TimeSpan begun)
+    {
+        if (begun <= service.OutdatedUntil)
+            return false;
+        CheckOutcome? before = service.State;
+        service.Take(WorksAtSecond(node, service, result) ? result with { Outcome = CheckOutcome.Passed } : result, now: Now);
         if (WasCutOffSince(begun))
             DiscardAtSecond(node, service);
         if (service.State is null)

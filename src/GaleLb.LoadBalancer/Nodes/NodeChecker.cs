@@ -110,7 +110,7 @@ internal sealed partial class NodeChecker(
         if (isRefused || Array.Exists(services, service => IsFiltered(service, result)))
             await Task.WhenAll(services.GroupBy(PortToTry).Select(s => FallBackAsync(s.Key, [.. s])));
         else
-            Finish(node, services, result with { IsRefusal = false }, handshake: null, begun, stop);
+            await FinishAsync(node, services, result with { IsRefusal = false }, handshake: null, begun, stop);
 
         ushort PortToTry(CheckedService service) => isRefused || IsFiltered(service, result) ? service.Check.FallbackPort : (ushort)0;
 
@@ -118,14 +118,15 @@ internal sealed partial class NodeChecker(
         {
             CheckResult? handshake = port == 0 ? null : await RunAsync(
                 new ProbeTarget(new ServiceCheck { TimeoutMs = same[0].Check.TimeoutMs }, new IPEndPoint(same[0].Target.Address, port)));
-            Finish(node, same, result, handshake, begun, stop);
+            await FinishAsync(node, same, result, handshake, begun, stop);
         }
     }
 
     /// <param name="handshake">The result at the fallback port of these services; null if none was tried.</param>
-    private void Finish(
+    private async Task FinishAsync(
         CheckedNode node, CheckedService[] services, CheckResult result, CheckResult? handshake, CheckStart begun, CancellationToken stop)
     {
+        await CatchUpSecondAsync(node, services, handshake ?? result);
         lock (_gate)
         {
             CheckedService[] changed = !stop.IsCancellationRequested && Counts(handshake ?? result, begun, services)
@@ -136,9 +137,7 @@ internal sealed partial class NodeChecker(
                 LogChange(node.Record.Name, [.. equal], equal.First().Last!.Value);
             if (node.Record.IsSuspect && Array.Exists(changed, service => service.State == CheckOutcome.Passed))
                 DiscardSilence(node);
-            if (AwaitSecond(node, changed))
-                PostponeReport(node);
-            else if (changed.Length > 0)
+            if (changed.Length > 0)
                 ReportChange(node);
             else if (!Array.TrueForAll(services, IsSettled))
                 ReportBy(node, Now + ReportInterval);

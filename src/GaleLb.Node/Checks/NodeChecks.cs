@@ -34,6 +34,9 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     /// <summary>The last result of the check that <see cref="UseAsync"/> has started.</summary>
     public ServiceReport Latest => _running!.Latest;
 
+    /// <inheritdoc cref="ServiceMonitor.BeforeReturn"/>
+    public Func<CancellationToken, Task>? BeforeReturn { get; init; }
+
     public TimeSpan Now => time.GetElapsedTime(_startedAt);
 
     /// <summary>
@@ -103,7 +106,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         {
             Limit = settings.Timeout > settings.Interval ? (settings.Interval, time) : null,
         };
-        return new Running(withNewPorts, settings, time, Count, changed);
+        return new Running(withNewPorts, settings, time, Count, changed, BeforeReturn);
 
         ServiceReport Count(ServiceReport result)
         {
@@ -128,11 +131,12 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
 
         public Running(
             NewPortCheck check, HealthCheckOptions settings, TimeProvider time, Func<ServiceReport, ServiceReport> count,
-            Action<ServiceReport> changed)
+            Action<ServiceReport> changed, Func<CancellationToken, Task>? beforeReturn)
         {
             _check = check;
             _changed = changed;
-            _run = new ServiceMonitor(check, settings.Interval, settings.Timeout, time, count, Take).RunAsync(_stop.Token);
+            ServiceMonitor monitor = new(check, settings.Interval, settings.Timeout, time, count, Take) { BeforeReturn = beforeReturn };
+            _run = monitor.RunAsync(_stop.Token);
         }
 
         public Task First => _first.Task;

@@ -10,6 +10,9 @@ internal sealed class ServiceMonitor(
     IServiceCheck check, TimeSpan interval, TimeSpan timeout, TimeProvider time, Func<ServiceReport, ServiceReport> count,
     Action<ServiceReport> changed)
 {
+    /// <summary>Delays a report in which a service returns and none fails anew; null if nothing has to precede that.</summary>
+    public Func<CancellationToken, Task>? BeforeReturn { get; init; }
+
     /// <summary>Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
@@ -18,6 +21,8 @@ internal sealed class ServiceMonitor(
         {
             long started = time.GetTimestamp();
             ServiceReport report = count(await CheckAsync(stop));
+            if (last is not null && BeforeReturn is not null && report.IsBetterThan(last))
+                await BeforeReturn(stop);
             if (last is null || !last.IsAlike(report))
             {
                 last = report;

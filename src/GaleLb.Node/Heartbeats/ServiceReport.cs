@@ -48,6 +48,10 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     public bool IsAlike(ServiceReport other) =>
         HasSameHealth(other) && (ChecksIndex, Warning, Awaited.IsEmpty) == (other.ChecksIndex, other.Warning, other.Awaited.IsEmpty);
 
+    /// <summary>Whether a service passes again, and all that have passed still do.</summary>
+    public bool IsBetterThan(ServiceReport former) => Status == ServingStatus.Serving
+        && (former.Status != ServingStatus.Serving || NotServing.ToHashSet().IsProperSubsetOf(former.NotServing));
+
     private IEnumerable<(string, bool)> Blocked => Logins.Where(login => login.IsBlocked).Select(l => (l.Service, l.HasWrongRole));
 
     private bool HasSameHealth(ServiceReport other) =>

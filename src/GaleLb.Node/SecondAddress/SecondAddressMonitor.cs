@@ -7,6 +7,10 @@ namespace GaleLb.Node.SecondAddress;
 /// <summary>Repeats the check of the second address while the node needs one, and keeps the result for heartbeats.</summary>
 internal sealed class SecondAddressMonitor(SecondAddressCheck check, TimeSpan interval, TimeProvider time) : IAsyncDisposable
 {
+    /// <summary>A connection within this machine takes longer only if a firewall drops it.</summary>
+    private static readonly TimeSpan CatchUpTime = TimeSpan.FromMilliseconds(500);
+
+    private Round _next = new();
     private CancellationTokenSource? _stop;
     private Task _running = Task.CompletedTask;
     private volatile SecondReport? _latest;
@@ -30,6 +34,20 @@ internal sealed class SecondAddressMonitor(SecondAddressCheck check, TimeSpan in
         _running = RepeatAsync(config, first, _stop.Token);
     }
 
+    /// <summary>
+    /// Checks a failing address now. Called before a service returns at the first one: with the last result, a new writer would refuse the
+    /// clients of the other IP version.
+    /// </summary>
+    public async Task CatchUpAsync(CancellationToken stop)
+    {
+        if (_latest is not { NotServing.IsEmpty: false })
+            return;
+        Round round = Volatile.Read(ref _next);
+        round.Wanted.TrySetResult();
+        await round.Done.Task.WaitAsync(CatchUpTime, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        stop.ThrowIfCancellationRequested();
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (_stop is null)
@@ -44,8 +62,11 @@ internal sealed class SecondAddressMonitor(SecondAddressCheck check, TimeSpan in
     {
         while (true)
         {
-            await Task.Delay(interval, time, stop);
+            await _next.Wanted.Task.WaitAsync(interval, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            stop.ThrowIfCancellationRequested();
+            Round round = Interlocked.Exchange(ref _next, new Round());
             await CheckAsync(config, first, stop);
+            round.Done.SetResult();
         }
     }
 
@@ -60,5 +81,12 @@ internal sealed class SecondAddressMonitor(SecondAddressCheck check, TimeSpan in
             // For instance, there are no file descriptors left. That says nothing about the address.
             check.Log($"warning: the second address cannot be checked: {error.Message}");
         }
+    }
+
+    private sealed class Round
+    {
+        public TaskCompletionSource Wanted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

@@ -84,50 +84,6 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Node_PassesWhileItsSecondAddressIsStillChecked_IsReportedAMomentLater()
-    {
-        IPAddress second = IPAddress.Parse("fd00::21");
-        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        _side.Apply(new AddService(Mail with { Addresses = [IPAddress.Parse("2001:db8::25")], HealthCheck = new() { Rise = 1 } }));
-        _side.Apply(new DefineNode(Db with { SecondAddress = second }));
-        _result = port => Task.FromResult(port == 25 ? Refused : CheckResult.Passed);
-        await RunAsync(3);
-
-        _side.Checker.Probe = (target, _) => target.EndPoint.Equals(new IPEndPoint(second, 25))
-            ? new TaskCompletionSource<CheckResult>().Task
-            : Task.FromResult(CheckResult.Passed);
-        await _side.Checker.RunOnceAsync(CancellationToken.None);
-        Failing().Should().Equal("mail");
-
-        _side.Time.Advance(TimeSpan.FromMilliseconds(200));
-        await RunAsync(1);
-        Failing().Should().BeEmpty();
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Node_GetsTheResultThatItsSecondAddressHas_IsReportedAtOnce(bool passes)
-    {
-        IPEndPoint first = new(Db.Address, 25), second = new(IPAddress.Parse("fd00::21"), 25);
-        ServiceCheck check = new() { Rise = 1, Fall = 1 };
-        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        _side.Apply(new AddService(Mail with { Addresses = [IPAddress.Parse("2001:db8::25")], HealthCheck = check }));
-        _side.Apply(new DefineNode(Db with { SecondAddress = second.Address }));
-        _side.Checker.Probe = (target, _) =>
-            Task.FromResult(target.EndPoint.Equals(passes ? first : second) ? Refused : CheckResult.Passed);
-        await RunAsync(3);
-        Failing().Contains("mail").Should().Be(passes);
-
-        _result = port => Task.FromResult(passes || port != 25 ? CheckResult.Passed : Refused);
-        _side.Checker.Probe = (target, _) =>
-            target.EndPoint.Equals(second) ? new TaskCompletionSource<CheckResult>().Task : _result(target.EndPoint.Port);
-        await RunAsync(1);
-
-        Failing().Contains("mail").Should().Be(!passes);
-    }
-
-    [Fact]
     public async Task Node_IsRemoved_IsNoLongerChecked()
     {
         await RunAsync(1);

@@ -1,5 +1,7 @@
 using System.Net;
 using GaleLb.Configuration.Options;
+using GaleLb.Node.Checks;
+using GaleLb.Node.Heartbeats;
 using GaleLb.Node.SecondAddress;
 using GaleLb.Node.Tests.Support;
 using GaleLb.Rpc.V1;
@@ -78,6 +80,32 @@ public sealed class SecondAddressCheckTests
         (await FailsAsync(), await FailsAsync()).Should().Be((false, true));
 
         async Task<bool> FailsAsync() => !(await check.RunAsync(config, IPAddress.IPv6Loopback, default))!.NotServing.IsEmpty;
+    }
+
+    [Fact]
+    public async Task CatchUpAsync_ServerStartsBetweenTwoChecks_ReturnsAtBothAddressesInOneReport()
+    {
+        using LocalPort server = new();
+        (ManualTime time, TimeSpan interval) = (new(), TimeSpan.FromSeconds(2));
+        GetConfigResponse config = Config("tcp", server.Number, "192.0.2.50");
+        TaskCompletionSource<string[]> failingAtReturn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using SecondAddressMonitor second = new(Create("::1 127.0.0.1"), interval, new ManualTime());
+        await using NodeChecks checks = new(TestOptions.Create(), time, Take, _ => { }) { BeforeReturn = second.CatchUpAsync };
+        await second.UseAsync(config, IPAddress.IPv6Loopback, default);
+        await checks.UseAsync(config.Services, IPAddress.Loopback, default);
+        second.Latest!.NotServing.Should().Equal("s");
+        await time.UntilDueAsync(interval);
+
+        server.Open();
+        time.Advance(interval);
+
+        (await failingAtReturn.Task).Should().BeEmpty();
+
+        void Take(ServiceReport report)
+        {
+            if (report.Status == ServingStatus.Serving)
+                failingAtReturn.SetResult([.. second.Latest!.NotServing]);
+        }
     }
 
     private static SecondAddressCheck Create(string addresses, string listeners = "", IPAddress? named = null)
