@@ -173,6 +173,10 @@ public interface IDataPlane : IDisposable
     /// <summary>Drops segments without a flow for some seconds, instead of refusing them. Their copies may be on their way.</summary>
     void ExpectCopies();
 
+    /// <summary>Looks for the sessions of the routing daemon that announces the routed addresses.</summary>
+    /// <exception cref="Native.BpfException">The kernel does not list sockets.</exception>
+    Netlink.BgpSockets ReadBgpSockets();
+
     /// <summary>The addresses of either kind that this replica uses now.</summary>
     ImmutableArray<System.Net.IPAddress> HeldAddresses { get; }
 

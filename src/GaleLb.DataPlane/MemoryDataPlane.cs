@@ -145,6 +145,8 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public void ExpectCopies() => ExpectsCopies = true;
 
+    public Netlink.BgpSockets ReadBgpSockets() => new(Listens: false, Connections: 0);
+
     public void Stop() => Dispose();
 
     public void Dispose()

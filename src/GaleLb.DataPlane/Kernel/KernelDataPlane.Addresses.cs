@@ -36,6 +36,8 @@ public sealed partial class KernelDataPlane
 
     public void ExpectCopies() => _moving?.ExpectCopies();
 
+    public BgpSockets ReadBgpSockets() => BgpSockets.Read();
+
     public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases)
     {
         if (_moving is null)

@@ -173,17 +173,23 @@ public static class NetlinkRequests
 
     /// <summary>Requests the established TCP connections of an IP version (linux/inet_diag.h).</summary>
     /// <param name="port">Only connections to this local port; 0 for all.</param>
-    public static byte[] DumpEstablished(bool isIPv6, ushort port)
+    /// <param name="remotePort">Only connections to this port of their peer; 0 for all.</param>
+    public static byte[] DumpEstablished(bool isIPv6, ushort port, ushort remotePort = 0) =>
+        DumpTcp(isIPv6, state: 1, port, remotePort); // TCP_ESTABLISHED
+
+    public static byte[] DumpListeners(bool isIPv6, ushort port) => DumpTcp(isIPv6, state: 10, port, remotePort: 0); // TCP_LISTEN
+
+    private static byte[] DumpTcp(bool isIPv6, int state, ushort port, ushort remotePort)
     {
         const byte Tcp = 6;
-        const uint Established = 1 << 1;
 
         // struct inet_diag_req_v2: family, protocol, extensions, padding, states, then the id of a socket, which begins with its port.
         byte[] payload = new byte[56];
         payload[0] = isIPv6 ? FamilyIPv6 : FamilyIPv4;
         payload[1] = Tcp;
-        BinaryPrimitives.WriteUInt32LittleEndian(payload.AsSpan(4), Established);
+        BinaryPrimitives.WriteUInt32LittleEndian(payload.AsSpan(4), 1u << state);
         BinaryPrimitives.WriteUInt16BigEndian(payload.AsSpan(8), port);
+        BinaryPrimitives.WriteUInt16BigEndian(payload.AsSpan(10), remotePort);
         return Message((NetlinkType)20, Request | Dump, payload); // SOCK_DIAG_BY_FAMILY
     }
 

@@ -32,6 +32,7 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly AddressHolder? _holder;
     private readonly AddressAnnouncer? _announcer;
+    private readonly BgpSessionMonitor? _sessions;
     private readonly FitnessMonitor _fitness;
     private readonly WithdrawalLeader _withdrawals;
     private readonly ProgramLink? _programs;
@@ -78,6 +79,7 @@ internal sealed class AddressModule : IAsyncDisposable
         cluster.Network.Leaving += Heartbeats.Leaving;
         if (options.Failover == AddressFailover.Bgp && !plane.Options.IsWitness)
         {
+            _sessions = new BgpSessionMonitor(plane.DataPlane, time, logging.CreateLogger<BgpSessionMonitor>());
             // Without its source addresses, this replica opens no connections. Others take them over when it stops.
             _announcer = new AddressAnnouncer(
                 cluster.Machine, plane.DataPlane, CanRoute, copier is null ? plane.Options.ForwardAfterStop : TimeSpan.Zero, time,
@@ -164,7 +166,8 @@ internal sealed class AddressModule : IAsyncDisposable
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
-        new PeriodicWork?[] { _fitness, _withdrawals, _sender, _holder, _announcer, Idle, _programs, _checker }.OfType<PeriodicWork>();
+        new PeriodicWork?[] { _fitness, _withdrawals, _sender, _holder, _sessions, _announcer, Idle, _programs, _checker }
+            .OfType<PeriodicWork>();
 
     public IEnumerable<Finding> ReadFloatingFindings() => Floating is null ? [] :
     [
@@ -197,7 +200,7 @@ internal sealed class AddressModule : IAsyncDisposable
     {
         await _withdrawals.DisposeAsync();
         await _fitness.DisposeAsync();
-        foreach (PeriodicWork part in new PeriodicWork?[] { _holder, _announcer, _checker, _programs }.OfType<PeriodicWork>())
+        foreach (PeriodicWork part in new PeriodicWork?[] { _holder, _sessions, _announcer, _checker, _programs }.OfType<PeriodicWork>())
             await part.DisposeAsync();
         await StopSendingAsync();
     }
@@ -241,8 +244,12 @@ internal sealed class AddressModule : IAsyncDisposable
     }
 
     /// <summary>Whether another replica may leave its clients to this one.</summary>
-    private bool TakesClients() =>
-        !_isStopping && !_plane.Options.IsWitness && (_announcer?.IsOffering ?? (_holder is null ? Forwards() : IsReady()));
+    private bool TakesClients()
+    {
+        if (_isStopping || _plane.Options.IsWitness || _sessions is { LacksSession: true })
+            return false;
+        return _announcer?.IsOffering ?? (_holder is null ? Forwards() : IsReady());
+    }
 
     private bool Forwards()
     {

@@ -12,9 +12,6 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <summary>Requests that take a replica out of service and back.</summary>
 internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, Func<FitnessView> fitness, TimeProvider time)
 {
-    /// <summary>A ready replica is a successor only after its first round of probes, which takes seconds if some get no answer.</summary>
-    private static readonly TimeSpan FirstProbesTime = TimeSpan.FromSeconds(10);
-
     private bool IsRouted => parts.File.Started.PublicInterface.Failover == AddressFailover.Bgp;
 
     private bool IsLeased => parts.File.Started.PublicInterface.Failover == AddressFailover.Arp;
@@ -30,13 +27,13 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
         RequestOptions options = ClusterApi.ReadOptions(request);
-        if (isDrained && options is { Force: false, Wait: { } whole })
-            options = options with { Wait = whole - await WaitForSuccessorAsync(id, whole / 2, request.HttpContext.RequestAborted) };
         // The guard must know of a drain that another replica has just answered.
         await runner.CatchUpAsync(request);
         await runner.RequireVersionAsync(StateVersions.MemberDrains, request);
         if (AddressApi.FindMember(parts.Replica.Status.Membership, id) is not { Vacant: false } member)
             return Problem.NotFound("member", id);
+        if (isDrained && options.Wait is { } whole)
+            options = options with { Wait = whole - await WaitForSuccessorAsync(request, member, options, whole / 2) };
         if (isDrained && FindObstacle(member, options) is { } obstacle)
             return obstacle;
 
@@ -72,8 +69,9 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
         if (HasSuccessor(member.Id))
             return null;
-        string advice = FindStarting(member.Id) is { } starting
-            ? $"try again if {starting.Address} has just started, repair it"
+        string sessions = IsRouted ? " or its BGP sessions" : "";
+        string advice = Candidates(member.Id).FirstOrDefault(other => !fitness().Reported(other.Id).TakesAddresses) is { } starting
+            ? $"try again if {starting.Address} has just started, repair it{sessions}"
             : "start, repair or undrain one";
         return new Problem(
             StatusCodes.Status409Conflict, "Refused",
@@ -83,28 +81,26 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
     private bool IsWitness(MemberId member) =>
         member == parts.Replica.Self ? parts.Identity.IsWitness : parts.Network.Directory.IsWitness(member);
 
-    /// <summary>Returns another replica that follows the leader, but has not reported yet which nodes it reaches.</summary>
-    private Member? FindStarting(MemberId leaving) => parts.Replica.Status.Membership.Members
+    /// <summary>Returns the other replicas that run, and may only lack their probes, routes or checks of floating addresses.</summary>
+    private IEnumerable<Member> Candidates(MemberId leaving) => parts.Replica.Status.Membership.Members
         .Where(other => other.Id != leaving && !IsWitness(other.Id) && !parts.Machine.State.DrainedMembers.Contains(other.Id))
-        .FirstOrDefault(other => fitness().Reported(other.Id) is { TakesAddresses: false, IsCurrent: true, Services.IsEmpty: true });
+        .Where(other => fitness().Reported(other.Id).IsCurrent);
 
     /// <summary>Returns how much of the limit it has used.</summary>
-    private async Task<TimeSpan> WaitForSuccessorAsync(string id, TimeSpan limit, CancellationToken aborted)
+    private async Task<TimeSpan> WaitForSuccessorAsync(HttpRequest request, Member member, RequestOptions options, TimeSpan limit)
     {
-        if (AddressApi.FindMember(parts.Replica.Status.Membership, id) is not { } member)
+        if (!IsAwaited())
             return TimeSpan.Zero;
         long started = time.GetTimestamp();
-        TimeSpan longest = limit < FirstProbesTime ? limit : FirstProbesTime;
-        Task? over = null;
-        for (TimeSpan used = TimeSpan.Zero; used < longest && over?.IsCompleted != true; used = time.GetElapsedTime(started))
-        {
-            if (HasSuccessor(member.Id) || FindStarting(member.Id) is null)
-                return used;
-            over ??= Task.Delay(longest, time, aborted);
+        CancellationToken aborted = request.HttpContext.RequestAborted;
+        Task over = Task.Delay(limit, time, aborted);
+        while (!over.IsCompleted && time.GetElapsedTime(started) < limit && IsAwaited())
             await await Task.WhenAny(over, Task.Delay(FailoverTime.Default.Interval, time, aborted));
-        }
+        await runner.CatchUpAsync(request);
+        TimeSpan used = time.GetElapsedTime(started);
+        return used < limit ? used : limit;
 
-        return longest;
+        bool IsAwaited() => !IsWitness(member.Id) && FindObstacle(member, options) is not null && Candidates(member.Id).Any();
     }
 
     private bool WouldStay(FloatingDefinition floating, MemberId member)

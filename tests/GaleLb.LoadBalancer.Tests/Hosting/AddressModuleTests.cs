@@ -5,6 +5,7 @@ using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Native;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Hosting;
@@ -50,8 +51,8 @@ public sealed class AddressModuleTests : IAsyncLifetime
     [InlineData(AddressFailover.None, false, false, "")]
     [InlineData(AddressFailover.Arp, false, false, "AddressHolder ProgramLink FloatingChecker")]
     [InlineData(AddressFailover.Arp, true, false, "FlowSender AddressHolder ProgramLink FloatingChecker")]
-    [InlineData(AddressFailover.Bgp, false, false, "AddressAnnouncer")]
-    [InlineData(AddressFailover.Bgp, true, false, "FlowSender AddressHolder AddressAnnouncer")]
+    [InlineData(AddressFailover.Bgp, false, false, "BgpSessionMonitor AddressAnnouncer")]
+    [InlineData(AddressFailover.Bgp, true, false, "FlowSender AddressHolder BgpSessionMonitor AddressAnnouncer")]
     [InlineData(AddressFailover.Bgp, false, true, "AddressHolder")]
     public void Parts_ByConfiguration_AreOnlyThoseThatItNeeds(AddressFailover failover, bool copies, bool isWitness, string parts)
     {
@@ -102,6 +103,37 @@ public sealed class AddressModuleTests : IAsyncLifetime
         _memory.HoldAddresses([]);
         await RunAsync<AddressAnnouncer>();
         IsRouted.Should().BeFalse();
+    }
+
+    /// <param name="rounds">The daemon's number of connections in each round; "-" without a daemon, and "!" for an error.</param>
+    [Theory]
+    [InlineData("--", true)]
+    [InlineData("1", true)]
+    [InlineData("121", true)]
+    [InlineData("0", false)]
+    [InlineData("011", false)]
+    [InlineData("0111", true)]
+    [InlineData("01122", false)]
+    [InlineData("1-", false)]
+    [InlineData("0!", true)]
+    public async Task Bgp_DaemonHasNoSession_KeepsItsAddressesButRelievesNobody(string rounds, bool takes)
+    {
+        Create(AddressFailover.Bgp);
+        foreach (char round in rounds)
+        {
+            _kernel.Bgp = () => round switch
+            {
+                '-' => default,
+                '!' => throw new BpfException("no tcp_diag", errno: 2),
+                _ => new(Listens: true, round - '0'),
+            };
+            await RunAsync<BgpSessionMonitor>();
+        }
+
+        await RunAsync<AddressAnnouncer>();
+        await RunAsync<FitnessMonitor>();
+
+        (IsRouted, _module.Fitness.Own.TakesAddresses).Should().Be((true, takes));
     }
 
     [Fact]

@@ -49,6 +49,27 @@ public sealed class FloatingApiTests : IAsyncLifetime
         (await _api.SendAsync("POST", $"cluster/members/{SoleReplica.Id}/drain?dry_run=true")).Being(drain);
     }
 
+    [Theory]
+    [InlineData(Unknown, Passes, 200)]
+    [InlineData(Refuses, Passes, 200)]
+    [InlineData(Unknown, Refuses, 409)]
+    public async Task Drain_WithWait_GivesTheChecksOfTheOtherHalfOfItsTime(Suitability before, Suitability after, int status)
+    {
+        Report(before);
+        Task<ApiAnswer> answer = _api.SendAsync("POST", $"cluster/members/{SoleReplica.Id}/drain?wait=applied&timeout=2s");
+        (await Task.WhenAny(answer, _api.Time.UntilDueAsync(FailoverTime.Default.Interval))).Should().NotBeSameAs(answer);
+
+        Report(after);
+        _api.Time.Advance(TimeSpan.FromSeconds(1));
+        while (await Task.WhenAny(answer, _api.Time.UntilDueAsync(FailoverTime.Default.Interval)) != answer)
+            _api.Time.Advance(TimeSpan.FromSeconds(1));
+
+        (await answer).Being(status);
+
+        void Report(Suitability offer) => _api.Fitness =
+            new(SoleReplica.Id, Offering(Passes), FitnessView.Empty.Others.Add(Other, Offering(offer) with { IsCurrent = true }));
+    }
+
     [Fact]
     public async Task Apply_Programs_SaysThatTheyStayOutOfTheCluster()
     {

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Configuration.Options;
+using GaleLb.DataPlane.Addresses;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -66,7 +67,7 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
 
     [Theory]
     [InlineData("1m", 1, true)]
-    [InlineData("1m", 10, false)]
+    [InlineData("1m", 30, false)]
     [InlineData("2s", 1, false)]
     public async Task Wait_TheOtherHasJustStarted_GivesItTimeForItsFirstProbes(string timeout, int seconds, bool reports)
     {
@@ -79,6 +80,24 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
         _api.Time.Advance(TimeSpan.FromSeconds(seconds));
 
         (await answer).Being(reports ? 200 : 409);
+    }
+
+    [Fact]
+    public async Task Wait_TheOtherAnnouncesNoRoutesYet_DrainsOnceItDoes()
+    {
+        await HoldAsync(AddressFailover.Bgp, source: null);
+        Report(Good with { TakesAddresses = false });
+        Task<ApiAnswer> answer = _api.SendAsync("POST", $"{Own}/drain?wait=applied&timeout=1m");
+        (await Task.WhenAny(answer, _api.Time.UntilDueAsync(FailoverTime.Default.Interval))).Should().NotBeSameAs(answer);
+        (await _api.SendAsync("POST", $"{Own}/drain")).Being(409)["detail"].Should().Contain("127.0.0.2:9090").And.Contain("BGP sessions");
+
+        _api.Fitness = new(SoleReplica.Id, Good with { TakesAddresses = false }, FitnessView.Empty.Others.Add(Two, Good));
+        _api.Time.Advance(FailoverTime.Default.Interval);
+        await _api.Time.UntilDueAsync(RoutedAddresses.Withdrawal);
+        _api.Time.Advance(RoutedAddresses.Withdrawal);
+
+        (await answer).Being(200);
+        _api.State.DrainedMembers.Should().Equal(SoleReplica.Id);
     }
 
     [Fact]

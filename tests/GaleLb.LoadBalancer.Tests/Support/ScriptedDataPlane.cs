@@ -5,6 +5,7 @@ using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Connections;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
+using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
@@ -62,6 +63,10 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
     public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases) => inner.HoldAddresses(leases);
 
     public void ExpectCopies() => inner.ExpectCopies();
+
+    public Func<BgpSockets>? Bgp { get; set; }
+
+    public BgpSockets ReadBgpSockets() => Bgp?.Invoke() ?? inner.ReadBgpSockets();
 
     public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases) => inner.RouteAddresses(leases);
 

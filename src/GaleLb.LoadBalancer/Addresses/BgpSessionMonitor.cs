@@ -1,0 +1,51 @@
+using GaleLb.DataPlane;
+using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Netlink;
+using GaleLb.LoadBalancer.Runtime;
+
+namespace GaleLb.LoadBalancer.Addresses;
+
+/// <summary>
+/// Watches whether the local routing daemon has a session. Without one, no router knows of the addresses on lo, so no other replica may
+/// leave its clients to this one. It never withdraws an address.
+/// </summary>
+internal sealed class BgpSessionMonitor(IDataPlane dataPlane, TimeProvider time, ILogger<BgpSessionMonitor> log)
+    : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
+{
+    /// <summary>After the last new connection, the daemon has so many rounds to send its routes, and to open further sessions.</summary>
+    private const int SettlingRounds = 2;
+
+    private int _connections, _steadyRounds;
+    private bool _hasSeenDaemon, _hasWarned;
+    private volatile bool _lacksSession;
+
+    /// <summary>False without evidence: a daemon that was never seen may speak another protocol.</summary>
+    public bool LacksSession => _lacksSession;
+
+    protected override ValueTask RoundAsync(CancellationToken stop)
+    {
+        try
+        {
+            Follow(dataPlane.ReadBgpSockets());
+        }
+        catch (BpfException error)
+        {
+            if (!_hasWarned)
+                Log.LogWarning("Drains of other replicas cannot wait for the BGP sessions of this one: {Error}", error.Message);
+            (_hasWarned, _lacksSession) = (true, false);
+        }
+
+        return ValueTask.CompletedTask;
+    }
+
+    private void Follow(BgpSockets sockets)
+    {
+        _hasSeenDaemon |= sockets.Listens || sockets.Connections > 0;
+        _steadyRounds = sockets.Connections > _connections ? 0 : Math.Min(SettlingRounds, _steadyRounds + 1);
+        _connections = sockets.Connections;
+        bool lacks = _connections == 0 ? _hasSeenDaemon : _lacksSession && _steadyRounds < SettlingRounds;
+        if (lacks != _lacksSession)
+            Log.LogInformation("The routing daemon has {Sessions}", lacks ? "no BGP session" : "a BGP session");
+        _lacksSession = lacks;
+    }
+}
