@@ -40,7 +40,18 @@ internal sealed partial class NodeChecker
             return;
         if (hasFirstAnswered && !IsReached(services[0]) && !target.PassesOnSilence)
             target = target with { Check = target.Check with { TimeoutMs = Math.Min(target.Check.TimeoutMs, SilentSecondMs) } };
-        CheckResult result = await RunAsync(target, services);
+        CheckResult result;
+        try
+        {
+            result = await (target.PassesOnSilence ? RunAsync(target, services) : RunAsync(target));
+        }
+        catch (Exception error)
+        {
+            // This kernel may lack the IP version. The pass at the first address must count all the same.
+            Log.LogWarning(error, "The check of service {Service} at {Target} could not run", services[0].Service, target.EndPoint);
+            return;
+        }
+
         lock (_gate)
         {
             foreach (CheckedService service in services.Where(s => s.State != CheckOutcome.Passed && WorksAtSecond(node, s, result)))

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.Checks;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -77,6 +78,18 @@ public sealed class SecondAddressReturnTests : IAsyncDisposable
         (await RunAsync(3_000)).Should().Be((false, false));
 
         (await RunAsync(waitMs)).Should().Be((true, false));
+    });
+
+    [Fact]
+    public Task Promotion_SecondAddressCannotBeChecked_IsReportedForTheFirst() => PromoteAsync(rise: 1, async () =>
+    {
+        _side.Checker.Probe = (target, timeout) => target.EndPoint.Address.Equals(Six)
+            ? throw new SocketException((int)SocketError.AddressFamilyNotSupported)
+            : ProbeAsync(target, timeout);
+
+        await RunAsync(3_000);
+
+        (await RunAsync(300)).Should().Be((true, false));
     });
 
     /// <summary>Without the synchronization context of xUnit, a check continues as soon as it has its result.</summary>
