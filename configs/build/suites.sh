@@ -11,7 +11,7 @@ verb_slips() {
 }
 
 verb_soak() { # [MINUTES [SEED]] [--events all|N,...] [--release COMMIT]
-	local numbers=() events="" release="" commit tree
+	local numbers=() events="" release="" commit tree=""
 	while (($#)); do
 		case $1 in
 		--events)
@@ -33,11 +33,15 @@ verb_soak() { # [MINUTES [SEED]] [--events all|N,...] [--release COMMIT]
 	[[ $minutes =~ ^[1-9][0-9]{0,4}$ && $seed =~ ^[0-9]{1,9}$ && -z ${numbers[2]:-} ]] || die 2 "soak: MINUTES and SEED are whole numbers"
 	[[ -z $events || -n ${numbers[1]:-} ]] || die 2 "soak: --events needs MINUTES and the SEED of these events"
 	need_root soak
-	if [[ -n $release ]]; then build_with_release "$release"; else build_all release; fi
+	if [[ -z $release && ,${GALE_SOAK_WITHOUT:-}, == *,UpgradeReplicas,* ]]; then
+		build_all release
+	else
+		build_with_release "${release:-$last_release}"
+	fi
 	build_tests e2e/GaleLb.E2E.Tests
 	echo "the first seed is $seed; the timelines of finished seeds are in .build/e2e/soak"
 	rm -rf .build/e2e/soak
-	GALE_SOAK_MINUTES=$minutes GALE_SOAK_SEED=$seed GALE_SOAK_EVENTS=$events GALE_RELEASE_BIN=${release:+$tree/bin} \
+	GALE_SOAK_MINUTES=$minutes GALE_SOAK_SEED=$seed GALE_SOAK_EVENTS=$events GALE_SOAK_RELEASE=$release GALE_RELEASE_BIN=${tree:+$tree/bin} \
 		GALE_HANG_TIMEOUT=$((minutes + 10))m run_tests --partial --filter 'Category=Soak' e2e/GaleLb.E2E.Tests
 	[[ ! -f .build/e2e/soak/summary.txt ]] || cat .build/e2e/soak/summary.txt
 	totals

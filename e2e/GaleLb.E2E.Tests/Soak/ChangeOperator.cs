@@ -6,7 +6,7 @@ namespace GaleLb.E2E.Tests.Soak;
 
 /// <summary>Carries out valid changes, each after its dry run.</summary>
 /// <param name="complain">Takes a fault after which the step can continue.</param>
-internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises, Action<string> complain)
+internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises, Clients clients, Action<string> complain)
 {
     private const string Wait = "wait=applied&timeout=50s";
     private (byte[] File, Definitions Definitions)? _backup;
@@ -19,13 +19,13 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
     /// <summary>Whether a change is valid now. That depends only on the earlier changes, so a seed always gives the same ones.</summary>
     public bool Allows(Step step)
     {
-        var (node, service) = (Present.Nodes.GetValueOrDefault(step.Server), Present.Services[step.Service]);
+        var (node, service) = (Present.Nodes.GetValueOrDefault(step.Server), ServiceOf(step));
         var isInFile = node is not null && !site.SetUp.IsRegistered(step.Server);
-        var othersServe = Present.Services.All(each => !Present.Without(step.Server).Serving(each).IsEmpty);
+        var othersServe = Present.ServesWithout(step.Server);
         return step.Kind switch
         {
             ChangeKind.AddNode => node is null,
-            ChangeKind.RemoveNode => isInFile && othersServe && !NeedsForce(step.Server),
+            ChangeKind.RemoveNode => isInFile && othersServe && !Present.NeedsForce(step.Server),
             ChangeKind.RenameNode or ChangeKind.NewNodePort => isInFile,
             ChangeKind.WeightInFile => isInFile && node!.Weight != step.Value,
             ChangeKind.WeightByCommand => node is not null,
@@ -40,18 +40,19 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
             ChangeKind.WrongPath => service.Keys["check.type"] == "http",
             ChangeKind.Grow => site.Members.Length < site.SetUp.Machines,
             ChangeKind.Shrink => site.Members.Length > 1 && site.DrainedReplica == 0
-                && Present.Services.All(each => each.Entry <= site.Members.Length - 2),
+                && Present.Catalog.All(each => each.Entry <= site.Members.Length - 2),
+            ChangeKind.AddService => Present.Catalog.Any(each => each.IsAbsent),
+            ChangeKind.RemoveService => Present.Services.Length > 1,
             _ => true,
         };
     }
 
-    /// <param name="useServices">Lets clients use the services in the middle of a change.</param>
-    public Task CarryOutAsync(Step step, Func<Task> useServices)
+    public Task CarryOutAsync(Step step)
     {
         _version++;
         step = step with { Replica = site.Balancers[Math.Max(0, step.Replica - 1) % site.Balancers.Length] };
         var node = Present.Nodes.GetValueOrDefault(step.Server) ?? new DefinedNode(step.Server, _version);
-        var service = Present.Services[step.Service];
+        var service = ServiceOf(step);
         if (step.Kind is ChangeKind.AddNode or ChangeKind.RemoveNode or ChangeKind.DrainNode or ChangeKind.UndrainNode)
         {
             promises.ServersChange(step.Server);
@@ -82,8 +83,11 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
             ChangeKind.NewServicePort => EditAsync(
                 step, Present.With(service.With("target_port", $"{Definitions.OtherPort((int)service.Keys.Number("target_port", 0))}"))),
             ChangeKind.NewNodePort => EditAsync(step, Present.With(node with { Port = Definitions.OtherPort(node.Port) })),
-            ChangeKind.WrongPort => SlipAsync(step, service.With("target_port", $"{Definitions.ClosedPort}"), useServices),
-            ChangeKind.WrongPath => SlipAsync(step, service.With("check.path", "'/missing'"), useServices),
+            ChangeKind.WrongPort => SlipAsync(step, service.With("target_port", $"{Definitions.ClosedPort}")),
+            ChangeKind.WrongPath => SlipAsync(step, service.With("check.path", "'/missing'")),
+            ChangeKind.AddService => EditAsync(step, Present.With(Present.Catalog.First(each => each.IsAbsent) with { IsAbsent = false })),
+            ChangeKind.RemoveService => RemoveServiceAsync(step, service),
+            ChangeKind.ManyReloads => ReloadOftenAsync(new Random(step.Value)),
             ChangeKind.Grow => GrowAsync(step),
             ChangeKind.Shrink => ShrinkAsync(),
             _ => throw new ArgumentOutOfRangeException(nameof(step)),
@@ -96,15 +100,14 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
 
     private static string Text(JsonElement element, string name) => element.GetProperty(name).GetString()!;
 
-    /// <summary>Whether a service would have only its backup node without this server.</summary>
-    private bool NeedsForce(int server) =>
-        Present.Services.Any(each => each.HasBackup && Present.Serving(each).Remove(each.Servers[^1]).SequenceEqual([server]));
+    private DefinedService ServiceOf(Step step) => Present.Services[step.Service % Present.Services.Length];
 
     private byte[] FileOf(Definitions definitions) => Encoding.UTF8.GetBytes(site.FileOf(1, definitions));
 
     private async Task EditAsync(Step step, Definitions next, Func<DefinedService, string, bool>? mayEnd = null)
     {
         await DryRunAsync(HttpMethod.Put, "/api/v1/config?dry_run=true", FileOf(next), next, mayEnd);
+        promises.ServicesChange(next);
         if (step.Variant)
         {
             // A reload takes only the keys that differ from the replica's last file, so it must first read the present one.
@@ -131,14 +134,42 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
             .SelectMany(answer => answer.GetProperty("report").GetProperty("ending").EnumerateArray());
         foreach (var (name, node) in ending.Select(pair => (Text(pair, "service"), Text(pair, "node"))).Distinct())
         {
-            var service = Present.Services[DefinedService.NumberOf(name)];
-            if (mayEnd?.Invoke(service, node) == true)
+            var service = Present.Catalog[DefinedService.NumberOf(name)];
+            if (next.Catalog[service.Number].IsAbsent || mayEnd?.Invoke(service, node) == true)
             {
                 oracle.AllowEnd(service, DefinedNode.ServerOf(node));
             }
-            else if (!GainsAllowList(service, next.Services[service.Number]))
+            else if (!GainsAllowList(service, next.Catalog[service.Number]))
             {
                 complain($"the dry run would end the connections of {name} to {node}, which this change must keep");
+            }
+        }
+    }
+
+    private async Task RemoveServiceAsync(Step step, DefinedService service)
+    {
+        await EditAsync(step, Present.With(service with { IsAbsent = true }));
+        await site.WaitForKernelsAsync();
+        if (await clients.IsAnsweredAsync(service))
+        {
+            complain($"{service.Name} answers although it is removed");
+        }
+    }
+
+    /// <summary>Reloads each edit on all replicas at once, as a tool for configurations does. It waits for no check.</summary>
+    private async Task ReloadOftenAsync(Random random)
+    {
+        await site.ReloadAllAsync();
+        for (var round = 0; round < 20; round++)
+        {
+            var service = random.Pick([.. Present.Services]).Tune(random);
+            site.Present = Present.With(service);
+            await site.WriteFilesAsync();
+            await site.ReloadAllAsync();
+            var scheduler = Text(await Cluster.Api(1).GetAsync($"/api/v1/services/{service.Name}"), "scheduler");
+            if (scheduler != (service.Keys["scheduler"] ?? "maglev"))
+            {
+                complain($"{service.Name} still has the scheduler {scheduler} after reload {round}");
             }
         }
     }
@@ -159,9 +190,10 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
     /// <summary>The dry run of a drain has no report. It announces a new writer as a change of that service's ring.</summary>
     private async Task DrainAsync(int replica, DefinedNode node)
     {
-        var path = $"/api/v1/nodes/{node.Name}/{(node.IsDrained ? "drain" : "undrain")}?{(NeedsForce(node.Server) ? "force=true&" : "")}";
+        var force = Present.NeedsForce(node.Server) ? "force=true&" : "";
+        var path = $"/api/v1/nodes/{node.Name}/{(node.IsDrained ? "drain" : "undrain")}?{force}";
         var rings = (await Cluster.Api(replica).WriteAsync(HttpMethod.Post, $"{path}dry_run=true")).GetProperty("services");
-        var losingWriter = Present.Services.Where(service => service.HasWriter && oracle.WriterOf(service) == node.Server);
+        var losingWriter = Present.Services.Where(service => service.HasWriter && oracle.ServerOf(service) == node.Server);
         foreach (var name in losingWriter.Select(service => service.Name)
             .Except(rings.EnumerateArray().Select(ring => Text(ring, "service"))))
         {
@@ -183,7 +215,8 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
         var (file, saved) = _backup!.Value;
         var changed = SetUp.Servers.Where(server => StateIn(saved, server) != StateIn(Present, server)).ToList();
         promises.ServersChange(changed);
-        var renamed = Present.Services.Where(service => saved.Services[service.Number].Name != service.Name).ToList();
+        promises.ServicesChange(saved);
+        var renamed = Present.Services.Where(service => saved.Catalog[service.Number].Name != service.Name).ToList();
         renamed.ForEach(service => oracle.AllowServers(service, service.Servers));
         await DryRunAsync(HttpMethod.Post, "/api/v1/restore?force=true&dry_run=true", file, saved, (service, name) =>
             renamed.Contains(service) || (service.HasWriter && changed.Count > 0) || saved.Nodes.Values.All(node => node.Name != name));
@@ -208,6 +241,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
 
     private async Task DrainReplicaAsync(int replica, string verb)
     {
+        promises.HolderChanges(replica);
         await site.GalectlAsync(1, "cluster", verb, await Cluster.Api(replica).IdAsync(), "--wait");
         site.DrainedReplica = verb == "drain" ? replica : 0;
         await Eventually.HoldsAsync("the service addresses have holders that are not drained", async () =>
@@ -217,7 +251,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
     }
 
     /// <summary>Makes a change that no node passes, and reverts it after its checks have failed.</summary>
-    private async Task SlipAsync(Step step, DefinedService wrong, Func<Task> useServices)
+    private async Task SlipAsync(Step step, DefinedService wrong)
     {
         var right = Present;
         await EditAsync(step, right.With(wrong));
@@ -229,22 +263,24 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
         }
 
         await site.WaitForKernelsAsync();
-        await useServices();
+        await clients.AskEachAsync();
         await EditAsync(step, right);
     }
 
-    /// <summary>Starts two replicas together, and adds them some time later.</summary>
+    /// <summary>Starts two replicas together, and adds them some time later: by a command, or with auto_join by a reload.</summary>
     private async Task GrowAsync(Step step)
     {
         int[] added = [site.Members.Length + 1, site.Members.Length + 2];
         site.Members = site.Members.AddRange(added);
         site.Joining.UnionWith(added.Where(_ => step.Variant));
         await site.WriteFilesAsync();
+        Array.ForEach(added, promises.HolderChanges);
         Array.ForEach(added, Cluster.StartReplica);
         await Task.Delay(TimeSpan.FromSeconds(step.Seconds));
+        await Task.WhenAll(site.Members.Except(added).Where(_ => site.SetUp.HasAutoJoin).Select(n => site.GaleLbAsync(n, "--reload")));
         foreach (var replica in added)
         {
-            await site.GalectlAsync(1, "cluster", "add", BareReplicas.Address(replica));
+            await (site.SetUp.HasAutoJoin ? Task.CompletedTask : site.GalectlAsync(1, "cluster", "add", BareReplicas.Address(replica)));
             await Eventually.HoldsAsync($"lb-{replica} has joined", Cluster.Api(replica).IsReadyAsync);
         }
     }
@@ -259,11 +295,17 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
                 await DrainReplicaAsync(replica, "drain");
             }
 
+            (site.Members, site.DrainedReplica) = (site.Members.Remove(replica), 0);
+            if (site.SetUp.HasAutoJoin)
+            {
+                await site.WriteFilesAsync();
+                await site.ReloadAllAsync();
+            }
+
             await site.GalectlAsync(1, "cluster", "remove", await Cluster.Api(replica).IdAsync());
             await Cluster.Replica(replica).TerminateAsync();
             await (site.SetUp.IsBalancer(replica) ? site.GaleLbAsync(replica, "--detach") : Task.CompletedTask);
             Cluster.Disk(replica).Clear();
-            (site.Members, site.DrainedReplica) = (site.Members.Remove(replica), 0);
             await site.SettleAsync();
         }
 

@@ -35,7 +35,8 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
             running.RemoveAll(task => task.IsCompletedSuccessfully);
             if (running.Count < RunningMax)
             {
-                running.Add(AskOnceAsync(site.Present.Services[n % site.Present.Services.Length]));
+                var targets = site.Present.Targets;
+                running.Add(AskOnceAsync(targets[n % targets.Length]));
             }
 
             await Task.Delay(Interval);
@@ -63,12 +64,27 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
         }
     }
 
-    public Task AskEachAsync() => Task.WhenAll(site.Present.Services.Select(AskOnceAsync));
+    public Task AskEachAsync() => Task.WhenAll(site.Present.Targets.Select(AskOnceAsync));
+
+    /// <summary>Lets the clients of a drained server finish.</summary>
+    public async Task LeaveAsync(int server)
+    {
+        await Task.Delay(TimeSpan.FromSeconds(2));
+        _held.FindAll(c => c.Server == server && !c.Service.IsFloating).ForEach(connection => connection.Leave());
+    }
+
+    /// <summary>Whether a server answers one new connection, which the oracle does not judge.</summary>
+    public async Task<bool> IsAnsweredAsync(DefinedService service)
+    {
+        using var connection = Create(service);
+        await connection.AskAsync(TimeSpan.FromSeconds(0.5));
+        return connection.Server != 0;
+    }
 
     /// <summary>Waits until each service answers several times in a row, and by each server that it must use.</summary>
-    public Task WaitForServicesAsync() => Task.WhenAll(site.Present.Services.Select(service =>
+    public Task WaitForServicesAsync() => Task.WhenAll(site.Present.Targets.Select(service =>
     {
-        var inUse = site.Present.InUse(service);
+        var inUse = site.InUse(service);
         var missing = inUse.Where(_ => service.Spreads).ToHashSet();
         return Eventually.HoldsAsync($"{service.Name} answers by the servers {string.Join(", ", inUse)}", async () =>
         {
@@ -82,12 +98,13 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
     /// <returns>The servers that each service uses now.</returns>
     public async Task<Dictionary<DefinedService, ImmutableArray<int>>> OpenAsync()
     {
+        _failingSince.Clear();
         Close(_held.Shuffle().Skip(HeldMax));
         Dictionary<DefinedService, ImmutableArray<int>> servers = [];
-        foreach (var service in site.Present.Services)
+        foreach (var service in site.Present.Targets)
         {
             List<WatchedConnection> opened = [];
-            var inUse = site.Present.InUse(service);
+            var inUse = site.InUse(service);
             await Eventually.HoldsAsync($"{service.Name} has connections to its servers", async () =>
             {
                 var batch = Enumerable.Range(0, 2 * inUse.Length).Select(_ => Create(service)).ToList();
@@ -96,7 +113,8 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
                 opened.AddRange(batch.Where(connection => connection.Failure is null));
                 return service.Spreads ? !inUse.Except(opened.Select(connection => connection.Server)).Any() : opened.Count > 0;
             });
-            servers[service] = service.HasWriter ? [opened[^1].Server] : inUse;
+            await (service.IsPerDatagram ? RequireSpreadAsync(service, inUse) : Task.CompletedTask);
+            servers[service] = service.KeepsServer ? [opened[^1].Server] : inUse;
             Close(opened.GroupBy(connection => connection.Server).SelectMany(same => same.Skip(service.IsUdp ? 0 : 2)));
         }
 
@@ -110,7 +128,7 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
     /// <summary>Returns the open connections, and those that have ended since the last call.</summary>
     public List<WatchedConnection> Collect()
     {
-        Close(_held.Where(connection => connection.Failure is not null));
+        Close(_held.Where(connection => connection.Failure is not null || connection.IsLeft));
         List<WatchedConnection> all = [.. _held, .. _ended];
         _ended.Clear();
         return all;
@@ -132,6 +150,21 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
         _ended.Enqueue(connection);
         return connection;
     }
+
+    private Task<TimeSpan> RequireSpreadAsync(DefinedService service, ImmutableArray<int> inUse) => Eventually.HoldsAsync(
+        $"the datagrams of one sender to {service.Name} reach exactly the servers {string.Join(", ", inUse)}", async () =>
+        {
+            using var sender = Create(service);
+            HashSet<int> reached = [];
+            for (var n = 0; n < 40 && !sender.WasRepeated; n++)
+            {
+                await sender.AskAsync(Patience);
+                reached.Add(sender.Server);
+            }
+
+            _ended.Enqueue(sender);
+            return reached.SetEquals(inUse);
+        });
 
     private void Close(IEnumerable<WatchedConnection> connections)
     {

@@ -21,7 +21,7 @@ internal sealed class Coverage
         {
             _steps.AddRange(steps);
             var (common, events) = (definitions.SetUp.Values, steps.Select(step => $"event={step.Kind}").ToList());
-            foreach (var values in definitions.Services.Select(service => common.AddRange(service.Values)))
+            foreach (var values in definitions.Targets.Select(service => common.AddRange(service.Values)))
             {
                 _pairs.UnionWith(values.SelectMany((first, n) => values.Skip(n + 1).Concat(events).Select(second => (first, second))));
             }

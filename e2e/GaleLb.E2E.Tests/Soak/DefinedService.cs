@@ -26,6 +26,12 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
     /// <summary>Whether its last server is a backup node.</summary>
     public bool HasBackup { get; init; }
 
+    /// <summary>Whether the cluster lacks it now.</summary>
+    public bool IsAbsent { get; init; }
+
+    /// <summary>Whether it is a [[floating]] section. Its servers are those of the replicas, with a preferred one first.</summary>
+    public bool IsFloating => Number >= Count;
+
     public string Name => $"s{Number}-v{Version}";
 
     /// <summary>No server on a shared machine may have the port of a service at that machine's address.</summary>
@@ -39,8 +45,17 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
 
     public bool FailsBack => HasWriter && Keys["failback"] is null;
 
+    public bool IsPersistent => Keys["persistence"] is not null;
+
+    public bool IsPerDatagram => Keys["per_datagram"] is not null;
+
+    /// <summary>Whether the client must stay with one server until an event moves it.</summary>
+    public bool KeepsServer => HasWriter || IsPersistent || IsFloating;
+
     /// <summary>Whether the connections of one client reach each server in use.</summary>
-    public bool Spreads => Keys["scheduler"] is null or "least_load" && Keys["hash"] is null;
+    public bool Spreads => Keys["scheduler"] is null or "least_load" or "round_robin" && Keys["hash"] is null && !KeepsServer;
+
+    public Keys FloatingKeys => Keys.With("name", $"'{Name}'").With("addresses", Keys.List([Address]));
 
     public Keys AllKeys => Keys.With("name", $"'{Name}'").With("port", $"{Endpoint.Port}")
         .With("addresses", IsOnOwnAddress ? null : Keys.List([Address]))
@@ -49,7 +64,7 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
 
     public ImmutableArray<string> Values =>
     [
-        $"family={Address.AddressFamily}", $"own_address={IsOnOwnAddress}", $"backup_nodes={HasBackup}",
+        $"floating={IsFloating}", $"family={Address.AddressFamily}", $"own_address={IsOnOwnAddress}", $"backup_nodes={HasBackup}",
         .. Keys.Values.Select(pair => $"{pair.Key}={pair.Value}"),
     ];
 
@@ -71,7 +86,7 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
         var keys = Keys.Of($"forwarding = '{forwarding}'").Draw(random, "flow_grace", null, "'0s'", "'0s'", "'forever'");
         if (!isDirect)
         {
-            keys = random.OneIn(5) ? keys.With("protocol", "'udp'") : keys.Draw(random, "proxy_protocol", null, "true");
+            keys = random.OneIn(4) ? keys.With("protocol", "'udp'") : keys.Draw(random, "proxy_protocol", null, "true");
             keys = keys.Draw(random, "target_port", $"{Topology.ClientsPort}");
         }
 
@@ -79,7 +94,7 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
         var hasBackup = !hasWriter && random.OneIn(3);
         keys = hasWriter
             ? keys.With("scheduler", "'first'").Draw(random, "failback", "false")
-            : keys.Draw(random, "hash", null, null, "'source'");
+            : DrawAffinity(random, keys);
         keys = hasBackup ? keys.Draw(random, "min_nodes", "2").Draw(random, "backup_use", "'first'") : keys;
         return new DefinedService(number, address, [.. servers.Take(random.Next(2, 5))], keys)
         {
@@ -87,7 +102,24 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
             Entry = entry,
             IsOnOwnAddress = isOwn,
             HasBackup = hasBackup,
+            IsAbsent = number == Count - 1,
         }.Tune(random);
+    }
+
+    public static DefinedService DrawFloating(Random random, SetUp setUp, int number)
+    {
+        var network = random.Pick([.. setUp.ClientNetworks]);
+        var address = Topology.Address(network, 70 + number, random.Pick(AddressFamily.InterNetwork, AddressFamily.InterNetworkV6));
+        var preferred = random.Pick([.. Enumerable.Range(1, setUp.Replicas).Where(setUp.IsBalancer)]);
+        var keys = Keys.Of($"check.port = {FirstPort + number}").Draw(random, "check.interval", "'1s'").Draw(random, "check.fall", "2")
+            .Draw(random, "if_all_fail", "'keep'");
+        keys = random.OneIn(3)
+            ? keys
+            : keys.With("prefer", Keys.List([Topology.PrivateAddress(preferred)])).Draw(random, "failback", "false");
+        return new(number, address, [.. Enumerable.Range(1, setUp.Machines).OrderBy(n => n != preferred)], keys)
+        {
+            ClientNetwork = network,
+        };
     }
 
     public DefinedService With(string key, string value) => this with { Keys = Keys.With(key, value) };
@@ -102,7 +134,9 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
             .Draw(random, "log_connections", null, "true");
         if (!HasWriter)
         {
-            keys = keys.Draw(random, "scheduler", null, "'least_load'", IsDirect || Keys["hash"] is not null ? null : "'least_connections'")
+            var hasHash = Keys["hash"] is not null;
+            var counting = IsDirect || hasHash || IsPerDatagram ? null : "'least_connections'";
+            keys = keys.Draw(random, "scheduler", "'least_load'", counting, hasHash ? null : "'round_robin'")
                 .Draw(random, "slow_start", null, "'5s'");
         }
 
@@ -113,6 +147,19 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
         }
 
         return this with { Keys = keys };
+    }
+
+    private static Keys DrawAffinity(Random random, Keys keys)
+    {
+        if (keys["protocol"] == "udp" && random.OneIn(2))
+        {
+            return keys.With("per_datagram", "true");
+        }
+
+        keys = keys.Draw(random, "hash", null, null, "'source'");
+        return random.OneIn(4)
+            ? keys.With("persistence", "'10m'").Draw(random, "persistence_prefix", "24").Draw(random, "persistence_prefix6", "64")
+            : keys;
     }
 
     private Keys DrawCheck(Random random)

@@ -19,18 +19,34 @@ internal sealed record DefinedNode(int Server, int Version = 0, int Port = Topol
 }
 
 /// <summary>The services and nodes that the cluster should have.</summary>
-internal sealed record Definitions(SetUp SetUp, ImmutableArray<DefinedService> Services, ImmutableSortedDictionary<int, DefinedNode> Nodes)
+/// <param name="Catalog">All services by their numbers, also the absent ones.</param>
+internal sealed record Definitions(SetUp SetUp, ImmutableArray<DefinedService> Catalog, ImmutableSortedDictionary<int, DefinedNode> Nodes)
 {
     /// <summary>Each server listens here too.</summary>
     public const int SecondPort = Topology.ClientsPort + 1;
     public const int ClosedPort = Topology.ClientsPort + 2;
 
+    public ImmutableArray<DefinedService> Floating { get; init; } = [];
+
+    public ImmutableArray<DefinedService> Services => Catalog.RemoveAll(service => service.IsAbsent);
+
+    /// <summary>All that clients connect to.</summary>
+    public ImmutableArray<DefinedService> Targets => Services.AddRange(Floating);
+
     public string Toml => string.Concat(Services.Select(service => $"\n[[services]]\n{service.AllKeys.Toml}")) + string.Concat(
-        Nodes.Values.Where(node => !SetUp.IsRegistered(node.Server)).Select(node => $"\n[[nodes]]\n{node.KeysIn(SetUp).Toml}"));
+        Nodes.Values.Where(node => !SetUp.IsRegistered(node.Server)).Select(node => $"\n[[nodes]]\n{node.KeysIn(SetUp).Toml}"))
+        + string.Concat(Floating.Select(floating => $"\n[[floating]]\n{floating.FloatingKeys.Toml}"));
 
     public static Definitions Draw(Random random, SetUp setUp) => new(
         setUp, [.. Enumerable.Range(0, DefinedService.Count).Select(number => DefinedService.Draw(random, setUp, number))],
-        SetUp.Servers.ToImmutableSortedDictionary(server => server, server => new DefinedNode(server) { HasLimit = random.OneIn(3) }));
+        SetUp.Servers.ToImmutableSortedDictionary(server => server, server => new DefinedNode(server) { HasLimit = random.OneIn(3) }))
+    {
+        Floating =
+        [
+            .. Enumerable.Range(DefinedService.Count, setUp.Failover == Failover.Arp ? random.Next(3) : 0)
+                .Select(number => DefinedService.DrawFloating(random, setUp, number)),
+        ],
+    };
 
     public static int OtherPort(int port) => port == SecondPort ? Topology.ClientsPort : SecondPort;
 
@@ -46,10 +62,22 @@ internal sealed record Definitions(SetUp SetUp, ImmutableArray<DefinedService> S
         return service.FailsBack ? [serving[0]] : ordinary.Length < service.Keys.Number("min_nodes", 1) ? serving : ordinary;
     }
 
-    public int PortOf(DefinedService service, int server) =>
-        service.IsDirect ? service.Endpoint.Port : (int)service.Keys.Number("target_port", Nodes[server].Port);
+    /// <summary>Whether each service has another server, also one that is added later.</summary>
+    public bool ServesWithout(int server) => Catalog.All(each => !Without(server).Serving(each).IsEmpty);
 
-    public Definitions With(DefinedService service) => this with { Services = Services.SetItem(service.Number, service) };
+    /// <summary>Whether a service would have only its backup node without this server.</summary>
+    public bool NeedsForce(int server) =>
+        Services.Any(each => each.HasBackup && Serving(each).Remove(each.Servers[^1]).SequenceEqual([server]));
+
+    /// <summary>A service at the replicas' own addresses has IPv6 too, but gale-node takes no second address for it by itself.</summary>
+    public Keys AgentKeys(DefinedNode node) => SetUp.NodeKeys(node).With(
+        "node.second_ip",
+        Catalog.Any(each => each.IsOnOwnAddress) ? $"'{SetUp.AddressOf(node.Server, AddressFamily.InterNetworkV6)}'" : null);
+
+    public int PortOf(DefinedService service, int server) =>
+        service.IsDirect || service.IsFloating ? service.Endpoint.Port : (int)service.Keys.Number("target_port", Nodes[server].Port);
+
+    public Definitions With(DefinedService service) => this with { Catalog = Catalog.SetItem(service.Number, service) };
 
     public Definitions With(DefinedNode node) => this with { Nodes = Nodes.SetItem(node.Server, node) };
 

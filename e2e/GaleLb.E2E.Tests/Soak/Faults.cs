@@ -4,7 +4,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests.Soak;
 
 /// <summary>Begins and heals the faults of replicas, networks and servers.</summary>
-internal sealed class Faults(Site site, Promises promises, Action<string> tell)
+internal sealed class Faults(Site site, Oracle oracle, Promises promises, Action<string> tell)
 {
     private sealed record Fault(Damage Damage, Func<Task> Begin, Func<Task> End)
     {
@@ -20,6 +20,8 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
         ServerFault fault => Allows(fault, step.Server),
         ClusterFault.UnplugMajority or ClusterFault.CutOff or ClusterFault.CutInbound or ClusterFault.CutOutbound or ClusterFault.CutLink
             or ClusterFault.CutAll or ClusterFault.RollBackMajority => site.Members.Length > 1,
+        ClusterFault.LostDisk => site.SetUp.HasAutoJoin && site.Members.Length > 1 && site.DrainedReplica == 0,
+        ClusterFault.FloatingServerStops => !site.Present.Floating.IsEmpty,
         _ => true,
     };
 
@@ -95,6 +97,8 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
             ClusterFault.StalledDisk =>
                 new(Lose(replica) with { Delay = 3 }, Cluster.Disk(replica).StallAsync, Cluster.Disk(replica).ResumeAsync),
             ClusterFault.PowerCut => CutPower([replica]),
+            ClusterFault.LostDisk => CutPower([replica], Cluster.Disk(replica).Clear),
+            ClusterFault.FloatingServerStops => StopFloatingServer(oracle.ServerOf(site.Present.Floating[0])),
             ClusterFault.Blackout => CutPower(site.Members),
             ClusterFault.Unplug => Unplug([replica]),
             ClusterFault.UnplugMajority => Unplug(others),
@@ -128,6 +132,10 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
 
         Task StartAsync() => site.StartServerAsync(server);
     }
+
+    private Fault StopFloatingServer(int replica) => new(
+        Damage.None with { FloatingServer = replica }, site.FloatingServer(replica).StopAsync,
+        () => Campaign.Done(site.FloatingServer(replica).Start));
 
     private Fault Unplug(ImmutableArray<int> replicas)
     {
@@ -192,7 +200,7 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
     }
 
     /// <summary>The machines lose their network, their processes and what GaleLB has put into their kernels.</summary>
-    private Fault CutPower(ImmutableArray<int> replicas)
+    private Fault CutPower(ImmutableArray<int> replicas, Action? beforeBoot = null)
     {
         var cables = Unplug(replicas);
         var servers = replicas.Where(site.SetUp.IsOnReplica).ToImmutableDictionary(server => server, _ => ServerFault.ServerStops);
@@ -208,6 +216,7 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
         async Task OnAsync()
         {
             await Task.WhenAll(replicas.Where(site.SetUp.IsBalancer).Select(replica => site.GaleLbAsync(replica, "--detach")));
+            beforeBoot?.Invoke();
             await cables.End();
             foreach (var replica in replicas)
             {

@@ -10,7 +10,7 @@ public sealed class FixedSoakTests
     private const int Direct = 2;
 
     /// <summary>The long times let a busy machine keep its leases and nodes. Each step reads the small tables whole.</summary>
-    private static readonly SetUp Calm = new(3, Failover.Arp, Interfaces.Two, Keys.Of(
+    private static readonly SetUp Calm = new(3, Failover.Arp, Interfaces.Two, Protection.Key, Keys.Of(
         "load_balancer_quorum.failover_time = '3s'", "node_health.checks_before_routing = 1", "data_plane.established_flows = 32768",
         "data_plane.half_open_flows = 8192"))
     {
@@ -41,6 +41,8 @@ public sealed class FixedSoakTests
         new(ChangeKind.DrainReplica, Replica: 2),
         new(ChangeKind.AddNode, Server: 2, Variant: true),
         new(ChangeKind.UndrainReplica),
+        new(ChangeKind.RemoveService, Replica: 2),
+        new(ChangeKind.AddService, Variant: true),
         new(ClusterFault.Restart, Replica: 0),
         new(ServerFault.ServerBanned, Server: 3),
     ];

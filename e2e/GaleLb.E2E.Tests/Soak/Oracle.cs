@@ -37,9 +37,10 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
 
     public bool HadStall => _stalls.Any(stall => stall.To.AddSeconds(Takeover) >= _stepBegan);
 
-    public bool IsCopied(DefinedService service) => service.IsDirect || setUp.HasSourceAddresses;
+    public bool IsCopied(DefinedService service) => service.IsDirect || (setUp.HasSourceAddresses && !service.IsFloating);
 
-    public int WriterOf(DefinedService service) => _inUse[service.Number][0];
+    /// <summary>Returns the writer, the holder or the server of a persistent client, as it was before this step.</summary>
+    public int ServerOf(DefinedService service) => _inUse[service.Number][0];
 
     public void Expect(DefinedService service, ImmutableArray<int> servers) => _inUse[service.Number] = servers;
 
@@ -86,7 +87,10 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
             { IsCorrupt: true } => "wrong bytes",
             { Failure: null } when connection.OpenedAt < _stepBegan || _alsoInUse.Contains((service.Number, connection.Server)) => null,
             { Failure: null } when _inUse[service.Number].Contains(connection.Server) => null,
-            { Failure: null } => service.HasWriter ? "the writer changed without a cause" : "a server out of use got a connection",
+            { Failure: null } when service.HasWriter => "the writer changed without a cause",
+            { Failure: null } when service.IsFloating => "a floating address moved without a cause",
+            { Failure: null } when service.IsPersistent => "a persistent client changed its server without a cause",
+            { Failure: null } => "a server out of use got a connection",
             _ when (connection.HadHandshake || service.IsUdp) && MayEnd(connection) && !isSteady => null,
             { Server: > 0 } => "an open connection ended",
             _ when _outages.Exists(o => o.Service == service.Number && o.From <= connection.FailedAt && connection.OpenedAt <= o.To)
@@ -108,6 +112,11 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
         if (stall.From > (connection.Failure is null ? connection.AliveAt : connection.FailedAt))
         {
             return false;
+        }
+
+        if (connection is { Failure: null, Service.IsFloating: true } && _stepBegan <= stall.To.AddSeconds(Takeover))
+        {
+            return true;
         }
 
         var isUncopied = connection.Server == 0 || !IsCopied(connection.Service) || connection.OpenedAt > stall.From.AddSeconds(-0.2);

@@ -26,6 +26,20 @@ internal enum ChangeKind
     WrongPath,
     Grow,
     Shrink,
+    AddService,
+    RemoveService,
+    ManyReloads,
+}
+
+/// <summary>The parts of an upgrade or of a change of the key are separate events, so that others happen between them.</summary>
+internal enum Rollout
+{
+    UpgradeReplicas,
+    UpgradeNodes,
+    FinishUpgrade,
+    NewKey,
+    FinishKey,
+    Deploy,
 }
 
 internal enum ClusterFault
@@ -47,6 +61,8 @@ internal enum ClusterFault
     RollBackOne,
     RollBackMajority,
     RollBackAll,
+    LostDisk,
+    FloatingServerStops,
 }
 
 internal enum ServerFault
@@ -59,9 +75,9 @@ internal enum ServerFault
 }
 
 /// <summary>A change, or a fault with its healing. Each kind uses only the values that concern it.</summary>
-/// <param name="Kind">A <see cref="ChangeKind"/>, <see cref="ClusterFault"/> or <see cref="ServerFault"/>.</param>
+/// <param name="Kind">A <see cref="ChangeKind"/>, <see cref="Rollout"/>, <see cref="ClusterFault"/> or <see cref="ServerFault"/>.</param>
 /// <param name="Replica">Gets the requests or the fault; 0 for the leader. The count wraps around at the last member.</param>
-/// <param name="Value">A weight, or the seed of new keys.</param>
+/// <param name="Value">A weight, or the seed of new keys or of the order of replicas.</param>
 /// <param name="Variant">
 /// An edited file is reloaded instead of applied, new replicas have join_only, and a restored majority reaches the others late.
 /// </param>
@@ -71,7 +87,9 @@ internal sealed record Step(
     ServerFault? Also = null)
 {
     public static ImmutableArray<Enum> Kinds { get; } =
-        [.. Enum.GetValues<ChangeKind>(), .. Enum.GetValues<ClusterFault>(), .. Enum.GetValues<ServerFault>()];
+    [
+        .. Enum.GetValues<ChangeKind>(), .. Enum.GetValues<Rollout>(), .. Enum.GetValues<ClusterFault>(), .. Enum.GetValues<ServerFault>(),
+    ];
 
     /// <summary>Whether many clients read the REST API during a change.</summary>
     public bool HasReaders => Value % 7 == 0;
@@ -79,7 +97,7 @@ internal sealed record Step(
     public static Step Draw(Random random)
     {
         // Growth is seldom valid, and restarts are the most common event of a real cluster.
-        var kind = random.Pick([.. Kinds, ChangeKind.Grow, ChangeKind.Grow, ClusterFault.Restart]);
+        var kind = random.Pick([.. Kinds.Remove(Rollout.UpgradeReplicas), ChangeKind.Grow, ChangeKind.Grow, ClusterFault.Restart]);
         // The longest time outlasts flow_grace, and the lifetimes of routes and of the flows of a lost address.
         var seconds = kind is ClusterFault.SwitchOff or ChangeKind.Grow ? 10 : random.Pick(1, 1, 4, 4, 4, 10, 10, 10, 10, 15, 15, 50);
         return new(
@@ -95,6 +113,8 @@ internal sealed record Step(
         ChangeKind.DrainNode => this with { Kind = ChangeKind.UndrainNode },
         ChangeKind.DrainReplica => this with { Kind = ChangeKind.UndrainReplica },
         ChangeKind.Backup => this with { Kind = ChangeKind.Restore },
+        ChangeKind.RemoveService => this with { Kind = ChangeKind.AddService },
+        Rollout.NewKey => this with { Kind = Rollout.FinishKey },
         _ => null,
     };
 }
@@ -105,7 +125,7 @@ internal sealed record Plan(string Title, Definitions Definitions, ImmutableArra
     /// <summary>Whether only order and outcome count, and no time.</summary>
     public bool IsPatient { get; init; }
 
-    /// <summary>Whether the binaries are those of <see cref="Repository.ReleasedBinary"/>.</summary>
+    /// <summary>Whether the binaries stay those of <see cref="Repository.ReleasedBinary"/>.</summary>
     public bool IsReleased { get; init; }
 
     /// <summary>Chooses the steps that run, by their numbers from 1 on.</summary>
@@ -113,12 +133,22 @@ internal sealed record Plan(string Title, Definitions Definitions, ImmutableArra
 
     public SetUp SetUp => Definitions.SetUp;
 
+    public bool StartsReleased => IsReleased || (Steps[0].Kind is Rollout.UpgradeReplicas && Includes(1, Steps[0]));
+
     public static Plan Draw(int seed, int steps = 20)
     {
         // The first numbers of neighbouring seeds follow a pattern.
         var random = new Random(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed))));
         var definitions = Definitions.Draw(random, SetUp.Draw(random));
         var drawn = Enumerable.Range(0, steps).Select(_ => Step.Draw(random)).ToList();
+        if (random.OneIn(3))
+        {
+            drawn.Insert(random.Next(steps / 2), new(Rollout.UpgradeNodes));
+            drawn.Insert(random.Next(steps / 2), new(Rollout.FinishUpgrade));
+            // Earlier events would only find the faults of the last release again.
+            drawn.Insert(0, new(Rollout.UpgradeReplicas, Value: random.Next(40, 200)));
+        }
+
         return new($"seed-{seed}", definitions, [.. drawn, .. drawn.Select(step => step.Reverse()).OfType<Step>()]);
     }
 }

@@ -6,7 +6,7 @@ namespace GaleLb.E2E.Tests.Soak;
 /// <summary>Tests what seeds choose, without a cluster.</summary>
 public sealed class PlanTests
 {
-    /// <summary>The keys of lb.toml that no seed sets, by reason. A name that ends with a dot stands for its section.</summary>
+    /// <summary>The keys and values of lb.toml that no seed has, by reason. A name that ends with a dot stands for its section.</summary>
     private static readonly Dictionary<string, string> LeftOut = new(StringComparer.Ordinal)
     {
         ["they are other spellings of drawn keys, or have no effect"] = "local. public_interface.clients_port public_interface.addresses "
@@ -14,24 +14,24 @@ public sealed class PlanTests
             + "nodes.services nodes.other_services",
         ["they are drawn in the list of replicas, or follow from failover_time"] = "load_balancer_quorum.role data_plane.source_addresses "
             + "load_balancer_quorum.election_timeout load_balancer_quorum.heartbeat_interval",
-        ["they are added at run time, for TLS and for growth"] =
-            "security.ca security.certificate security.key security.api_token_file security.node_token_file load_balancer_quorum.join_only",
-        ["seeds with TLS use own certificates; ClusterKeyTests changes these under load"] =
-            "security.cluster_key security.former_cluster_key security.accept_plain",
-        ["they do what the events do by commands; the cases of the Helm chart have them under load"] =
-            "load_balancer_quorum.auto_join load_balancer_quorum.auto_reload",
-        ["the oracle has no rule for the node that they choose; SchedulingTests has their failover"] =
-            "services.persistence services.persistence_prefix services.persistence_prefix6 services.per_datagram",
+        ["they are added at run time, for TLS, a new key and growth"] = "security.ca security.certificate security.key "
+            + "security.api_token_file security.node_token_file security.cluster_key security.former_cluster_key security.accept_plain "
+            + "load_balancer_quorum.join_only",
+        ["it does what the events do by commands; the cases of the Helm chart have it under load"] = "load_balancer_quorum.auto_reload",
         ["clients cannot notice them"] = "private_interface.node_port private_interface.api_port private_interface.load_balancer_port "
-            + "data_plane.protected_ports connection_log.format connection_log.recent_records node_health.forget_after",
-        ["they ask for outages that the oracle has no rule for"] =
-            "node_health.min_routable data_plane.dead_man data_plane.timeouts. services.withdraw_after services.announce_after",
+            + "data_plane.protected_ports connection_log.format connection_log.recent_records node_health.forget_after "
+            + "connection_log.output=auto connection_log.output=journal connection_log.output=stdout",
+        ["they ask for outages that the oracle has no rule for"] = "data_plane.xdp_mode=off data_plane.on_exit=detach "
+            + "node_health.min_routable data_plane.dead_man data_plane.timeouts. services.withdraw_after services.announce_after",
         ["they need routers between replicas and nodes"] =
             "data_plane.source_nat data_plane.announce_source_addresses security.allowed_nodes",
         ["the servers speak neither TLS, DNS nor SQL; the guides have real ones"] = "security.secrets_directory services.check.verify "
             + "services.check.query services.check.query_type services.check.user services.check.database services.check.tls "
-            + "services.check.login services.check.password_file services.check.ca_file services.check.cert_file services.check.key_file",
-        ["they forward nothing; FloatingTests and the guide for keepalived have their faults"] = "floating.",
+            + "services.check.login services.check.password_file services.check.ca_file services.check.cert_file services.check.key_file "
+            + "services.check.type=https services.check.type=tls services.check.type=dns services.check.type=mysql "
+            + "services.check.type=postgresql",
+        ["they are for the root process; FloatingTests and the guide for keepalived have it"] = "floating.unit floating.process "
+            + "floating.exec floating.on_hold floating.on_release floating.programs floating.program_timeout floating.start_time",
         ["no event changes only the answer to a check"] =
             "services.check.drain_status services.check.fallback_port services.check.refusal_grace services.check.port_optional",
         ["no event changes a source of nodes or a group"] =
@@ -41,16 +41,21 @@ public sealed class PlanTests
     private static readonly ImmutableArray<Plan> Plans = [.. Enumerable.Range(1, 30).Select(seed => Plan.Draw(seed))];
 
     [Fact]
-    public void Keys_OfTheReference_AreDrawnOrLeftOutForAReason()
+    public void KeysAndValues_OfTheReference_AreDrawnOrLeftOutForAReason()
     {
-        var drawn = Plans.SelectMany(plan => plan.SetUp.ReplicaKeys(1, 1, "/data").Values.Keys
-            .Concat(plan.Definitions.Services.SelectMany(service => service.AllKeys.Values.Keys, (_, key) => $"services.{key}"))
-            .Concat(plan.Definitions.Nodes.Values.SelectMany(node => node.KeysIn(plan.SetUp).Values.Keys, (_, key) => $"nodes.{key}")));
         var leftOut = LeftOut.Values.SelectMany(keys => keys.Split(' ')).ToList();
 
-        var undrawn = ReferenceKeys().Except(drawn).Select(key => leftOut.Find(name => name == key[..(key.LastIndexOf('.') + 1)]) ?? key);
+        var undrawn = ReferenceKey.All.SelectMany(Undrawn)
+            .Select(key => leftOut.Find(name => name == key[..(key.LastIndexOf('.') + 1)]) ?? key);
 
         undrawn.Distinct().Should().BeEquivalentTo(leftOut);
+    }
+
+    [Fact]
+    public void Draw_ManySeeds_GivesEachEventAndProtection()
+    {
+        Plans.SelectMany(plan => plan.Steps, (_, step) => step.Kind).Should().Contain(Step.Kinds);
+        Plans.Select(plan => plan.SetUp.Protection).Should().Contain(Enum.GetValues<Protection>());
     }
 
     [Fact]
@@ -60,7 +65,9 @@ public sealed class PlanTests
         foreach (var plan in Plans)
         {
             var path = Path.Combine(directory, $"{plan.Title}.toml");
-            await File.WriteAllTextAsync(path, plan.SetUp.ReplicaKeys(1, plan.SetUp.Replicas, "/data").Toml + plan.Definitions.Toml);
+            var keys = plan.SetUp.ReplicaKeys(1, plan.SetUp.Replicas, "/data")
+                .With("security.cluster_key", plan.SetUp.Protection == Protection.None ? null : "'/cluster.key'");
+            await File.WriteAllTextAsync(path, keys.Toml + plan.Definitions.Toml);
             var result = await Command.RunAsync(Repository.Binary("gale-lb"), "--config", path, "--check-config");
             result.ExitCode.Should().Be(0, "{0}", result);
         }
@@ -79,10 +86,20 @@ public sealed class PlanTests
     public void HeldTwice_AnswersOfTwoMachines_CountUnlessTheAddressMoves(string probe, int count) =>
         Oracle.HeldTwice(probe).Should().HaveCount(count);
 
-    /// <summary>The reference is generated from the tables of keys.</summary>
-    private static IEnumerable<string> ReferenceKeys() =>
-        from section in File.ReadAllText(Path.Combine(Repository.Root, "docs", "configuration.md")).Split("\n## ")[1].Split("\n### ")[1..]
-        from line in section.Split('\n')
-        where line.StartsWith("| `", StringComparison.Ordinal)
-        select $"{section.Split('`')[1].Trim('[', ']')}.{line.Split('`')[1]}";
+    /// <summary>Returns the name of a key that no seed sets, or else KEY=VALUE for each of its words that no seed has.</summary>
+    private static IEnumerable<string> Undrawn(ReferenceKey key)
+    {
+        var drawn = Plans.SelectMany(plan => ValuesOf(key.Name, plan.Definitions)).ToList();
+        return drawn.TrueForAll(value => value is null)
+            ? [key.Name]
+            : key.Words.Except(drawn.Select(value => value ?? key.Default)).Select(word => $"{key.Name}={word}");
+    }
+
+    private static IEnumerable<string?> ValuesOf(string name, Definitions definitions) => name.Split('.', 2) switch
+    {
+        ["services", var key] => definitions.Services.Select(service => service.AllKeys[key]),
+        ["floating", var key] => definitions.Floating.Select(floating => floating.FloatingKeys[key]),
+        ["nodes", var key] => definitions.Nodes.Values.Select(node => node.KeysIn(definitions.SetUp)[key]),
+        _ => [definitions.SetUp.ReplicaKeys(1, 1, "/data")[name]],
+    };
 }

@@ -14,6 +14,9 @@ internal sealed record Damage(ImmutableArray<int> Replicas, bool HasQuorum)
     /// <summary>The servers that clients cannot reach, although no quorum is left to notice it.</summary>
     public ImmutableArray<int> Unnoticed { get; init; } = [];
 
+    /// <summary>The replica whose server for the floating addresses has stopped; 0 for none.</summary>
+    public int FloatingServer { get; init; }
+
     public bool LosesFlows { get; init; }
 
     /// <summary>Whether the replica hands its work over.</summary>
@@ -44,19 +47,52 @@ internal sealed class Promises(Site site, Oracle oracle)
         }
     }
 
+    /// <summary>A replica gives up its floating addresses, or may get them by its preference.</summary>
+    public void HolderChanges(int replica)
+    {
+        foreach (var floating in site.Present.Floating.Where(each => oracle.ServerOf(each) == replica || each.Servers[0] == replica))
+        {
+            AllowAnyServer(floating);
+        }
+    }
+
+    /// <summary>A restarted replica is ready before it passes the checks of floating addresses, so these may have to wait.</summary>
+    public void ChecksBeginAnew()
+    {
+        foreach (var floating in site.Present.Floating)
+        {
+            oracle.AllowOutage(floating, DateTime.UtcNow, 1 + (2 * floating.Keys.Number("check.interval", 2)));
+        }
+    }
+
+    /// <summary>Services come or go. A new one has no nodes until they pass its check, which they do in any order.</summary>
+    public void ServicesChange(Definitions next)
+    {
+        foreach (var service in next.Catalog.Where(each => each.IsAbsent != site.Present.Catalog[each.Number].IsAbsent))
+        {
+            oracle.AllowOutage(service, DateTime.UtcNow, Recovery);
+            AllowAnyServer(service);
+        }
+    }
+
     /// <summary>Servers come into use or leave it.</summary>
     public void ServersChange(params IReadOnlyList<int> servers)
     {
         var rest = site.Present with { Nodes = site.Present.Nodes.RemoveRange(servers) };
         foreach (var service in Services)
         {
-            var writer = oracle.WriterOf(service);
-            var preferred = service.Servers.TakeWhile(server => service.FailsBack && server != writer);
+            var chosen = oracle.ServerOf(service);
+            var preferred = service.Servers.TakeWhile(server => service.FailsBack && server != chosen);
+            if (service.IsPersistent && !service.HasBackup && !servers.Contains(chosen))
+            {
+                continue;
+            }
+
             if (!service.HasWriter)
             {
                 oracle.AllowServers(service, [.. servers, .. rest.InUse(service)]);
             }
-            else if (preferred.Append(writer).Any(servers.Contains))
+            else if (preferred.Append(chosen).Any(servers.Contains))
             {
                 oracle.AllowServers(service, [.. servers, .. rest.Serving(service)]);
                 oracle.AllowEnd(service, service.Servers);
@@ -79,9 +115,16 @@ internal sealed class Promises(Site site, Oracle oracle)
                 oracle.AllowEnd(service, service.Servers);
             }
 
+            // All nodes are silent for a replica without a network, and one without power forgets its clients.
+            if (service.IsPersistent && damage.IsOffline && !HasBalancer(service, damage))
+            {
+                oracle.AllowServers(service, site.Present.InUse(service));
+            }
+
             AddressesMove();
         }
 
+        site.Present.Floating.ToList().ForEach(floating => SufferFloating(floating, damage, began));
         ServersChange([.. damage.Servers.Keys]);
         foreach (var service in Services)
         {
@@ -110,6 +153,44 @@ internal sealed class Promises(Site site, Oracle oracle)
         {
             oracle.AllowOutage(service, began, Recovery + oracle.Takeover);
         }
+
+        var hasHolder = damage.HasQuorum && !site.Balancers.RemoveRange(damage.Replicas).Remove(damage.FloatingServer).IsEmpty;
+        foreach (var floating in site.Present.Floating.Where(_ => !hasHolder))
+        {
+            oracle.AllowOutage(floating, began, Recovery + oracle.Takeover);
+        }
+    }
+
+    private static double TimeOfChecks(Keys keys, string section, int fall)
+    {
+        var timeout = keys.Number($"{section}.timeout", 1);
+        return (keys.Number($"{section}.fall", fall) * Math.Max(keys.Number($"{section}.interval", 2), timeout)) + timeout;
+    }
+
+    private void AllowAnyServer(DefinedService service)
+    {
+        oracle.AllowServers(service, service.Servers);
+        oracle.AllowEnd(service, service.Servers);
+    }
+
+    private void SufferFloating(DefinedService floating, Damage damage, DateTime began)
+    {
+        var holder = oracle.ServerOf(floating);
+        if (damage.FloatingServer == holder)
+        {
+            oracle.AllowOutage(floating, began, 1 + TimeOfChecks(floating.Keys, "check", 3));
+            AllowAnyServer(floating);
+        }
+        else if (damage is { IsPlanned: false, Replicas.IsEmpty: false })
+        {
+            // An election can outlast the lease of any holder.
+            oracle.AllowOutage(floating, began, damage.Delay + oracle.Takeover);
+            AllowAnyServer(floating);
+        }
+        else if (damage.Replicas.Contains(holder))
+        {
+            AllowAnyServer(floating);
+        }
     }
 
     private bool HasBalancer(DefinedService service, Damage damage) => SetUp.Failover == Failover.None
@@ -136,9 +217,9 @@ internal sealed class Promises(Site site, Oracle oracle)
     /// <summary>Returns the seconds after which a failed server gets no new connections. One is for the log and the maps.</summary>
     private double Detection(DefinedService service, int server)
     {
-        var (keys, section, fall) = SetUp.IsRegistered(server) ? (SetUp.AgentKeys, "health_check", 1) : (service.Keys, "check", 3);
-        var timeout = keys.Number($"{section}.timeout", 1);
-        var byChecks = (keys.Number($"{section}.fall", fall) * Math.Max(keys.Number($"{section}.interval", 2), timeout)) + timeout;
+        var byChecks = SetUp.IsRegistered(server)
+            ? TimeOfChecks(SetUp.AgentKeys, "health_check", 1)
+            : TimeOfChecks(service.Keys, "check", 3);
         return 1 + Math.Max(byChecks, SetUp.IsRegistered(server) ? SetUp.Keys.Number("node_health.checks_timeout", 5) : 0);
     }
 }

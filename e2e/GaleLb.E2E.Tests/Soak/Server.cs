@@ -7,12 +7,20 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests.Soak;
 
 /// <summary>Answers checks, and tells each client what it has received: "SERVER PORT PROXY-HEADER LINE".</summary>
-internal sealed class Server(SetUp setUp, int number) : IAsyncDisposable
+/// <param name="host">The last part of its machine's private addresses.</param>
+internal sealed class Server(int number, NetworkNamespace machine, int host, IReadOnlyList<int> ports) : IAsyncDisposable
 {
     public const string NoHeader = "-";
     private static readonly AddressFamily[] Families = [AddressFamily.InterNetwork, AddressFamily.InterNetworkV6];
     private readonly List<Task> _listeners = [];
     private CancellationTokenSource? _running;
+
+    public static Server OfNode(SetUp setUp, int number) => new(
+        number, setUp.MachineOf(number), setUp.HostOf(number),
+        [Topology.ClientsPort, Definitions.SecondPort, .. Enumerable.Range(DefinedService.FirstPort, DefinedService.Count)]);
+
+    public static Server OfFloating(Definitions definitions, int replica) =>
+        new(replica, Topology.Replica(replica), replica, [.. definitions.Floating.Select(floating => floating.Endpoint.Port)]);
 
     public void Start()
     {
@@ -22,16 +30,14 @@ internal sealed class Server(SetUp setUp, int number) : IAsyncDisposable
         }
 
         _running = new();
-        var machine = setUp.MachineOf(number);
-        foreach (var port in new[] { Topology.ClientsPort, Definitions.SecondPort }
-            .Concat(Enumerable.Range(DefinedService.FirstPort, DefinedService.Count)))
+        foreach (var port in ports)
         {
             foreach (var family in Families)
             {
                 var any = family == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any;
                 _listeners.Add(AcceptAsync(machine.Listen(new(any, port)), port, _running.Token));
-                _listeners.Add(
-                    ReceiveAsync(machine.Bind(new(setUp.AddressOf(number, family), port), ProtocolType.Udp), port, _running.Token));
+                var own = Topology.Address(SetUp.PrivateNetwork, host, family);
+                _listeners.Add(ReceiveAsync(machine.Bind(new(own, port), ProtocolType.Udp), port, _running.Token));
             }
         }
     }

@@ -12,6 +12,13 @@ internal enum Failover
     Bgp,
 }
 
+internal enum Protection
+{
+    None,
+    Key,
+    Certificates,
+}
+
 internal enum Interfaces
 {
     /// <summary>Clients are in the network of the nodes.</summary>
@@ -24,8 +31,9 @@ internal enum Interfaces
 
 /// <summary>What stays the same while a cluster runs.</summary>
 /// <param name="Replicas">The members at the start.</param>
+/// <param name="Protection">A cluster without any can get a key later.</param>
 /// <param name="Keys">Further keys of each lb.toml.</param>
-internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfaces, Keys Keys)
+internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfaces, Protection Protection, Keys Keys)
 {
     public const int Witness = 3;
     public const int PublicNetwork = 1, PrivateNetwork = 2, RoutedNetwork = 9;
@@ -38,8 +46,6 @@ internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfa
     /// <summary>Whether the first two servers are on the machines of the first two replicas.</summary>
     public bool IsShared { get; init; }
 
-    public bool IsSecured { get; init; }
-
     /// <summary>The servers from this number on have gale-node.</summary>
     public int FirstRegistered { get; init; } = 4;
 
@@ -50,6 +56,8 @@ internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfa
     public int Machines { get; init; } = 3;
 
     public double FailoverTime => Keys.Number("load_balancer_quorum.failover_time", 0.55);
+
+    public bool HasAutoJoin => Keys["load_balancer_quorum.auto_join"] is not null;
 
     public bool KeepsAddresses => Keys["public_interface.without_quorum"] == "keep";
 
@@ -64,7 +72,7 @@ internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfa
     public ImmutableArray<string> Values =>
     [
         $"replicas={Replicas}{(HasWitness ? " with a witness" : "")}", $"failover={Failover}", $"interfaces={Interfaces}",
-        $"source_addresses={HasSourceAddresses}", $"shared_machines={IsShared}", $"tls={IsSecured}",
+        $"source_addresses={HasSourceAddresses}", $"shared_machines={IsShared}", $"protection={Protection}",
         $"gale-node={Servers.Count(IsRegistered)}", .. Keys.With(AgentKeys).Values.Select(pair => $"{pair.Key}={pair.Value}"),
     ];
 
@@ -72,12 +80,14 @@ internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfa
     {
         var (replicas, hasWitness) = random.Pick((1, false), (3, false), (3, false), (3, true), (5, false));
         var failover = random.Pick(Failover.None, Failover.Arp, Failover.Arp, Failover.Arp, Failover.Bgp, Failover.Bgp);
-        return new(replicas, failover, random.Pick(Enum.GetValues<Interfaces>()), DrawKeys(random, failover))
+        var protection = random.Pick(Protection.None, Protection.Certificates, Protection.Key, Protection.Key, Protection.Key);
+        var keys = DrawKeys(random, failover)
+            .Draw(random, "load_balancer_quorum.auto_join", [protection == Protection.None ? null : "true"]);
+        return new(replicas, failover, random.Pick(Enum.GetValues<Interfaces>()), protection, keys)
         {
             HasWitness = hasWitness,
             HasSourceAddresses = failover != Failover.None && !random.OneIn(4),
             IsShared = failover != Failover.Bgp && random.OneIn(3),
-            IsSecured = random.OneIn(3),
             FirstRegistered = random.Pick(2, 4, 5),
             AgentKeys = Keys.None.Draw(random, "health_check.fall", "2"),
             Machines = replicas == 1 || hasWitness ? 3 : 5,
@@ -96,8 +106,10 @@ internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfa
 
     public NetworkNamespace MachineOf(int server) => IsOnReplica(server) ? Topology.Replica(server) : Topology.Node(server);
 
+    public int HostOf(int server) => IsOnReplica(server) ? server : 10 + server;
+
     public IPAddress AddressOf(int server, AddressFamily family = AddressFamily.InterNetwork) =>
-        Topology.Address(PrivateNetwork, IsOnReplica(server) ? server : 10 + server, family);
+        Topology.Address(PrivateNetwork, HostOf(server), family);
 
     /// <summary>Returns the keys of a replica's lb.toml, which lists this many members.</summary>
     public Keys ReplicaKeys(int replica, int listed, string directory) => Keys.With(Keys.Of(
@@ -117,7 +129,7 @@ internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfa
         $"forwarding.mode = '{(IsOnReplica(node.Server) ? "none" : "l3")}'"));
 
     private static Keys DrawKeys(Random random, Failover failover) => Keys.None
-        .With("data_plane.xdp_mode", random.Pick("'tc'", "'native'"))
+        .Draw(random, "data_plane.xdp_mode", "'tc'", "'tc'", "'native'", "'native'", "'generic'")
         .With("public_interface.without_quorum", failover == Failover.Arp && random.OneIn(4) ? "'keep'" : null)
         .Draw(random, "load_balancer_quorum.failover_time", null, "'0.3s'", "'2s'", "'5s'")
         .Draw(random, "load_balancer_quorum.enforce_single_configuration", "true")

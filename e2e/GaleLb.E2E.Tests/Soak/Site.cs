@@ -7,7 +7,10 @@ namespace GaleLb.E2E.Tests.Soak;
 /// <summary>The machines of a plan, with their files and processes.</summary>
 internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
 {
-    private readonly Dictionary<int, Server> _servers = SetUp.Servers.ToDictionary(n => n, n => new Server(plan.SetUp, n));
+    private readonly Dictionary<int, Server> _servers = SetUp.Servers.ToDictionary(n => n, n => Soak.Server.OfNode(plan.SetUp, n));
+    private readonly Dictionary<int, Server> _floatingServers =
+        Cluster.AllReplicas.ToDictionary(n => n, n => Soak.Server.OfFloating(plan.Definitions, n));
+
     private readonly Dictionary<int, Daemon> _agents = [];
     private readonly List<Daemon> _probes = [];
     private readonly List<IDisposable> _running = [];
@@ -15,6 +18,10 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
     public SetUp SetUp => plan.SetUp;
 
     public Cluster Cluster => cluster;
+
+    public Secrets Secrets { get; } = new(plan.SetUp, cluster);
+
+    public bool HasReleasedAgents { get; set; } = cluster.Shape.StartsReleased;
 
     public Definitions Present { get; set; } = plan.Definitions;
 
@@ -34,23 +41,50 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
     public IEnumerable<ProcessUse> Processes => Members.Select(n => ProcessUse.Of($"lb-{n}", cluster.Replica(n)))
         .Concat(_agents.Select(agent => ProcessUse.Of($"node-{agent.Key}", agent.Value)));
 
+    public static Task<string> RunAsync(int replica, params string[] command) =>
+        Command.SucceedAsync("nsenter", [$"--net={Topology.Replica(replica).Path}", .. command]);
+
     public Server Server(int server) => _servers[server];
 
+    public Server FloatingServer(int replica) => _floatingServers[replica];
+
     public Daemon Agent(int server) => _agents[server];
+
+    /// <summary>Returns the servers that may get new connections while nothing has failed.</summary>
+    public ImmutableArray<int> InUse(DefinedService target)
+    {
+        if (!target.IsFloating)
+        {
+            return Present.InUse(target);
+        }
+
+        var usable = Balancers.Remove(DrainedReplica);
+        var failsBack = target.Keys["prefer"] is not null && target.Keys["failback"] is null;
+        return failsBack && usable.Contains(target.Servers[0]) ? [target.Servers[0]] : usable;
+    }
 
     public async Task StartAsync()
     {
         await PrepareMachinesAsync();
         await PrepareClientsAsync();
-        foreach (var server in SetUp.Servers)
-        {
-            await StartServerAsync(server);
-        }
-
+        _servers.Values.Concat(_floatingServers.Values).ToList().ForEach(server => server.Start());
+        await (SetUp.Protection == Protection.Key ? Secrets.CreateKeyAsync() : Task.CompletedTask);
         foreach (var replica in Members)
         {
             await WriteFileAsync(replica, Present);
             cluster.StartReplica(replica);
+        }
+
+        if (SetUp.Protection == Protection.Key)
+        {
+            await Task.WhenAll(Members.Select(WaitForReadyAsync));
+            await Secrets.IssueOperatorTokenAsync();
+            await Secrets.IssueNodeTokenAsync();
+        }
+
+        foreach (var server in SetUp.Servers)
+        {
+            await StartServerAsync(server);
         }
     }
 
@@ -61,38 +95,49 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
         if (SetUp.IsRegistered(server) && _agents.GetValueOrDefault(server) is not { IsRunning: true })
         {
             var (path, node) = (Path.Combine(cluster.Directory, $"node-{server}.toml"), Present.Nodes[server]);
-            var security = SetUp.IsSecured ? await cluster.Credentials.IssueForNodeAsync(node.Name, SetUp.AddressOf(server)) : "";
-            await File.WriteAllTextAsync(path, SetUp.NodeKeys(node).Toml + security);
-            _agents[server] = Start(SetUp.MachineOf(server), $"node-{server}", cluster.Binary("gale-node"), "--config", path);
+            var binary = HasReleasedAgents ? Repository.ReleasedBinary("gale-node") : Repository.Binary("gale-node");
+            await File.WriteAllTextAsync(path, Present.AgentKeys(node).Toml + await Secrets.InstallForAsync(node));
+            _agents[server] = Start(SetUp.MachineOf(server), $"node-{server}", binary, "--config", path);
         }
     }
 
     public string FileOf(int replica, Definitions definitions) =>
         SetUp.ReplicaKeys(replica, Members.Length, cluster.Directory)
-            .With("load_balancer_quorum.join_only", Joining.Contains(replica) && !plan.IsReleased ? "true" : null).Toml
-        + (SetUp.IsSecured ? cluster.Credentials.OfReplica(replica) : "") + definitions.Toml;
+            .With("load_balancer_quorum.join_only", Joining.Contains(replica) ? "true" : null).Toml
+        + Secrets.OfReplica(replica) + definitions.Toml;
 
-    public Task WriteFileAsync(int replica, Definitions definitions) =>
-        File.WriteAllTextAsync(PathOf(replica), FileOf(replica, definitions));
+    public async Task WriteFileAsync(int replica, Definitions definitions)
+    {
+        await File.WriteAllTextAsync(PathOf(replica), FileOf(replica, definitions));
+        Secrets.InstallKeys(replica);
+    }
 
     public Task WriteFilesAsync() => Task.WhenAll(Members.Select(replica => WriteFileAsync(replica, Present)));
+
+    public Task ReloadAllAsync() => Task.WhenAll(Members.Select(replica => GaleLbAsync(replica, "--reload")));
 
     public Task GaleLbAsync(int replica, string option) =>
         RunAsync(replica, cluster.Binary("gale-lb"), "--config", PathOf(replica), option);
 
-    public Task GalectlAsync(int replica, params string[] arguments) => RunAsync(replica, [
-        "env", "GALECTL_TIMEOUT=1m",
-        .. SetUp.IsSecured ? [$"GALECTL_TOKEN_FILE={cluster.Credentials.WriteTokenFile}"] : Array.Empty<string>(),
-        cluster.Binary("galectl"), .. arguments]);
+    public Task GalectlAsync(int replica, params string[] arguments) =>
+        RunAsync(replica, ["env", "GALECTL_TIMEOUT=1m", .. Secrets.GalectlVariables, cluster.Binary("galectl"), .. arguments]);
+
+    public Task WaitForReadyAsync(int replica) => Eventually.HoldsAsync($"lb-{replica} is ready", async () =>
+    {
+        if (!cluster.Replica(replica).IsRunning)
+        {
+            throw new InvalidOperationException($"lb-{replica} has ended: {cluster.Replica(replica).Log.TrimEnd().Split('\n')[^1]}");
+        }
+
+        return replica == DrainedReplica ? await cluster.Api(replica).CatchUpAsync() > 0 : await cluster.Api(replica).IsReadyAsync();
+    });
 
     /// <summary>Waits as an operator would before the next event. That excuses nothing.</summary>
     public async Task SettleAsync()
     {
         foreach (var replica in Members)
         {
-            await Eventually.HoldsAsync($"lb-{replica} is ready", async () => cluster.Replica(replica).IsRunning
-                ? replica == DrainedReplica ? await cluster.Api(replica).CatchUpAsync() > 0 : await cluster.Api(replica).IsReadyAsync()
-                : throw new InvalidOperationException($"lb-{replica} has ended: {cluster.Replica(replica).Log.TrimEnd().Split('\n')[^1]}"));
+            await WaitForReadyAsync(replica);
         }
 
         await cluster.WaitForLeaderAsync(Balancers);
@@ -130,11 +175,8 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _running.ForEach(running => running.Dispose());
-        await Task.WhenAll(_servers.Values.Select(server => server.StopAsync()));
+        await Task.WhenAll(_servers.Values.Concat(_floatingServers.Values).Select(server => server.StopAsync()));
     }
-
-    private static Task<string> RunAsync(int replica, params string[] command) =>
-        Command.SucceedAsync("nsenter", [$"--net={Topology.Replica(replica).Path}", .. command]);
 
     private string PathOf(int replica) => Path.Combine(cluster.Directory, $"lb-{replica}", "lb.toml");
 
@@ -167,7 +209,7 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
                 "net.ipv4.tcp_retries2=200", "net.ipv4.tcp_rto_max_ms=2000")));
         foreach (var server in SetUp.Servers.Where(server => !SetUp.IsRegistered(server) && !SetUp.IsOnReplica(server)))
         {
-            foreach (var service in Present.Services.Where(service => service.IsDirect).DistinctBy(service => service.Address))
+            foreach (var service in Present.Catalog.Where(service => service.IsDirect).DistinctBy(service => service.Address))
             {
                 await BgpSite.IpAsync(Topology.Node(server), $"address add {service.Address}/32 dev lo");
                 if (service.Keys["forwarding"] == "l3")
@@ -184,7 +226,8 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
     {
         await BgpSite.IpAsync(Topology.Client, "route delete 10.98.9.0/24");
         await BgpSite.IpAsync(Topology.Client, "route delete fd98:9::/64");
-        foreach (var services in Present.Services.Where(service => !service.IsOnOwnAddress).GroupBy(service => service.ClientNetwork))
+        var all = Present.Catalog.AddRange(Present.Floating);
+        foreach (var services in all.Where(service => !service.IsOnOwnAddress).GroupBy(service => service.ClientNetwork))
         {
             var (client, link, host) = SetUp.ClientIn(services.Key);
             await client.SetAsync("net.ipv4.ip_local_port_range", $"{Clients.PortsEnd} {IPEndPoint.MaxPort}");

@@ -15,6 +15,7 @@ internal sealed class SoakRun : IDisposable
     private readonly Clients _clients;
     private readonly ChangeOperator _operator;
     private readonly Faults _faults;
+    private readonly Rollouts _rollouts;
     private readonly Stalls _stalls;
     private readonly ConcurrentQueue<string> _broken = [];
     private readonly Lock _writing = new();
@@ -24,8 +25,9 @@ internal sealed class SoakRun : IDisposable
         (_plan, _site, _oracle) = (plan, site, new(plan.SetUp, plan.IsPatient));
         var promises = new Promises(site, _oracle);
         _clients = new(site, _oracle, plan.IsPatient);
-        _operator = new(site, _oracle, promises, _broken.Enqueue);
-        _faults = new(site, promises, line => Tell($"    {line}"));
+        _operator = new(site, _oracle, promises, _clients, _broken.Enqueue);
+        _faults = new(site, _oracle, promises, line => Tell($"    {line}"));
+        _rollouts = new(plan, site, _faults, promises, _clients);
         _stalls = new(TimeSpan.FromSeconds(Math.Min(plan.SetUp.FailoverTime / 3, 0.5)), (from, to) =>
         {
             _oracle.Stalled(from, to);
@@ -39,12 +41,13 @@ internal sealed class SoakRun : IDisposable
     public static async Task RunAsync(Plan plan, Coverage coverage)
     {
         Topology.Replicas = plan.SetUp.Machines;
+        var needsDisks = plan.Steps.Any(step => step.Kind is ClusterFault.StalledDisk or ClusterFault.LostDisk or ChangeKind.Shrink);
         await using var cluster = await Cluster.CreateAsync("soak", new ClusterShape(IsWide: true, [])
         {
             XdpMode = plan.SetUp.Keys["data_plane.xdp_mode"] ?? "auto",
-            DiskMegabytes = plan.Steps.Any(step => step.Kind is ClusterFault.StalledDisk or ChangeKind.Shrink) ? 96 : 0,
-            IsSecured = plan.SetUp.IsSecured,
-            StartsReleased = plan.IsReleased,
+            DiskMegabytes = needsDisks ? 96 : 0,
+            IsSecured = plan.SetUp.Protection == Protection.Certificates,
+            StartsReleased = plan.StartsReleased,
             HasPriority = true,
         });
         await using var site = new Site(plan, cluster);
@@ -74,11 +77,11 @@ internal sealed class SoakRun : IDisposable
         await _site.SettleAsync();
         await _clients.WaitForServicesAsync();
         _clients.Collect();
-        _site.Present.Services.ToList().ForEach(service => _oracle.AllowServers(service, _site.Present.InUse(service)));
+        _site.Present.Targets.ToList().ForEach(service => _oracle.AllowServers(service, _site.InUse(service)));
         await OpenAsync();
         foreach (var (step, number) in _plan.Steps.Select((step, index) => (step, index + 1)))
         {
-            if (_plan.Includes(number, step) && (step.Kind is ChangeKind ? _operator.Allows(step) : _faults.Allows(step)))
+            if (_plan.Includes(number, step) && Allows(step))
             {
                 Tell($"event {number}: {step}");
                 coverage.Add(_site.Present, [step]);
@@ -91,10 +94,18 @@ internal sealed class SoakRun : IDisposable
         Tell($"{_plan.Title} passed");
     }
 
+    private bool Allows(Step step) => step.Kind switch
+    {
+        ChangeKind => _operator.Allows(step),
+        Rollout => _rollouts.Allows(step),
+        _ => _faults.Allows(step),
+    };
+
     private async Task StepAsync(Step step)
     {
         _oracle.BeginStep();
-        var keepsAllReplicas = step.Kind is ChangeKind and not (ChangeKind.Grow or ChangeKind.Shrink);
+        var keepsAllReplicas = step.Kind is (ChangeKind or Rollout)
+            and not (ChangeKind.Grow or ChangeKind.Shrink or Rollout.UpgradeReplicas or Rollout.NewKey);
         var expired = CountExpiredLeases();
         try
         {
@@ -155,9 +166,14 @@ internal sealed class SoakRun : IDisposable
 
     private async Task CarryOutAsync(Step step)
     {
-        await (step.Kind is ChangeKind ? _operator.CarryOutAsync(step, _clients.AskEachAsync) : _faults.SufferAsync(step));
+        await (step.Kind switch
+        {
+            ChangeKind => _operator.CarryOutAsync(step),
+            Rollout => _rollouts.CarryOutAsync(step),
+            _ => _faults.SufferAsync(step),
+        });
         await _site.SettleAsync();
-        if (step.Kind is not ChangeKind && !_plan.IsPatient)
+        if (step.Kind is (not ChangeKind or ChangeKind.Grow) && !_plan.IsPatient)
         {
             await Task.Delay(AfterFault);
             await _site.SettleAsync();
@@ -194,7 +210,7 @@ internal sealed class SoakRun : IDisposable
     {
         if (_site.Probes.Any())
         {
-            string.Concat(_site.Probes).Should().ContainAll(_site.Present.Services.Where(s => s.Entry == 0).Select(s => $"{s.Address} "));
+            string.Concat(_site.Probes).Should().ContainAll(_site.Present.Targets.Where(s => s.Entry == 0).Select(s => $"{s.Address} "));
         }
 
         _site.Processes.Should().OnlyContain(process => process.IsWithinLimits);
@@ -213,9 +229,10 @@ internal sealed class SoakRun : IDisposable
         }
     }
 
-    /// <summary>The risks that follow from the plan: its crashes, its small disks, and its drained or removed servers.</summary>
-    private static bool IsTrue(string problem) =>
-        problem.Split(' ', ':') is ["risk", "unclean_stop" or "disk_low" or "service_on_backup" or "nodes_absent", ..];
+    /// <summary>The risks that follow from the plan: crashes, small disks, drained or removed servers, and an unfinished key.</summary>
+    private bool IsTrue(string problem) =>
+        problem.Split(' ', ':') is ["risk", "unclean_stop" or "disk_low" or "service_on_backup" or "nodes_absent", ..]
+        || (_site.Secrets.IsChanging && problem.StartsWith("risk security_changing:", StringComparison.Ordinal));
 
     private void Tell(string line)
     {

@@ -29,7 +29,7 @@ public sealed class SoakTests
                 var seed = first + Interlocked.Increment(ref _setUps) - 1;
                 await RunAsync(directory, seed, Plan.Draw(seed) with
                 {
-                    IsReleased = Words("GALE_RELEASE_BIN") is not [],
+                    IsReleased = Words("GALE_SOAK_RELEASE") is not [],
                     Includes = (number, step) => !without.Contains($"{step.Kind}")
                         && (events is [] ? DateTime.UtcNow < end : events is ["all"] || events.Contains($"{number}")),
                 });

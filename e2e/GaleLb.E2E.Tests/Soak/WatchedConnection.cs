@@ -11,15 +11,21 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
 {
     public const int BufferBytes = 4096;
     private Socket? _socket;
+    private volatile bool _isLeft;
 
     public DefinedService Service => service;
 
     /// <summary>See <see cref="HeldConnections.NameOf"/>.</summary>
     public string Name { get; private set; } = $"port {clientPort} to {service.Endpoint}";
 
+    public bool IsLeft => _isLeft;
+
     public bool HadHandshake { get; private set; }
 
-    /// <summary>The server that has answered; 0 if none has.</summary>
+    /// <summary>Whether a datagram was sent twice, so that a second answer can follow.</summary>
+    public bool WasRepeated { get; private set; }
+
+    /// <summary>The server that has answered last; 0 if none has.</summary>
     public int Server { get; private set; }
 
     public int ServerPort { get; private set; }
@@ -39,7 +45,7 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
     /// <summary>Sends a request, unless the connection has failed. The first one opens it.</summary>
     public async Task AskAsync(TimeSpan patience)
     {
-        if (Failure is not null)
+        if (Failure is not null || _isLeft)
         {
             return;
         }
@@ -52,11 +58,12 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
             var line = Random.Shared.GetHexString(service.IsUdp ? 32 : Random.Shared.Pick(32, 32, 3000));
             var request = Encoding.ASCII.GetBytes($"{line}\n");
             var answer = ReadAsync(_socket, deadline.Token);
-            do
+            await _socket.SendAsync(request, deadline.Token);
+            while (service.IsUdp && await Task.WhenAny(answer, Task.Delay(TimeSpan.FromSeconds(1))) != answer)
             {
+                WasRepeated = true;
                 await _socket.SendAsync(request, deadline.Token);
             }
-            while (service.IsUdp && await Task.WhenAny(answer, Task.Delay(TimeSpan.FromSeconds(1))) != answer);
 
             Verify(await answer, line, (IPEndPoint)_socket.LocalEndPoint!);
             AliveAt = DateTime.UtcNow;
@@ -64,6 +71,11 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
         catch (Exception error) when (
             error is SocketException or IOException or OperationCanceledException or InvalidDataException or ObjectDisposedException)
         {
+            if (_isLeft)
+            {
+                return;
+            }
+
             // A reset can follow the handshake before connecting has returned.
             HadHandshake |= error is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown };
             IsCorrupt = error is InvalidDataException;
@@ -74,10 +86,17 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
         }
     }
 
+    /// <summary>Closes it as a client that has finished, so that a request on its way is no failure.</summary>
+    public void Leave()
+    {
+        _isLeft = true;
+        Dispose();
+    }
+
     public void Dispose() => _socket?.Dispose();
 
     public override string ToString() =>
-        $"s{service.Number} {service.Keys["forwarding"]} {Name} of {OpenedAt:HH:mm:ss.fff}, server {Server}"
+        $"s{service.Number} {service.Keys["forwarding"] ?? "floating"} {Name} of {OpenedAt:HH:mm:ss.fff}, server {Server}"
         + (Failure is null ? "" : $": {Failure} at {FailedAt:HH:mm:ss.fff}");
 
     private static async Task<string> ReadAsync(Socket socket, CancellationToken cancellation)
@@ -111,7 +130,7 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
             : $"0D0A0D0A000D0A515549540A21{(client.AddressFamily == AddressFamily.InterNetwork ? "11000C" : "210024")}"
                 + Convert.ToHexString([.. client.Address.GetAddressBytes(), .. service.Address.GetAddressBytes()])
                 + $"{client.Port:X4}{service.Endpoint.Port:X4}";
-        if (Server == 0 && answer.Split(' ') is [[var digit], var port, ..]
+        if ((Server == 0 || service.IsPerDatagram) && answer.Split(' ') is [[var digit], var port, ..]
             && int.TryParse(port, CultureInfo.InvariantCulture, out var number))
         {
             (Server, ServerPort) = (digit - '0', number);
