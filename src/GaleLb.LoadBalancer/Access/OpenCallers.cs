@@ -15,6 +15,9 @@ internal sealed class OpenCallers(TlsIdentity tls, TimeProvider time)
 
     private readonly ConcurrentDictionary<(IConnectionLifetimeFeature Connection, TokenRecord? Token), Caller> _open = [];
 
+    /// <summary>The last call of each connection that has only one at a time.</summary>
+    private readonly ConcurrentDictionary<IConnectionLifetimeFeature, Caller> _last = [];
+
     /// <summary>When each caller with former credentials was last connected.</summary>
     private readonly Dictionary<(ListenerKind Port, IPAddress Address, bool IsPlain), long> _former = [];
 
@@ -29,8 +32,17 @@ internal sealed class OpenCallers(TlsIdentity tls, TimeProvider time)
     {
         IPAddress address = CallerAddress.Normalize(call.Connection.RemoteIpAddress)!;
         TlsIdentity? used = UsedBy(call, port);
-        if ((token is not null || used != tls) && call.Features.Get<IConnectionLifetimeFeature>() is { } connection)
-            _open.TryAdd((connection, token), new Caller(port, address, used, connection.ConnectionClosed));
+        if (call.Features.Get<IConnectionLifetimeFeature>() is not { } connection)
+            return;
+        // A caller can change its token and keep its connection.
+        if (_last.TryRemove(connection, out Caller? previous))
+            previous.End();
+        if (token is null && used == tls)
+            return;
+        Caller caller = new(port, address, used, connection.ConnectionClosed);
+        if (HttpProtocol.IsHttp11(call.Request.Protocol))
+            _last[connection] = caller;
+        _open[(connection, token)] = caller;
     }
 
     /// <summary>Ends the connections that are no longer allowed, and describes the others. Not thread-safe.</summary>
@@ -42,8 +54,8 @@ internal sealed class OpenCallers(TlsIdentity tls, TimeProvider time)
         {
             if (caller.Tls != tls || (token is not null && token.Key != tls.Name))
                 _former[(caller.Port, caller.Address, caller.Tls is null)] = now;
-            if (caller.Closed.IsCancellationRequested)
-                _open.TryRemove((connection, token), out _);
+            if (caller.HasEnded)
+                Forget(connection, token, caller);
             else if (!IsAllowed(caller.Tls) || (token is not null && token != state.Tokens.GetValueOrDefault(token.Name)))
                 connection.Abort();
             else if (token is { Role: TokenRecord.NodeRole })
@@ -68,5 +80,25 @@ internal sealed class OpenCallers(TlsIdentity tls, TimeProvider time)
 
     private bool IsAllowed(TlsIdentity? used) => used == tls || tls.Change?.Fallbacks.Contains(used) == true;
 
-    private sealed record Caller(ListenerKind Port, IPAddress Address, TlsIdentity? Tls, CancellationToken Closed);
+    /// <summary>A later call that has taken its place meanwhile stays.</summary>
+    private void Forget(IConnectionLifetimeFeature connection, TokenRecord? token, Caller caller)
+    {
+        _open.TryRemove(KeyValuePair.Create((connection, token), caller));
+        _last.TryRemove(KeyValuePair.Create(connection, caller));
+    }
+
+    private sealed class Caller(ListenerKind port, IPAddress address, TlsIdentity? used, CancellationToken closed)
+    {
+        private volatile bool _hasEnded;
+
+        public ListenerKind Port => port;
+
+        public IPAddress Address => address;
+
+        public TlsIdentity? Tls => used;
+
+        public bool HasEnded => _hasEnded || closed.IsCancellationRequested;
+
+        public void End() => _hasEnded = true;
+    }
 }
