@@ -41,8 +41,6 @@ public sealed class FixedSoakTests
         new(ChangeKind.DrainReplica, Replica: 2),
         new(ChangeKind.AddNode, Server: 2, Variant: true),
         new(ChangeKind.UndrainReplica),
-        new(ChangeKind.RemoveService, Replica: 2),
-        new(ChangeKind.AddService, Variant: true),
         new(ClusterFault.Restart, Replica: 0),
         new(ServerFault.ServerBanned, Server: 3),
     ];

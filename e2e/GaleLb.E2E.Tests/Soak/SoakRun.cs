@@ -173,7 +173,7 @@ internal sealed class SoakRun : IDisposable
             _ => _faults.SufferAsync(step),
         });
         await _site.SettleAsync();
-        if (step.Kind is (not ChangeKind or ChangeKind.Grow) && !_plan.IsPatient)
+        if (step.Kind is ChangeKind.Grow or (not ChangeKind) && !_plan.IsPatient)
         {
             await Task.Delay(AfterFault);
             await _site.SettleAsync();
