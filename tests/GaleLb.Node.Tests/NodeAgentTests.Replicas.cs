@@ -153,6 +153,41 @@ public sealed partial class NodeAgentTests
     }
 
     [Fact]
+    public async Task RunAsync_ConnectionWaitsBeyondItsTurn_SendsKeepAlivesUntilTheAnswer()
+    {
+        TaskCompletionSource answer = Hold(_first);
+        await using Running node = Start(_first);
+        await UntilAsync(() => _first.Calls == 1);
+
+        await PassAsync(2 * Second);
+        await UntilAsync(() => HasTimer("02"));
+        answer.SetResult();
+
+        await _first.NextAsync();
+        await UntilAsync(() => HasTimer("00"));
+
+        // The columns are the remote address, the state and the timer, which is 2 for keepalives.
+        bool HasTimer(string kind) => File.ReadLines("/proc/net/tcp").Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Any(row => (row[2], row[3], row[5][..2]) == ($"0100007F:{_first.Port:X4}", "01", kind));
+    }
+
+    [Fact]
+    public async Task Stop_OnlyReplicaAnswersAfterItsTurn_StillLearnsOfIt()
+    {
+        TaskCompletionSource answer = Hold(_first);
+        await using Running node = Start(_first);
+        await UntilAsync(() => _first.Calls == 1);
+        await PassAsync(2 * Second);
+        await _time.UntilDueAsync(ReplicaSelector.BackoffMin / 2).WaitAsync(Watchdog);
+
+        node.Stop();
+        await _time.UntilDueAsync(2 * Second).WaitAsync(Watchdog);
+        answer.SetResult();
+
+        (await _first.NextAsync()).Status.Should().Be(ServingStatus.Leaving);
+    }
+
+    [Fact]
     public async Task RunAsync_FirstReplicaHangs_UsesTheSecondAfterOneTurn()
     {
         _ = Hold(_first);

@@ -44,15 +44,18 @@ internal sealed class ReplicaConnector(
                 if (delay > TimeSpan.Zero)
                 {
                     pausing();
-                    ReplicaConnection? late = await WaitAsync(delay, static () => true, stop);
-                    if (late is not null || stop.IsCancellationRequested)
+                    if (await WaitAsync(delay, static () => true, stop) is { } late)
                         return late;
+                    if (stop.IsCancellationRequested)
+                        break;
                 }
 
                 if (await TryAsync(index, giveUp) is { } connection)
                     return connection;
             }
-            return null;
+
+            // A replica that is only slow should still learn that this node leaves.
+            return await WaitAsync(Turn, () => _waiting.Count > 0, giveUp);
         }
         finally
         {
@@ -79,6 +82,7 @@ internal sealed class ReplicaConnector(
         ReplicaConnection? answered = await WaitAsync(Turn, () => _waiting.ContainsKey(index), giveUp);
         if (answered is not null || giveUp.IsCancellationRequested || !_waiting.TryGetValue(index, out ReplicaConnection? silent))
             return answered;
+        silent.Channel.SetTcpKeepAlive(true);
         if (silent.Channel.Connections > 0)
             failed(replicas[index], new RpcException(new Status(StatusCode.DeadlineExceeded, "")));
         else
@@ -113,6 +117,7 @@ internal sealed class ReplicaConnector(
 
     private void Use(int index, GetConfigResponse config)
     {
+        _waiting[index].Channel.SetTcpKeepAlive(false);
         _waiting.Remove(index);
         selector.ContinueAfter(index);
         selector.Fit(TimeSpan.FromMilliseconds(config.ChecksTimeoutMs));

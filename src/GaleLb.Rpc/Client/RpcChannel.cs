@@ -18,6 +18,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
     private readonly RpcChannelOptions _options;
     private readonly GrpcChannel _channel;
     private int _connections;
+    private volatile Socket? _lastSocket;
 
     public RpcChannel(RpcChannelOptions options)
         : base(AddressOf(options).Authority)
@@ -54,6 +55,27 @@ public sealed class RpcChannel : ChannelBase, IDisposable
     public int Connections => Volatile.Read(ref _connections);
 
     public override CallInvoker CreateCallInvoker() => _channel.CreateCallInvoker();
+
+    /// <summary>
+    /// Turns TCP keepalives of the last connection on or off. The server's kernel answers them while a connection waits in its queue, and
+    /// resets one that it has lost in a reboot.
+    /// </summary>
+    public void SetTcpKeepAlive(bool isOn)
+    {
+        const int Seconds = 1;
+        if (_lastSocket is not { } socket)
+            return;
+        try
+        {
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, Seconds);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, Seconds);
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, isOn);
+        }
+        catch (ObjectDisposedException)
+        {
+            // The connection has just ended, which its calls report.
+        }
+    }
 
     /// <summary>Closes the connections and cancels calls in progress.</summary>
     public void Dispose() => _channel.Dispose();
@@ -159,6 +181,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
                 await socket.ConnectAsync(new IPEndPoint(address, target.Port), share.Token);
                 LocalEndPoint = (IPEndPoint?)socket.LocalEndPoint;
                 RemoteAddress = address;
+                _lastSocket = socket;
                 Interlocked.Increment(ref _connections);
                 return socket;
             }
