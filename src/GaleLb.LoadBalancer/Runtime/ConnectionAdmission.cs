@@ -85,7 +85,8 @@ internal sealed class ConnectionAdmission(WorkThread thread, WorkThread handshak
     private async Task<long> PauseAsync(long? groupAt)
     {
         long begun = time.GetTimestamp();
-        await thread.Enter();
+        if (thread != handshakes)
+            await thread.Enter();
         await Work.EnterPool();
         thread.Delay.Note(Backlog);
         TimeSpan pause = TimeSpan.FromTicks(Math.Clamp(PauseFactor * time.GetElapsedTime(begun).Ticks, PauseMin.Ticks, PauseMax.Ticks));
