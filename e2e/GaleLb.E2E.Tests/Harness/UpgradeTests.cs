@@ -24,9 +24,12 @@ public class ReleasedClusterFixture : ClusterFixture
         $"GALE_WITNESS={(HasWitness ? Topology.Replicas : "")}",
     ];
 
-    /// <summary>Without failover, the files are those that every release can read, so they have no key.</summary>
+    /// <summary>
+    /// Without failover, the files are those that every release can read, so they have no key. The cluster with a witness has none either,
+    /// so that failover is upgraded in both ways.
+    /// </summary>
     protected override ClusterShape Shape =>
-        ClusterShape.Plain with { StartsReleased = true, HasPriority = HasFailover, HasKey = HasFailover };
+        ClusterShape.Plain with { StartsReleased = true, HasPriority = HasFailover, HasKey = HasFailover && !HasWitness };
 }
 
 /// <summary>Upgrades a cluster of a release, one replica after the other, with unchanged files and under load.</summary>

@@ -78,8 +78,13 @@ internal sealed class Secrets(SetUp setUp, Cluster cluster)
         File.Move($"{path}.next", path, overwrite: true);
     }
 
-    private Task<string> CreateTokenAsync(string role) =>
-        Site.RunAsync(1, cluster.Binary("galectl"), "--timeout", "1m", "tokens", "create", $"{role}-{Key}", role);
+    /// <summary>A new cluster is ready before it has raised its state version, which tokens need.</summary>
+    private async Task<string> CreateTokenAsync(string role)
+    {
+        await Eventually.HoldsAsync("the cluster can create tokens", async () =>
+            (await cluster.Api(1).GetAsync("/api/v1/state")).GetProperty("state_version").GetInt32() >= 9);
+        return await Site.RunAsync(1, cluster.Binary("galectl"), "--timeout", "1m", "tokens", "create", $"{role}-{Key}", role);
+    }
 
     private string KeyOf(int replica) => PathOf($"lb-{replica}/cluster.key");
 

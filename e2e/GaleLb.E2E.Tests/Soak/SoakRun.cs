@@ -47,6 +47,7 @@ internal sealed class SoakRun : IDisposable
             XdpMode = plan.SetUp.Keys["data_plane.xdp_mode"] ?? "auto",
             DiskMegabytes = needsDisks ? 96 : 0,
             IsSecured = plan.SetUp.Protection == Protection.Certificates,
+            HasKey = false, // Secrets makes the keys that the plan needs.
             StartsReleased = plan.StartsReleased,
             HasPriority = true,
         });
