@@ -271,6 +271,9 @@ def main() -> None:
 
     signal.signal(signal.SIGTERM, interrupt)
     signal.signal(signal.SIGINT, interrupt)
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
+        # Under nohup, replicas would inherit that and ignore the signal for a reload. A handler is not inherited.
+        signal.signal(signal.SIGHUP, lambda *_: None)
     began = shown = clock()
     for worker in workers:
         worker.start()
