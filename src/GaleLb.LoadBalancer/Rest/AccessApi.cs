@@ -28,8 +28,8 @@ internal sealed class AccessApi(
     /// <summary>Returns why a member's change would not end with these credentials, even by force; null if it would.</summary>
     private static string? FindOtherChange(AccessReport? report, string credentials) => report switch
     {
-        { UnappliedCredentials: [_, ..] named } when report.Credentials == credentials =>
-            $"runs with {ConfiguredCredentials.Describe(credentials)}, but its files name {ConfiguredCredentials.Describe(named)}",
+        { UnappliedCredentials: [_, ..] named } =>
+            $"runs with {ConfiguredCredentials.Describe(report.Credentials)}, but its files name {ConfiguredCredentials.Describe(named)}",
         not null when report.FormerKey == credentials => $"already uses {report.Credentials}, but this one still {credentials}",
         _ => null,
     };

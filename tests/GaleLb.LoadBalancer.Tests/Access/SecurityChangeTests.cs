@@ -121,6 +121,7 @@ public sealed class SecurityChangeTests : IAsyncLifetime
         await IsRefusedAsync(new() { Credentials = "next" }, "", "uses next");
         await IsRefusedAsync(_lb.Module(ToNextKey).Monitor!.Report, "?force=true", "already uses");
         await IsRefusedAsync(new() { Credentials = _lb.Security.Tls!.Name, UnappliedCredentials = "next" }, "?force=true", "runs with");
+        await IsRefusedAsync(new() { Credentials = "former", UnappliedCredentials = _lb.Security.Tls.Name }, "?force=true", "runs with");
 
         async Task IsRefusedAsync(AccessReport report, string query, string words)
         {
