@@ -3,12 +3,12 @@ using System.Net.Sockets;
 namespace GaleLb.E2E.Tests.Deployments;
 
 /// <summary>Follows docs/operations/maintenance.md with two nodes, so that one must be back before the other leaves.</summary>
+[Trait("Category", "Long")]
 public sealed class RollingDeploymentTests
 {
     private static readonly string[] Both = ["web-1", "web-2"];
 
     [RootFact]
-    [Trait("Category", "Long")]
     public async Task Script_OneServerStartsMoreSlowlyThanGaleNodeWaits_LosesNothing()
     {
         await using var cluster = new ReadmeCluster("script", new(ProtocolType.Tcp));
@@ -40,7 +40,6 @@ public sealed class RollingDeploymentTests
     }
 
     [RootFact]
-    [Trait("Category", "Long")]
     public async Task Restarts_EachWaitsOnlyForTheReadinessOfGaleNode_LoseNothing()
     {
         await using var cluster = new ReadmeCluster("readiness", new(ProtocolType.Tcp));
