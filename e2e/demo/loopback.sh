@@ -139,7 +139,7 @@ lose_node() {
 heard_since_kill() {
 	local ago asked
 	asked=$(now_ms)
-	ago=$(api "$leader" /api/v1/nodes | jq -e '[.nodes[] | select(.state == "routable") | .last_heartbeat_ms_ago // 1e9] |
+	ago=$(api "$leader" /api/v1/nodes | jq -e '[.nodes[] | select(.state == "routable") | .last_heartbeat_ms_ago // 1000000000] |
 		select(length == 2) | max') && ((ago < asked - killed))
 }
 
