@@ -17,6 +17,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
     private readonly DotNextReplica _replica;
     private readonly ClusterMemberId _id;
     private readonly CancellationTokenSource _removed = new();
+    private readonly AppendSize _appendSize;
     private IRaftClusterMember.ReplicationState _state;
     private Term _matchTerm;
 
@@ -36,6 +37,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
     {
         Member = member;
         _replica = replica;
+        _appendSize = new AppendSize(replica.Limits.AppendBytesMax);
         _id = member.Id.ToClusterId();
         EndPoint = IPEndPoint.Parse(member.Address);
         IsRemote = member.Id != replica.Self;
@@ -59,8 +61,6 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
     public LogIndex Match { get; private set; }
 
     public LogIndex Next => new((ulong)Math.Max(0, _state.NextIndex));
-
-    public bool IsReceivingSnapshot { get; private set; }
 
     /// <summary>As of its last answer to this replica as the leader or a candidate.</summary>
     public bool IsDiskFull { get; private set; }
@@ -172,8 +172,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
         // Nothing follows the end of the log, so an absent member costs neither entries nor a snapshot.
         for (LogIndex previous = _silent ? _replica.Log.LastIndex : known; ;)
         {
-            (Term PreviousTerm, ImmutableArray<Entry> Entries)? missing = _replica.Log.ReadAfter(
-                previous, end, _replica.Limits.AppendBytesMax);
+            (Term PreviousTerm, ImmutableArray<Entry> Entries)? missing = _replica.Log.ReadAfter(previous, end, _appendSize.Bytes);
             uint digest = _replica.Log.MarkAt(previous).GetValueOrDefault().Digest;
             // The term changes before another leader's entries are appended, so the entries that were read belong to this leadership.
             if (_replica.Term != leading)
@@ -192,7 +191,12 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
             }
 
             AppendRequest request = new(_replica.Self, Member.Id, leading, previous, portion.PreviousTerm, portion.Entries, commit, digest);
-            isBulk |= portion.Entries.Sum(entry => entry.Payload.Length) > SmallBytesMax;
+            if (portion.Entries.Sum(entry => entry.Payload.Length) is > SmallBytesMax and var bytes)
+            {
+                isBulk = true;
+                _appendSize.Sent(bytes);
+            }
+
             Confirmation sent = Leaving(leading);
             if (!portion.Entries.IsEmpty && _storingSince < 0)
                 Volatile.Write(ref _storingSince, sent.At);
@@ -201,14 +205,15 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
             {
                 answer = await CallAsync<AppendResponse>(request, _replica.RequestTimeout, token, isBulk).ConfigureAwait(false);
             }
-            catch (MemberUnavailableException e) when (e.InnerException is TimeoutException && AnsweredAt > sent.At)
+            catch (MemberUnavailableException e) when (IsOnlyLate(e, sent.At))
             {
-                // Its disk is slow, or a message was lost. The member accepts what follows these entries once it has stored them, and
-                // rejects it at once if it lacks them.
+                // Its disk or link is slow, or a message was lost. The member accepts what follows these entries once it has stored them,
+                // and rejects it at once if it lacks them.
                 previous = new LogIndex(previous.Value + (ulong)portion.Entries.Length);
                 continue;
             }
 
+            _appendSize.Answered(answer.Accepted);
             if (answer.Accepted)
             {
                 previous = Match = answer.Index;
@@ -266,35 +271,9 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
     private static Result<ReplicationStatus> Replicated(Term term, HeartbeatResult result, LogIndex last) =>
         new() { Term = (long)term.Value, Value = new ReplicationStatus { Result = result, LastIndex = (long)last.Value } };
 
-    /// <summary>
-    /// Sends a snapshot. The member repeats the offset at the end until it has installed the snapshot. Returns the latest term that the
-    /// member knows; if it is not that of this leadership, the snapshot is not installed.
-    /// </summary>
-    private async Task<Term> SendSnapshotAsync(Term leading, Snapshot snapshot, CancellationToken token)
-    {
-        IsReceivingSnapshot = true;
-        try
-        {
-            long total = snapshot.State.Length;
-            for (long offset = 0; offset <= total;)
-            {
-                ReadOnlyMemory<byte> bytes = snapshot.State.Slice(
-                    (int)offset, (int)Math.Min(_replica.Limits.SnapshotChunkBytes, total - offset));
-                SnapshotChunk chunk = new(_replica.Self, Member.Id, leading, snapshot.Metadata, offset, total, bytes);
-                SnapshotChunkResponse answer = await CallAsync<SnapshotChunkResponse>(chunk, _replica.RequestTimeout, token, isBulk: true)
-                    .ConfigureAwait(false);
-                if (answer.Term > leading)
-                    return answer.Term;
-                offset = answer.NextOffset;
-            }
-
-            return leading;
-        }
-        finally
-        {
-            IsReceivingSnapshot = false;
-        }
-    }
+    /// <summary>Whether a request is overdue although the member has answered a heartbeat since it left.</summary>
+    private bool IsOnlyLate(MemberUnavailableException failure, long sentAt) =>
+        failure.InnerException is TimeoutException && AnsweredAt > sentAt;
 
     /// <summary>
     /// Asks the member for its vote. Returns the result of the whole election for each member, because DotNext would not count the votes of
