@@ -24,6 +24,8 @@ internal sealed partial class ClusterPeer
             {
                 ReadOnlyMemory<byte> bytes = snapshot.State.Slice((int)offset, (int)Math.Min(pace.Bytes, total - offset));
                 SnapshotChunk chunk = new(_replica.Self, Member.Id, leading, snapshot.Metadata, offset, total, bytes);
+                if (!bytes.IsEmpty && offset + bytes.Length == total)
+                    chunk = chunk with { EarlierDigests = snapshot.EarlierDigests };
                 long sentAt = _replica.Now;
                 SnapshotChunkResponse answer = await SendChunkAsync(chunk, token).ConfigureAwait(false);
                 if (answer.Term > leading)

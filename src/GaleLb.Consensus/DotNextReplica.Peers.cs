@@ -223,7 +223,7 @@ public sealed partial class DotNextReplica
                 _assembly.Add(chunk);
                 if (!_assembly.IsComplete)
                     return Answer(_assembly.Received);
-                installed = InstallAsync(chunk, _assembly.Complete());
+                installed = InstallAsync(chunk, _assembly.Complete() with { EarlierDigests = chunk.EarlierDigests });
                 _installing = (chunk.Metadata, installed);
                 _assembly = null;
             }

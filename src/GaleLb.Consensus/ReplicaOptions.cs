@@ -8,6 +8,9 @@ namespace GaleLb.Consensus;
 /// <summary>Decides when a snapshot is taken and how many log entries are kept after it.</summary>
 public sealed record SnapshotPolicy
 {
+    /// <summary>The number of older entries whose digests a snapshot keeps.</summary>
+    public const int ComparableEntries = 5_000;
+
     /// <summary>The number of applied entries after which the next snapshot is due.</summary>
     public int EntriesMax { get; init; } = 50_000;
 

@@ -160,7 +160,7 @@ public sealed class ReplicaStore
     /// <summary>Whether a file is part of the state, other than the identity.</summary>
     private static bool IsKept(string file) =>
         file is HardStateFile.Name or DurableWatermark.Name or IncompleteFile.Name || WalFormat.TryParseSegmentName(file, out _)
-        || SnapshotFile.IsSnapshot(file);
+        || SnapshotFile.IsSnapshot(DigestFile.SnapshotOf(file) ?? file);
 
     private static void Assign(IDisk disk, MemberId self, ConsensusKind engine)
     {
@@ -191,8 +191,13 @@ public sealed class ReplicaStore
 
         hardState.Write(hardState.State, operations);
         reader.Settle(operations);
-        foreach (string partial in disk.List().Where(SnapshotFile.IsPartial))
-            operations.Add(DiskOperation.Delete(partial));
+        foreach (string file in disk.List())
+        {
+            bool lacksItsSnapshot = DigestFile.SnapshotOf(file) is { } snapshot && !files.Snapshots.Contains(snapshot);
+            if (lacksItsSnapshot || SnapshotFile.IsPartial(file))
+                operations.Add(DiskOperation.Delete(file));
+        }
+
         WalWriter wal = new(self, options.SegmentBytes, reader.Segments, reader.Tail, reader.Capacity, reader.SpareBytes)
         {
             Committed = files.Committed,
@@ -270,10 +275,10 @@ public sealed class ReplicaStore
         operations.Add(DiskOperation.Delete(SnapshotFile.NameOf(unfinished) + SnapshotFile.PartialSuffix));
 
     /// <summary>
-    /// Appends the operation that deletes a snapshot of this replica, because a newer one was received while it was being written.
+    /// Appends the operations that delete a snapshot of this replica, because a newer one was received while it was being written.
     /// </summary>
     public static void RemoveOvertaken(SnapshotMetadata overtaken, List<DiskOperation> operations) =>
-        operations.Add(DiskOperation.Delete(SnapshotFile.NameOf(overtaken)));
+        SnapshotFile.Delete(SnapshotFile.NameOf(overtaken), operations);
 
     /// <summary>Appends the operations that delete older snapshots and WAL segments, because a durable snapshot covers them.</summary>
     public void RemoveCovered(SnapshotMetadata durable, List<DiskOperation> operations)
@@ -282,7 +287,7 @@ public sealed class ReplicaStore
         foreach (string old in _snapshots)
         {
             if (string.CompareOrdinal(old, name) < 0)
-                operations.Add(DiskOperation.Delete(old));
+                SnapshotFile.Delete(old, operations);
         }
 
         _snapshots.RemoveAll(old => string.CompareOrdinal(old, name) < 0);

@@ -64,11 +64,25 @@ internal static class SnapshotFile
 
         // A file from an earlier attempt could be longer.
         operations.Add(DiskOperation.Delete(partial));
+        if (!snapshot.EarlierDigests.IsEmpty)
+        {
+            operations.Add(DiskOperation.Write(partial, 0, DigestFile.Encode(snapshot)));
+            operations.Add(DiskOperation.Sync(partial));
+            operations.Add(DiskOperation.Rename(partial, DigestFile.NameOf(name)));
+        }
+
         operations.Add(DiskOperation.Write(partial, 0, header));
         operations.Add(DiskOperation.Write(partial, header.Length, snapshot.State));
         operations.Add(DiskOperation.Sync(partial));
         operations.Add(DiskOperation.Rename(partial, name));
         operations.Add(DiskOperation.SyncDirectory());
+    }
+
+    /// <summary>Appends the operations that delete a snapshot with its digests.</summary>
+    public static void Delete(string name, List<DiskOperation> operations)
+    {
+        operations.Add(DiskOperation.Delete(name));
+        operations.Add(DiskOperation.Delete(DigestFile.NameOf(name)));
     }
 
     /// <exception cref="StorageException">The file is damaged or of a newer format.</exception>
@@ -108,7 +122,7 @@ internal static class SnapshotFile
             new Term(BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(32))),
             MembershipCodec.Decode(membership), BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(56)));
         return NameOf(metadata) == name
-            ? new Snapshot(metadata, state)
+            ? new Snapshot(metadata, state) { EarlierDigests = DigestFile.Read(disk, metadata) }
             : throw StorageException.Damaged(disk, name, 24, $"it holds the snapshot at {metadata.Index} of term {metadata.Term}");
     }
 

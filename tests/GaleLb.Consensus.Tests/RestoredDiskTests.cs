@@ -52,6 +52,37 @@ public sealed class RestoredDiskTests : IAsyncLifetime
         (await Cluster.ReadAsync(2)).Should().Equal(["night", .. written]);
     }
 
+    [Theory]
+    [InlineData("has taken it")]
+    [InlineData("has restarted since")]
+    [InlineData("has received it")]
+    public async Task Replica_ReturnsAfterASnapshotOfTheOtherHistory_IsNoticedByALeaderThat(string way)
+    {
+        await ForkAsync(5, hasEqualTerms: true, new SnapshotPolicy { EntriesMax = 20, TrailingEntries = 0 });
+        LogMark committed = Status(4).Committed;
+        while (Status(0).SnapshotIndex <= committed.Index)
+            await Cluster.WriteAsync("new");
+        await Cluster.SettleAsync();
+        if (way == "has restarted since")
+        {
+            await Cluster.KillAsync(0);
+            Cluster.Start(0);
+            await Cluster.ElectAsync(0);
+        }
+        else if (way == "has received it")
+        {
+            Cluster.Cut(3, isCut: false);
+            await RepairAsync(3);
+            await Cluster.SettleAsync();
+            await Cluster.TransferAsync(Node(3));
+        }
+
+        Cluster.Cut(4, isCut: false);
+        await Cluster.BeatUntilAsync("the leader acts", () => Status(4).IsContradicted || Status(4).Committed != committed);
+
+        Status(4).Committed.Should().Be(committed, "a snapshot must not replace changes that only this replica has");
+    }
+
     [Fact]
     public async Task Order_OfALeaderOfAnotherCluster_IsNotFollowed()
     {
@@ -117,9 +148,9 @@ public sealed class RestoredDiskTests : IAsyncLifetime
     private ReplicaStatus Status(int number) => Node(number).Replica.Status;
 
     /// <summary>Ends with replica 0 as the leader of the restored ones. The others are cut off, and have two more writes.</summary>
-    private async Task ForkAsync(int count, bool hasEqualTerms = false)
+    private async Task ForkAsync(int count, bool hasEqualTerms = false, SnapshotPolicy? snapshots = null)
     {
-        Cluster = new TestCluster(count, time: new ManualTime())
+        Cluster = new TestCluster(count, snapshots, new ManualTime())
         {
             Configure = options => options with { Store = MemoryLog.Options.Store },
             OpenDisk = number => _disks.GetOrAdd(number, n => new MemoryDisk(Cluster.DirectoryOf(n), static operation => operation)),

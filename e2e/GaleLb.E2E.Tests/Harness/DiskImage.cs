@@ -18,7 +18,7 @@ public sealed class DiskImage(Cluster cluster, int replica)
     /// <summary>In this order, the copies fit together although the log grows meanwhile.</summary>
     private static List<string> FilesOf(Cluster cluster, int replica) =>
     [
-        .. new[] { "durable", "snapshot-*", "wal-*", "hard-state" }
+        .. new[] { "durable", "snapshot-*", "digests-of-*", "wal-*", "hard-state" }
             .SelectMany(pattern => Directory.GetFiles(DirectoryOf(cluster, replica), pattern)),
     ];
 }

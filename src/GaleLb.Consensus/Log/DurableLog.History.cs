@@ -33,11 +33,11 @@ internal sealed partial class DurableLog
             return _log.Has(mark);
     }
 
-    /// <summary>Returns false also for a compacted entry.</summary>
+    /// <summary>Returns false also for an entry that is too old to be compared.</summary>
     public bool Lacks(LogMark mark)
     {
         lock (_gate)
-            return mark.Index > _log.LastIndex || _log.HasAnotherThan(mark);
+            return mark.Index > _log.LastIndex || HasAnotherThan(mark);
     }
 
     /// <summary>Returns the first index at which this log has another entry than a part of another log; null if there is none.</summary>
@@ -45,7 +45,7 @@ internal sealed partial class DurableLog
     {
         lock (_gate)
         {
-            for (int next = 0; !_log.HasAnotherThan(previous); previous = previous.Next(entries[next++]))
+            for (int next = 0; !HasAnotherThan(previous); previous = previous.Next(entries[next++]))
             {
                 if (next == entries.Length || previous.Index >= _log.LastIndex)
                     return null;
@@ -65,6 +65,20 @@ internal sealed partial class DurableLog
             _recorded = _committed;
             _ = _writer.Post(pending => pending.Committed = mark);
         }
+    }
+
+    /// <summary>A digest includes the term, so it is enough for a compacted entry.</summary>
+    private bool HasAnotherThan(LogMark mark) => (_log.MarkAt(mark.Index) ?? mark with { Digest = DigestAt(mark.Index) }).DiffersFrom(mark);
+
+    private uint DigestAt(LogIndex index) => _log.MarkAt(index)?.Digest ?? _snapshot?.EarlierDigestAt(index) ?? 0;
+
+    /// <summary>Returns <see cref="Snapshot.EarlierDigests"/> for a snapshot at an index.</summary>
+    private ImmutableArray<uint> DigestsBefore(LogIndex index)
+    {
+        int count = (int)Math.Min(index.Value - 1, SnapshotPolicy.ComparableEntries);
+        ulong first = index.Value - (ulong)count;
+        lock (_gate)
+            return [.. Enumerable.Range(0, count).Select(at => DigestAt(new LogIndex(first + (ulong)at)))];
     }
 
     private bool IsKnown(Entry entry) => entry.Index <= _log.BaseIndex

@@ -326,6 +326,7 @@ internal sealed partial class DurableLog : IDisposable
     /// </summary>
     public bool TrySave(Snapshot snapshot)
     {
+        snapshot = snapshot with { EarlierDigests = DigestsBefore(snapshot.Metadata.Index) };
         if (!_writer.TryWriteSnapshot(snapshot))
             return false;
         LogIndex newest;

@@ -56,8 +56,6 @@ internal sealed class RaftLog
 
     public bool Has(LogMark mark) => MarkAt(mark.Index)?.DiffersFrom(mark) == false;
 
-    public bool HasAnotherThan(LogMark mark) => MarkAt(mark.Index)?.DiffersFrom(mark) == true;
-
     /// <summary>
     /// The last index up to <paramref name="index"/> whose term is at most <paramref name="term"/>. At this entry, two logs may still
     /// match.

@@ -73,7 +73,11 @@ public sealed record HeartbeatResponse(MemberId From, MemberId To, Term Term, ul
 /// </summary>
 public sealed record SnapshotChunk(
     MemberId From, MemberId To, Term Term, SnapshotMetadata Metadata, long Offset, long TotalBytes, ReadOnlyMemory<byte> Bytes)
-    : Message(From, To, Term);
+    : Message(From, To, Term)
+{
+    /// <summary><see cref="Snapshot.EarlierDigests"/> in the chunk with the last byte; empty in the others.</summary>
+    public ImmutableArray<uint> EarlierDigests { get; init; } = [];
+}
 
 /// <summary>
 /// Confirms the received part of the snapshot at <paramref name="Index"/>. The next chunk must start at <paramref name="NextOffset"/>.

@@ -17,6 +17,9 @@ public static partial class MessageCodec
                 break;
             case SnapshotChunk chunk:
                 writer.Variable(chunk.Metadata.Digest);
+                writer.Variable((ulong)chunk.EarlierDigests.Length);
+                foreach (uint digest in chunk.EarlierDigests)
+                    writer.Variable(digest);
                 break;
             case { Sender: { } sender }:
                 WriteMark(sender.Committed, writer);
@@ -41,10 +44,20 @@ public static partial class MessageCodec
             Body = call.Body switch
             {
                 AppendRequest append => append with { PreviousDigest = ReadDigest(ref reader) },
-                SnapshotChunk chunk => chunk with { Metadata = chunk.Metadata with { Digest = ReadDigest(ref reader) } },
+                SnapshotChunk chunk => ReadDigests(chunk, ref reader),
                 var body => body with { Sender = new(ReadMark(ref reader), reader.Flag("incomplete"), reader.Flag("disk full")) },
             },
         };
+    }
+
+    /// <summary>The extension of 0.3.0 ends after the snapshot's own digest.</summary>
+    private static SnapshotChunk ReadDigests(SnapshotChunk chunk, ref WireReader reader)
+    {
+        SnapshotMetadata metadata = chunk.Metadata with { Digest = ReadDigest(ref reader) };
+        uint[] earlier = new uint[reader.Remaining == 0 ? 0 : reader.Count("earlier digests", 1)];
+        for (int at = 0; at < earlier.Length; at++)
+            earlier[at] = ReadDigest(ref reader);
+        return chunk with { Metadata = metadata, EarlierDigests = [.. earlier] };
     }
 
     private static void WriteMark(LogMark mark, WireWriter writer)

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace GaleLb.State.Log;
 
 /// <summary>The kind of content that an entry has. The values are part of the WAL and wire formats.</summary>
@@ -27,4 +29,20 @@ public sealed record SnapshotMetadata(LogIndex Index, Term Term, Membership Memb
 }
 
 /// <summary>A snapshot of the state machine. The engine does not interpret <paramref name="State"/>.</summary>
-public sealed record Snapshot(SnapshotMetadata Metadata, ReadOnlyMemory<byte> State);
+public sealed record Snapshot(SnapshotMetadata Metadata, ReadOnlyMemory<byte> State)
+{
+    /// <summary>
+    /// The digests of the entries just before the last one that the snapshot covers, oldest first. Histories are compared by them when the
+    /// entries are gone. Empty in the snapshots of releases up to 0.3.0.
+    /// </summary>
+    public ImmutableArray<uint> EarlierDigests { get; init; } = [];
+
+    /// <summary>Returns one of <see cref="EarlierDigests"/>; zero, which matches any digest, for another index.</summary>
+    public uint EarlierDigestAt(LogIndex index)
+    {
+        if (index >= Metadata.Index)
+            return 0;
+        ulong distance = Metadata.Index.Value - index.Value;
+        return distance <= (ulong)EarlierDigests.Length ? EarlierDigests[^(int)distance] : 0;
+    }
+}

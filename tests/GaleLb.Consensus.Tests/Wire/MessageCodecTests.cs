@@ -57,6 +57,7 @@ public sealed class MessageCodecTests
 
         Carry((AppendRequest)Find("probe") with { PreviousDigest = 7 }).PreviousDigest.Should().Be(7);
         Carry(chunk with { Metadata = chunk.Metadata with { Digest = 7 } }).Metadata.Digest.Should().Be(7);
+        Carry(chunk with { EarlierDigests = [0, uint.MaxValue] }).EarlierDigests.Should().Equal(0, uint.MaxValue);
         Carry(Find("accepted") with { Sender = sender }).Sender.Should().Be(sender);
 
         static T Carry<T>(T body)
