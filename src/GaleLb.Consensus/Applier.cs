@@ -28,8 +28,10 @@ internal sealed class Applier : IDisposable
     private readonly Thread _thread;
     private (Snapshot Snapshot, TaskCompletionSource<Task> Restored)? _received;
     private LogIndex _committed;
-    private int _entriesSinceSnapshot;
-    private long _bytesSinceSnapshot;
+    private ReplayCost _replay;
+
+    /// <summary>The processor time for encoding the last snapshot. Read only after <see cref="_saving"/> has completed.</summary>
+    private TimeSpan _encoding;
     private Task _saving = Task.CompletedTask;
     private long _turns;
     private ulong _applied;
@@ -251,30 +253,33 @@ internal sealed class Applier : IDisposable
     private void Apply(LogIndex committed)
     {
         LogIndex last = new(Math.Min(committed.Value, Applied.Value + PortionEntries));
+        TimeSpan begun = ThreadTime();
         // The entries are available: only this thread replaces the log, and snapshots cover only applied entries.
         foreach (Entry entry in _log.ReadAfter(Applied, last)!.Value.Entries)
         {
             ReadOnlyMemory<byte> answer = _machine.Apply(entry);
             if (entry.Kind == EntryKind.Membership)
                 FollowMembership(MembershipCodec.Decode(entry.Payload.Span));
-            _entriesSinceSnapshot++;
-            _bytesSinceSnapshot += entry.Payload.Length;
+            _replay.Entries++;
+            _replay.Bytes += entry.Payload.Length;
             Volatile.Write(ref _applied, entry.Index.Value);
             // The watchdog must not end a replica that replays large entries: it would begin with them again.
             Volatile.Write(ref _turns, _turns + 1);
             Complete(entry, answer);
         }
 
+        _replay.Time += ThreadTime() - begun;
         NotifyApplied();
         SaveIfDue();
     }
+
+    private TimeSpan ThreadTime() => _options.Snapshots.ThreadTime?.Invoke() ?? TimeSpan.Zero;
 
     private void Restore(Snapshot snapshot)
     {
         _machine.Restore(snapshot.Metadata, snapshot.State);
         FollowMembership(snapshot.Metadata.Membership);
-        _entriesSinceSnapshot = 0;
-        _bytesSinceSnapshot = 0;
+        _replay = default;
         Volatile.Write(ref _applied, snapshot.Metadata.Index.Value);
         lock (_gate)
         {
@@ -288,7 +293,7 @@ internal sealed class Applier : IDisposable
         if (_log.TermOf(applied) is null)
             throw new InvalidDataException($"The state machine has applied entry {applied}, which is not in the log.");
         FollowMembership(_log.Members.Membership);
-        _entriesSinceSnapshot = (int)(applied.Value - (_log.Snapshot?.Metadata.Index.Value ?? 0));
+        _replay.Entries = (int)(applied.Value - (_log.Snapshot?.Metadata.Index.Value ?? 0));
         Volatile.Write(ref _applied, applied.Value);
     }
 
@@ -328,9 +333,9 @@ internal sealed class Applier : IDisposable
 
     private void SaveIfDue()
     {
-        if (!_options.Snapshots.IsDue(_entriesSinceSnapshot, _bytesSinceSnapshot) || !_saving.IsCompleted)
+        if (!_saving.IsCompleted || !_options.Snapshots.IsDue(_replay, _encoding))
             return;
-        (_entriesSinceSnapshot, _bytesSinceSnapshot) = (0, 0);
+        _replay = default;
         LogMark last = _log.MarkAt(Applied)!.Value;
         SnapshotMetadata metadata = new(last.Index, last.Term, _vacantMembers.Applied, last.Digest);
         IStateCapture capture = _machine.Capture();
@@ -343,7 +348,9 @@ internal sealed class Applier : IDisposable
     {
         try
         {
+            TimeSpan begun = ThreadTime();
             Snapshot snapshot = new(metadata, capture.Encode());
+            _encoding = ThreadTime() - begun;
             while (!_log.TrySave(snapshot) && !Volatile.Read(ref _stopping))
                 await Task.Delay(_options.DiskRetry, _time);
         }

@@ -5,25 +5,6 @@ using GaleLb.Storage;
 
 namespace GaleLb.Consensus;
 
-/// <summary>Decides when a snapshot is taken and how many log entries are kept after it.</summary>
-public sealed record SnapshotPolicy
-{
-    /// <summary>The number of older entries whose digests a snapshot keeps.</summary>
-    public const int ComparableEntries = 5_000;
-
-    /// <summary>The number of applied entries after which the next snapshot is due.</summary>
-    public int EntriesMax { get; init; } = 50_000;
-
-    /// <summary>The size of applied entries after which the next snapshot is due.</summary>
-    public long BytesMax { get; init; } = 64 << 20;
-
-    /// <summary>The number of older entries that stay in memory after a snapshot, for followers that are slightly behind.</summary>
-    public int TrailingEntries { get; init; } = 5_000;
-
-    /// <summary>Whether the next snapshot is due, after this many applied entries and bytes since the last one.</summary>
-    public bool IsDue(int entries, long bytes) => entries >= EntriesMax || bytes >= BytesMax;
-}
-
 /// <summary>The settings of a replica.</summary>
 public sealed record ReplicaOptions
 {

@@ -66,11 +66,32 @@ public sealed class ApplierTests : IDisposable
         await AppendAsync();
         _test.Fault = StorageFault.Failed;
         _test.Refuses = operation => operation.Kind == DiskOperationKind.Write && operation.File.StartsWith("snapshot-");
-        using Applier applier = Start(snapshotBytes: 2);
+        using Applier applier = Start(new SnapshotPolicy { BytesMax = 2 });
 
         applier.Commit(Second.Index);
 
         (await _test.NextMessageAsync()).Should().Be("A snapshot could not be saved: refused");
+    }
+
+    [Theory]
+    [InlineData(74, null)]
+    [InlineData(75, 2ul)]
+    public async Task Commit_EntriesHaveTakenLongInAll_TakesASnapshot(int millisecondsEach, ulong? snapshot)
+    {
+        await AppendAsync();
+        TimeSpan spent = TimeSpan.FromHours(1);
+        RecordingMachine machine = new() { Applying = _ => spent += TimeSpan.FromMilliseconds(millisecondsEach) };
+
+        using (Applier applier = Start(new SnapshotPolicy { ThreadTime = () => spent }, machine))
+        {
+            foreach (Entry entry in (Entry[])[First, Second])
+            {
+                applier.Commit(entry.Index);
+                await applier.AppliedAsync(entry.Index, CancellationToken.None).WaitAsync(TestCluster.Patience);
+            }
+        }
+
+        (_test.Log.Snapshot?.Metadata.Index.Value).Should().Be(snapshot);
     }
 
     [Fact]
@@ -91,9 +112,9 @@ public sealed class ApplierTests : IDisposable
 
     private Task AppendAsync() => _test.Log.AppendAsync([First, Second], LogIndex.Zero).WaitAsync(TestCluster.Patience);
 
-    private Applier Start(long snapshotBytes = 1000, RecordingMachine? machine = null)
+    private Applier Start(SnapshotPolicy? snapshots = null, RecordingMachine? machine = null)
     {
-        ReplicaOptions options = MemoryLog.Options with { Snapshots = new SnapshotPolicy { BytesMax = snapshotBytes } };
+        ReplicaOptions options = MemoryLog.Options with { Snapshots = snapshots ?? new SnapshotPolicy() };
         Applier applier = new(
             _test.Log, machine ?? _machine, options, new AwaitableObserver(), new VacantMembers(), _test.Time, _test.Report);
         applier.Start();

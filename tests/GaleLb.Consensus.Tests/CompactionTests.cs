@@ -64,6 +64,30 @@ public sealed class CompactionTests : IDisposable
         DigestFiles.Should().Equal(kept, $"{kept}.bak");
     }
 
+    [Theory]
+    [InlineData(3, 1000, 8)]
+    [InlineData(100, 40, 7)]
+    [InlineData(100, 39, 8)]
+    [InlineData(100, 9, 11)]
+    [InlineData(100, 1000, 1)]
+    public async Task Snapshot_KeepsTrailingEntriesByNumberAndSize(int entries, long bytes, ulong first)
+    {
+        Restart(new SnapshotPolicy { TrailingEntries = entries, TrailingBytes = bytes });
+
+        await SaveAtAsync(10);
+
+        _log.FirstIndex.Value.Should().Be(first);
+    }
+
+    [Theory]
+    [InlineData(149, 0, false)]
+    [InlineData(150, 0, true)]
+    [InlineData(399, 100, false)]
+    [InlineData(400, 100, true)]
+    public void Snapshot_IsDueWhenReplayingCostsMuchMore(int replayMs, int encodingMs, bool isDue) =>
+        new SnapshotPolicy().IsDue(new ReplayCost(1, 1, TimeSpan.FromMilliseconds(replayMs)), TimeSpan.FromMilliseconds(encodingMs))
+            .Should().Be(isDue);
+
     private bool IsComparable(LogMark mark) => _log.Lacks(mark with { Digest = ~mark.Digest });
 
     private DurableLog Open(SnapshotPolicy policy)

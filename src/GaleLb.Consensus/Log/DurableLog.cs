@@ -16,7 +16,7 @@ internal sealed partial class DurableLog : IDisposable
     private readonly LogWriter _writer;
     private readonly RaftLog _log;
     private readonly MembershipHistory _memberships;
-    private readonly int _trailingEntries;
+    private readonly SnapshotPolicy _policy;
     private HardState _hardState;
 
     /// <summary>The term and vote that the writer has, and the task that completes when they are on disk.</summary>
@@ -28,7 +28,7 @@ internal sealed partial class DurableLog : IDisposable
 
     private DurableLog(ReplicaStore store, IDisk disk, ReplicaOptions options, TimeProvider time, Action<string> note, Action<string> fail)
     {
-        _trailingEntries = options.Snapshots.TrailingEntries;
+        _policy = options.Snapshots;
         Self = store.Self;
         Report = store.Report;
         Loss = store.Recovery.Loss;
@@ -336,8 +336,7 @@ internal sealed partial class DurableLog : IDisposable
             if (newest < snapshot.Metadata.Index)
             {
                 _snapshot = snapshot;
-                ulong covered = snapshot.Metadata.Index.Value;
-                _log.Compact(new LogIndex(covered - Math.Min(covered, (ulong)_trailingEntries)));
+                _log.Compact(LastToDrop(snapshot.Metadata.Index));
                 _memberships.Compact(_log.BaseIndex);
                 _ = _writer.Post(pending => pending.Covered = snapshot.Metadata);
             }
@@ -360,6 +359,22 @@ internal sealed partial class DurableLog : IDisposable
     }
 
     public void Dispose() => _writer.Dispose();
+
+    /// <summary>Returns the last entry that leaves the memory after a snapshot. The trailing entries follow it.</summary>
+    private LogIndex LastToDrop(LogIndex covered)
+    {
+        LogIndex last = covered;
+        long bytes = 0;
+        for (int kept = 0; kept < _policy.TrailingEntries && last > _log.BaseIndex; kept++)
+        {
+            bytes += _log[last].Payload.Length;
+            if (bytes > _policy.TrailingBytes)
+                break;
+            last = last.Previous();
+        }
+
+        return last;
+    }
 
     private Task HardStateDurableUnlocked()
     {

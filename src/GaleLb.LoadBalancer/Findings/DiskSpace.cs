@@ -5,7 +5,7 @@ namespace GaleLb.LoadBalancer.Findings;
 /// <summary>Warns before the log runs out of space.</summary>
 internal static class DiskSpace
 {
-    /// <summary>The log grows by 64 MiB between two snapshots, and other programs fill the disk too.</summary>
+    /// <summary>The log needs room for three segments and two snapshots, and other programs fill the disk too.</summary>
     private const long EnoughBytes = 256 << 20;
 
     /// <summary>On a small volume: two segments of the log.</summary>
