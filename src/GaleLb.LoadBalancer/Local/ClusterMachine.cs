@@ -72,7 +72,7 @@ internal sealed class ClusterMachine : IReplicatedStateMachine
         try
         {
             ReadOnlyMemory<byte> answer = _machine.Apply(entry.Index, entry.Term, entry.Kind, entry.Payload);
-            Published();
+            Published(entry.Payload.Length);
             return answer;
         }
         catch (UnsupportedStateVersionException error)
@@ -94,7 +94,7 @@ internal sealed class ClusterMachine : IReplicatedStateMachine
             throw Unfit(error);
         }
 
-        Published();
+        Published(entryBytes: 0);
     }
 
     /// <summary>If only GALE_STATE_VERSION_MAX blocks this version, says so instead of asking for an upgrade.</summary>
@@ -119,10 +119,10 @@ internal sealed class ClusterMachine : IReplicatedStateMachine
             _baseline = new ListedSettings(next.Baseline);
     }
 
-    private void Published()
+    private void Published(int entryBytes)
     {
         ClusterState state = State;
-        _history = _history.With(state);
+        _history = _history.With(state, entryBytes);
         Clock.Reach(state.LogTime.Milliseconds);
         _changed();
     }

@@ -9,46 +9,56 @@ namespace GaleLb.State.History;
 /// </summary>
 /// <remarks>
 /// The history has at most <see cref="StatesMax"/> states and <see cref="ChangesMax"/> changes, because one entry can change a thousand
-/// nodes. The newest state is always kept.
+/// nodes. Their entries have at most <see cref="BytesMax"/>, because a state keeps the settings that a reload has brought, however little
+/// they change. The newest state is always kept.
 /// </remarks>
 public sealed class StateHistory
 {
     public const int StatesMax = 1024;
     public const int ChangesMax = 16_384;
+    public const int BytesMax = 1 << 20;
 
-    public static readonly StateHistory Empty = new([], 0);
+    /// <summary>A larger entry counts as this size, so that the states around it stay until its changes have been reported.</summary>
+    private const int EntryBytesMax = BytesMax / 8;
 
-    private readonly ImmutableList<ClusterState> _states;
-    private readonly int _changes;
+    public static readonly StateHistory Empty = new([], 0, 0);
 
-    private StateHistory(ImmutableList<ClusterState> states, int changes) => (_states, _changes) = (states, changes);
+    private readonly ImmutableList<Step> _steps;
+    private readonly int _changes, _bytes;
 
-    public int Count => _states.Count;
+    private StateHistory(ImmutableList<Step> steps, int changes, int bytes) => (_steps, _changes, _bytes) = (steps, changes, bytes);
+
+    public int Count => _steps.Count;
 
     /// <summary>The oldest log index; zero if the history is empty.</summary>
-    public LogIndex Oldest => _states.IsEmpty ? LogIndex.Zero : _states[0].AppliedIndex;
+    public LogIndex Oldest => _steps.IsEmpty ? LogIndex.Zero : _steps[0].State.AppliedIndex;
 
     /// <summary>The newest log index; zero if the history is empty.</summary>
-    public LogIndex Newest => _states.IsEmpty ? LogIndex.Zero : _states[^1].AppliedIndex;
+    public LogIndex Newest => _steps.IsEmpty ? LogIndex.Zero : _steps[^1].State.AppliedIndex;
 
     /// <summary>Returns the state after the entry with this index; null if it is no longer kept or does not exist yet.</summary>
     public ClusterState? Find(LogIndex index) =>
-        _states.IsEmpty || index < Oldest || index > Newest ? null : _states[(int)(index.Value - Oldest.Value)];
+        _steps.IsEmpty || index < Oldest || index > Newest ? null : _steps[(int)(index.Value - Oldest.Value)].State;
 
     /// <summary>Adds the state after the next entry. If there is a gap, for example after a restore, a new history starts.</summary>
-    public StateHistory With(ClusterState state)
+    /// <param name="entryBytes">The size of that entry; zero if it is unknown.</param>
+    public StateHistory With(ClusterState state, int entryBytes = 0)
     {
-        if (_states.IsEmpty || state.AppliedIndex != Newest.Next())
-            return new StateHistory([state], Changes(state));
-        ImmutableList<ClusterState> states = _states.Add(state);
-        int changes = _changes + Changes(state);
-        while (states.Count > 1 && (states.Count > StatesMax || changes > ChangesMax))
+        Step step = new(state, Changes(state), Math.Min(entryBytes, EntryBytesMax));
+        if (_steps.IsEmpty || state.AppliedIndex != Newest.Next())
+            return new StateHistory([step], step.Changes, step.Bytes);
+        ImmutableList<Step> steps = _steps.Add(step);
+        (int changes, int bytes) = (_changes + step.Changes, _bytes + step.Bytes);
+        while (steps.Count > 1 && IsTooLarge())
         {
-            changes -= Changes(states[0]);
-            states = states.RemoveAt(0);
+            changes -= steps[0].Changes;
+            bytes -= steps[0].Bytes;
+            steps = steps.RemoveAt(0);
         }
 
-        return new StateHistory(states, changes);
+        return new StateHistory(steps, changes, bytes);
+
+        bool IsTooLarge() => steps.Count > StatesMax || changes > ChangesMax || bytes > BytesMax;
     }
 
     /// <summary>Returns the number of changes by the last entry, according to its events; at least one.</summary>
@@ -59,4 +69,6 @@ public sealed class StateHistory
             events++;
         return Math.Max(1, events);
     }
+
+    private sealed record Step(ClusterState State, int Changes, int Bytes);
 }

@@ -61,6 +61,19 @@ public sealed class StateHistoryTests
         history.Newest.Should().Be(new LogIndex(100));
     }
 
+    [Theory]
+    [InlineData(32 << 10, 32)]
+    [InlineData(6 << 20, 8)]
+    public void With_LargeEntriesThatChangeLittle_KeepsFewer(int entryBytes, int kept)
+    {
+        StateHistory history = StateHistory.Empty;
+
+        for (ulong index = 1; index <= 100; index++)
+            history = history.With(At(index), entryBytes);
+
+        (history.Count, history.Newest).Should().Be((kept, new LogIndex(100)));
+    }
+
     [Fact]
     public void With_OneEntryBeyondTheBound_IsKeptAlone()
     {
