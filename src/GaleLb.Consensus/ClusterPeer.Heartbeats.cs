@@ -72,11 +72,17 @@ internal sealed partial class ClusterPeer
         return heartbeat;
     }
 
-    /// <summary>Notes the state of the member's disk. A member with another history confirms nothing, as if it were absent.</summary>
+    /// <summary>Notes the state of the member. A member with another history confirms nothing, as if it were absent.</summary>
     private bool Counts(Message answer, Term leading)
     {
-        IsDiskFull = answer.Sender is { IsDiskFull: true };
+        Note(answer);
         return _replica.Counts(answer, leading);
+    }
+
+    private void Note(Message answer)
+    {
+        Reported = answer.Sender.GetValueOrDefault();
+        Applied.Record(answer.Sender?.Applied ?? Match, _replica.Log.Committed.Index, _replica.Now);
     }
 
     /// <summary>Stops waiting for answers that have come or are overdue.</summary>

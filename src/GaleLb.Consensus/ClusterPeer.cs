@@ -62,8 +62,12 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
 
     public LogIndex Next => new((ulong)Math.Max(0, _state.NextIndex));
 
-    /// <summary>As of its last answer to this replica as the leader or a candidate.</summary>
-    public bool IsDiskFull { get; private set; }
+    /// <summary>What its last answer to this leader or candidate said. Only the flags are safe to read on any thread.</summary>
+    public SenderState Reported { get; private set; }
+
+    public bool IsDiskFull => Reported.IsDiskFull;
+
+    public AppliedProgress Applied { get; } = new();
 
     /// <summary>It is no member any more.</summary>
     public bool IsRemoved { get; private set; }
@@ -319,7 +323,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
                 VoteResponse answer = await CallAsync<VoteResponse>(
                     request, ballot.IsPreVote ? _replica.PreVoteTimeout : _replica.VoteTimeout, token).ConfigureAwait(false);
                 newest = answer.Term;
-                IsDiskFull = answer.Sender is { IsDiskFull: true };
+                Note(answer);
                 _replica.Heard(newest);
                 vote = answer switch
                 {

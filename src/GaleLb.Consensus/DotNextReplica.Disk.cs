@@ -28,7 +28,10 @@ public sealed partial class DotNextReplica
 
     /// <summary>Equal disks are full after the same entry, so the others get some heartbeats to report that.</summary>
     private bool IsFullAlone => Now - _fullSince >= FullDiskBeats * _options.Raft.HeartbeatTicks * _options.Tick.TotalMilliseconds
-        && Answering.Count(WritesBetter) >= _inForce.Quorum;
+        && Answering.Count(WritesBetter) >= _inForce.Quorum && GainsBySuccessor;
+
+    /// <summary>While its log has room for leases, a full leader serves clients better than a successor that is behind.</summary>
+    private bool GainsBySuccessor => _log.DiskBlocked || FindSuccessor()?.Handicaps < OwnHandicaps;
 
     /// <summary>Whether the next entry would take space that a full disk needs for elections and addresses.</summary>
     private bool NeedsFullDisk =>
@@ -51,13 +54,16 @@ public sealed partial class DotNextReplica
 
     private int CountFaster(TimeSpan than) => Answering.Count(p => p.StoreTime <= than);
 
-    /// <summary>Steps down, and asks the member with the longest log to campaign at once, so that leases are renewed in time.</summary>
+    /// <summary>Steps down, and asks the best successor to campaign at once, so that leases are renewed in time.</summary>
     private async Task MakeWayAsync(Term term)
     {
-        ClusterPeer? successor = Answering.MaxBy(p => (p.Match, !p.IsDiskFull));
+        MemberProgress? successor = FindSuccessor();
         if (await _cluster.StepDownAsync(_stop.Token) && successor is not null)
-            Calls.Notify(new TimeoutNow(Self, successor.Member.Id, term));
+            Calls.Notify(new TimeoutNow(Self, successor.Id, term));
     }
+
+    /// <summary>The status has no progress before the first entry of this term is committed, which this disk may prevent.</summary>
+    private MemberProgress? FindSuccessor() => (Status with { Progress = Progress(_log.LastIndex) }).FindSuccessor();
 
     private void NoteStall()
     {

@@ -23,7 +23,8 @@ public sealed partial class DotNextReplica
     private long _awaitsLogsUntil, _orderedAt = Never, _disputedAt = Never;
     private volatile bool _isContradicted;
 
-    internal SenderState OwnState => new(_log.Committed, Loss != LogLoss.None, _log.DiskFull);
+    internal SenderState OwnState =>
+        new(_log.Committed, Loss != LogLoss.None, _log.DiskFull) { Applied = _applier.Applied, HasFailingCalls = HasFailingCalls };
 
     private LogHistory History
     {

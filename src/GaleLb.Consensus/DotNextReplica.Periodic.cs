@@ -55,7 +55,10 @@ public sealed partial class DotNextReplica
 
     private MemberProgress Progress(ClusterPeer of, LogIndex last) => of.IsRemote
         ? new MemberProgress(of.Member.Id, of.Match, of.Next, IsFresh(of.AnsweredAt), of.IsReceivingSnapshot)
-        : new MemberProgress(Self, last, last.Next(), RecentlyActive: true, Snapshotting: false);
+        {
+            Handicaps = HandicapsOf(of),
+        }
+        : new MemberProgress(Self, last, last.Next(), RecentlyActive: true, Snapshotting: false) { Handicaps = OwnHandicaps };
 
     private bool HasLeaderContact(bool leads, Membership membership) => leads
         ? _cluster.Members.Count(p => !p.IsRemote || IsFresh(p.AnsweredAt)) >= membership.Quorum

@@ -8,6 +8,12 @@ namespace GaleLb.Consensus;
 public interface IPeerTransport
 {
     void Send(Message message);
+
+    /// <summary>Whether a member, which may be this replica, only votes.</summary>
+    bool IsWitness(MemberId member);
+
+    /// <summary>Whether the last ordinary call to another member has worked. Unlike heartbeats, such calls need large packets.</summary>
+    bool CanCall(MemberId member);
 }
 
 /// <summary>What another replica reports about itself.</summary>

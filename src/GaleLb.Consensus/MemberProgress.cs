@@ -11,4 +11,7 @@ public enum RaftRole : byte
 }
 
 /// <summary>A leader's view of one member, or a member's view of itself, for status output.</summary>
-public sealed record MemberProgress(MemberId Id, LogIndex Match, LogIndex Next, bool RecentlyActive, bool Snapshotting);
+public sealed record MemberProgress(MemberId Id, LogIndex Match, LogIndex Next, bool RecentlyActive, bool Snapshotting)
+{
+    public Handicaps Handicaps { get; init; }
+}

@@ -11,6 +11,8 @@ internal sealed class PeerCalls(IPeerTransport transport, TimeProvider time)
     // Random, so that answers to an earlier process do not match any call of this one.
     private ulong _last = (ulong)Random.Shared.NextInt64();
 
+    public IPeerTransport Transport => transport;
+
     /// <exception cref="TimeoutException">No answer came in time.</exception>
     public async Task<T> CallAsync<T>(Message request, TimeSpan timeout, CancellationToken cancellation, bool isBulk = false)
         where T : Message

@@ -69,20 +69,22 @@ public sealed class FullDiskTests
         (await (await cluster.LeaderAsync()).Replica.ProposeAsync("next"u8.ToArray(), default)).Outcome.Should().Be(ProposalOutcome.Busy);
     }
 
-    [Fact]
-    public async Task Leader_WithTheOnlyFullDisk_MakesWay()
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    public async Task Leader_WithTheOnlyFullDisk_MakesWayForTheOtherBalancer(int witness, int balancer)
     {
-        await using TestCluster cluster = await StartWithoutSparesAsync([0]);
+        await using TestCluster cluster = await StartWithoutSparesAsync([0], witness);
 
         await cluster.BeatUntilAsync("the leader steps down", () => !cluster.Running.First().Replica.IsLeading);
         await cluster.WriteAsync("change");
 
-        (await cluster.LeaderAsync()).Number.Should().NotBe(0);
+        (await cluster.LeaderAsync()).Number.Should().Be(balancer);
     }
 
-    private static async Task<TestCluster> StartWithoutSparesAsync(int[] full)
+    private static async Task<TestCluster> StartWithoutSparesAsync(int[] full, int? witness = null)
     {
-        TestCluster cluster = new(3, time: new ManualTime());
+        TestCluster cluster = new(3, time: new ManualTime()) { Witness = witness };
         foreach (int number in Enumerable.Range(0, 3))
         {
             cluster.Start(number, disk => new HookedDisk(disk)

@@ -1,9 +1,14 @@
 using GaleLb.Consensus.Wire;
+using GaleLb.State.Log;
 
 namespace GaleLb.Consensus.Tests;
 
 internal sealed class NoTransport : IPeerTransport
 {
+    public bool IsWitness(MemberId member) => false;
+
+    public bool CanCall(MemberId member) => false;
+
     public void Send(Message message)
     {
         // The replica is not reachable.

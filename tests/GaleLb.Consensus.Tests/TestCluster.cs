@@ -61,6 +61,11 @@ internal sealed partial class TestCluster(int count, SnapshotPolicy? snapshots =
     /// <summary>Returns the message that is sent instead of a replica's own one.</summary>
     public Func<Message, Message> Send { get; init; } = static message => message;
 
+    public int? Witness { get; init; }
+
+    /// <summary>Returns whether the calls beside Raft work from one replica to another.</summary>
+    public Func<int, int, bool> CanCall { get; init; } = static (_, _) => true;
+
     public IEnumerable<Node> Running => Volatile.Read(ref _running).Values;
 
     public string DirectoryOf(int number) => Path.Combine(_root, number.ToString());
@@ -276,6 +281,12 @@ internal sealed partial class TestCluster(int count, SnapshotPolicy? snapshots =
 
     private sealed class Wire(TestCluster cluster, Node from) : IPeerTransport
     {
+        public bool IsWitness(MemberId member) => NumberOf(member) is { } number && number == cluster.Witness;
+
+        public bool CanCall(MemberId member) => NumberOf(member) is { } number && cluster.CanCall(from.Number, number);
+
+        private int? NumberOf(MemberId member) => cluster.Running.FirstOrDefault(n => n.Replica.Self == member)?.Number;
+
         public void Send(Message message)
         {
             cluster.Leaves(from, message);

@@ -13,10 +13,17 @@ public abstract record Message(MemberId From, MemberId To, Term Term)
     public SenderState? Sender { get; init; }
 }
 
-/// <summary>What a leader or candidate needs to know of another member's data directory.</summary>
+/// <summary>What a leader or candidate needs to know of another member.</summary>
 /// <param name="Committed">The last entry that it knows to be committed.</param>
 /// <param name="IsIncomplete">Whether it has lost entries, or may have.</param>
-public readonly record struct SenderState(LogMark Committed, bool IsIncomplete, bool IsDiskFull);
+public readonly record struct SenderState(LogMark Committed, bool IsIncomplete, bool IsDiskFull)
+{
+    /// <summary>The last entry that it has applied. 0.3.0 does not say, and is taken to have applied what is committed.</summary>
+    public LogIndex Applied { get; init; } = Committed.Index;
+
+    /// <inheritdoc cref="Handicaps.FailingCalls"/>
+    public bool HasFailingCalls { get; init; }
+}
 
 /// <summary>
 /// Requests a vote (thesis §3.4) or a pre-vote (§9.6). With <paramref name="Transfer"/>, the leader itself requested the election

@@ -25,6 +25,8 @@ public static partial class MessageCodec
                 WriteMark(sender.Committed, writer);
                 writer.Flag(sender.IsIncomplete);
                 writer.Flag(sender.IsDiskFull);
+                writer.Variable(sender.Applied.Value);
+                writer.Flag(sender.HasFailingCalls);
                 break;
         }
 
@@ -45,7 +47,7 @@ public static partial class MessageCodec
             {
                 AppendRequest append => append with { PreviousDigest = ReadDigest(ref reader) },
                 SnapshotChunk chunk => ReadDigests(chunk, ref reader),
-                var body => body with { Sender = new(ReadMark(ref reader), reader.Flag("incomplete"), reader.Flag("disk full")) },
+                var body => body with { Sender = ReadSender(ref reader) },
             },
         };
     }
@@ -58,6 +60,15 @@ public static partial class MessageCodec
         for (int at = 0; at < earlier.Length; at++)
             earlier[at] = ReadDigest(ref reader);
         return chunk with { Metadata = metadata, EarlierDigests = [.. earlier] };
+    }
+
+    /// <summary>The extension of 0.3.0 ends after the state of the disk.</summary>
+    private static SenderState ReadSender(ref WireReader reader)
+    {
+        SenderState sender = new(ReadMark(ref reader), reader.Flag("incomplete"), reader.Flag("disk full"));
+        return reader.Remaining == 0
+            ? sender
+            : sender with { Applied = Index(ref reader, "applied index"), HasFailingCalls = reader.Flag("failing calls") };
     }
 
     private static void WriteMark(LogMark mark, WireWriter writer)

@@ -53,7 +53,11 @@ public sealed class MessageCodecTests
     public void Extension_WithFieldsOfALaterRelease_CarriesWhatTheMessageLeavesOut()
     {
         SnapshotChunk chunk = (SnapshotChunk)Find("snapshot chunk");
-        SenderState sender = new(new LogMark(new LogIndex(8), Five, uint.MaxValue), IsIncomplete: true, IsDiskFull: false);
+        SenderState sender = new(new LogMark(new LogIndex(8), Five, uint.MaxValue), IsIncomplete: true, IsDiskFull: false)
+        {
+            Applied = new LogIndex(3),
+            HasFailingCalls = true,
+        };
 
         Carry((AppendRequest)Find("probe") with { PreviousDigest = 7 }).PreviousDigest.Should().Be(7);
         Carry(chunk with { Metadata = chunk.Metadata with { Digest = 7 } }).Metadata.Digest.Should().Be(7);
@@ -67,6 +71,20 @@ public sealed class MessageCodecTests
             byte[] extension = [.. MessageCodec.EncodeExtension(call).Span, 99];
             return (T)((CalledMessage)MessageCodec.Decode(MessageCodec.Encode(call), extension)).Body;
         }
+    }
+
+    [Fact]
+    public void Extension_OfTheLastRelease_IsReadWithoutItsNewFields()
+    {
+        SenderState sender = Read("accepted", 8, 5, 7, 0, 1).Sender!.Value;
+        SnapshotChunk chunk = (SnapshotChunk)Read("snapshot chunk", 7);
+
+        (sender.Applied, sender.IsDiskFull, sender.HasFailingCalls).Should().Be((new LogIndex(8), true, false));
+        (chunk.Metadata.Digest, chunk.EarlierDigests.Length).Should().Be((7u, 0));
+
+        static Message Read(string name, params byte[] extension) =>
+            ((CalledMessage)MessageCodec.Decode(MessageCodec.Encode(new CalledMessage(One, Two, Five, 1, false, Find(name))), extension))
+                .Body;
     }
 
     [Fact]

@@ -1,0 +1,75 @@
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
+
+namespace GaleLb.LoadBalancer.Cluster;
+
+/// <summary>
+/// Transfers leadership from a witness, or from a replica whose calls fail, once another voter has ranked better for some time. Such a
+/// replica must be able to lead, since after a failure it may be the only one with all committed entries. The engine itself makes way for
+/// better disks.
+/// </summary>
+internal sealed class LeadershipHandover(IReplica replica, ClusterMachine machine, TimeProvider time, ILogger<LeadershipHandover> log)
+    : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log, Work.Nodes)
+{
+    /// <summary>Until then, the service addresses of a failed replica have moved. A transfer in between would delay that.</summary>
+    private static readonly TimeSpan DelayMin = TimeSpan.FromSeconds(5);
+
+    /// <summary>Each attempt can interrupt leadership, and a voter that cannot lead may stay so for long.</summary>
+    private static readonly TimeSpan DelayMax = TimeSpan.FromMinutes(10);
+
+    /// <summary>After this time without an attempt, the next one is about a new fault.</summary>
+    private static readonly TimeSpan ForgetAfter = TimeSpan.FromHours(1);
+
+    private TimeSpan _delay = DelayMin;
+    private long _triedAt;
+
+    /// <summary>Since when another voter ranks better; null if none does.</summary>
+    private long? _since;
+
+    protected override async ValueTask RoundAsync(CancellationToken stop)
+    {
+        if (!replica.IsLeading || FindBetter(replica.Status) is not var (own, successor))
+        {
+            _since = null;
+            return;
+        }
+
+        _since ??= Time.GetTimestamp();
+        if (Time.GetElapsedTime(_triedAt) >= ForgetAfter)
+            _delay = DelayMin;
+        // The state of a new cluster comes from the file of a balancer.
+        bool isUrgent = own.HasFlag(Handicaps.Witness) && !machine.State.IsBootstrapped;
+        if (isUrgent || Time.GetElapsedTime(_since.Value) >= _delay)
+            await TransferAsync(own, successor, stop);
+    }
+
+    private static (Handicaps Own, MemberProgress Successor)? FindBetter(ReplicaStatus status)
+    {
+        Handicaps own = status.Progress.FirstOrDefault(member => member.Id == status.Self)?.Handicaps ?? Handicaps.None;
+        if (own is Handicaps.None or Handicaps.FullDisk)
+            return null;
+        return status.FindSuccessor() is { } best && best.Handicaps < own ? (own, best) : null;
+    }
+
+    private async Task TransferAsync(Handicaps own, MemberProgress successor, CancellationToken stop)
+    {
+        (_since, _triedAt) = (null, Time.GetTimestamp());
+        bool isTransferred = await replica.TransferLeadershipAsync(successor.Id, stop);
+        // Calls also fail under a load that moves with the leadership, so a transfer does not prove that they are cured.
+        bool hasFailingCalls = own.HasFlag(Handicaps.FailingCalls);
+        TimeSpan backoff = 2 * _delay < DelayMax ? 2 * _delay : DelayMax;
+        _delay = isTransferred && !hasFailingCalls ? DelayMin : backoff;
+        string result = isTransferred ? "transferred" : "could not transfer";
+        if (hasFailingCalls)
+        {
+            Log.LogWarning(
+                "This replica {Result} leadership to {Member}: its heartbeats reach the others, but its calls do not. Check the MTU of its "
+                + "private network, and its load", result, successor.Id);
+        }
+        else
+        {
+            Log.LogInformation("This witness {Result} leadership to the balancer {Member}", result, successor.Id);
+        }
+    }
+}
