@@ -45,8 +45,9 @@ internal sealed class FindingBoard(
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
+        ReplicaStatus status = replica.Status;
         PeerRecord?[] members =
-            [.. replica.Status.Membership.Members.Where(m => !m.Vacant && m.Id != replica.Self).Select(m => network.Directory.Find(m.Id))];
+            [.. status.Membership.Members.Where(m => !m.Vacant && m.Id != replica.Self).Select(m => network.Directory.Find(m.Id))];
         ReplicaFindings[] others =
         [
             .. members.Where(peer => peer is { Refusal: null, Introduction: not null } && network.IsReachable(peer))
@@ -84,7 +85,8 @@ internal sealed class FindingBoard(
         _report = FindingCodec.Write(leads ? own : own with { Findings = own.Findings.RemoveAll(IsOfLeader) });
         _view = new FindingsView([.. visible], reports, forwarding)
         {
-            HasLeader = replica.Status.LeaderContact,
+            HasLeader = status.LeaderContact,
+            MissesRunningReplicas = status.LeaderContact && reports.Length < status.Membership.Quorum,
             HasNodes = state.Services.Values.Any(service => service.Input.Nodes > 0),
             HasFloating = !state.Floating.IsEmpty,
         };

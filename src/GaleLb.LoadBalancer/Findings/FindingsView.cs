@@ -40,6 +40,9 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
 
     public bool HasLeader { get; init; }
 
+    /// <summary>Whether a leader proves that a quorum runs, although fewer replicas have reported. Then calls to others fail.</summary>
+    public bool MissesRunningReplicas { get; init; }
+
     /// <summary>Whether any service has a node that takes connections.</summary>
     public bool HasNodes { get; init; }
 
@@ -73,6 +76,7 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
     {
         { IsStale: true } => "this replica is too far behind to tell whether clients are served",
         { HasLeader: false } => "this replica has no leader, so it cannot tell whether clients are served",
+        { MissesRunningReplicas: true } => "this replica cannot call the others, so it cannot tell whether clients are served",
         { ForwardingMembers: 0 } => "no replica forwards packets",
         { HasNodes: false, HasFloating: true } when Reports.Any(report => report.Served?.Count > 0) => "floating addresses are held",
         { HasNodes: false, HasFloating: true } => "no floating address has a holder yet",

@@ -11,6 +11,8 @@ internal static class UnservedAddresses
     /// <param name="hasLog">Whether this replica has been in a cluster.</param>
     public static IEnumerable<Finding> Find(ClusterState state, FindingsView view, bool hasLog)
     {
+        if (view.MissesRunningReplicas)
+            return [];
         // The file of a witness need not say that addresses move.
         bool isKnownToMove = view.Reports.Any(report => report.Served is not null);
         if (!isKnownToMove && view.Reports.Any(report => report.Forwards))

@@ -35,7 +35,7 @@ internal sealed class LinkObstacles(ReplicaIdentity identity, TlsIdentity? tls, 
     public string Describe(string address, Status failure, bool isMember)
     {
         if (IsSilence(failure))
-            return $"{address} accepts connections but does not answer: its process may hang";
+            return $"{address} accepts connections but does not answer: its process may hang, or the network may lose large packets";
         if (failure.StatusCode == StatusCode.PermissionDenied && isMember)
         {
             return $"{address} runs, but refuses this replica: {failure.Detail}. If it has missed a change of members, add "

@@ -82,6 +82,9 @@ internal static class FindingCode
         "replica_unreachable", Risk, Replica, "a replica cannot call another one", seconds: 3);
     public static readonly string ReplicaPortBlocked = Define(
         "replica_port_blocked", Risk, Replica, "only one of two replicas can call the other");
+    public static readonly string ReplicaBehind = Define(
+        "replica_behind", Risk, Leader, "a voter answers, but does not catch up with the log",
+        "Keep the other replicas running, and check its disk, its load, and the speed and MTU of its link", seconds: 10);
     public static readonly string ReplicaRefused = Define(
         "replica_refused", Risk, FindingScope.Cluster, "a replica is refused", "Correct its configuration, or stop it", seconds: 3);
     public static readonly string ReplicaNotMember = Define("replica_not_member", Note, Leader, "a replica waits to be added", seconds: 3);

@@ -57,7 +57,8 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
 
     public IEnumerable<Finding> OfReplicas()
     {
-        Membership members = parts.Replica.Status.Membership;
+        ReplicaStatus status = parts.Replica.Status;
+        Membership members = status.Membership;
         string[] expected = members.Members.IsEmpty ? [.. parts.Identity.Peers] : [.. members.Members.Select(member => member.Address)];
         return expected.Union(parts.Network.Directory.All.Select(peer => peer.Address))
             .SelectMany(OfReplica, (address, finding) => finding with { Subject = address });
@@ -68,7 +69,19 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
                 yield return new(FindingCode.ReplicaDrained, $"To put it back into service: galectl cluster undrain {member.Id}");
             if (address != parts.Identity.Address && OfPeer(address, members, expected.Contains(address)) is { } finding)
                 yield return finding;
+            if (members.Find(address) is { Role: MemberRole.Voter } voter && OfProgress(voter, status) is { } behind)
+                yield return behind;
         }
+    }
+
+    /// <summary>Only the leader knows the progress of the members.</summary>
+    private static Finding? OfProgress(Member voter, ReplicaStatus status)
+    {
+        MemberProgress? progress = status.Progress.FirstOrDefault(member => member.Id == voter.Id);
+        if (progress is not { RecentlyActive: true } || !progress.Handicaps.HasFlag(Handicaps.Behind))
+            return null;
+        string state = progress.Snapshotting ? "is still receiving a snapshot" : "has not applied the latest changes";
+        return new(FindingCode.ReplicaBehind, $"The replica {state}, so the cluster may not survive the loss of another one");
     }
 
     private Finding? OfPeer(string address, Membership members, bool isExpected)

@@ -58,6 +58,19 @@ public sealed class HealthTests : IAsyncLifetime
         Codes.Should().Equal(codes);
     }
 
+    [Theory]
+    [InlineData(true, Handicaps.Witness)]
+    [InlineData(false, Handicaps.Behind)]
+    [InlineData(true, Handicaps.Behind | Handicaps.Witness, "replica_behind")]
+    public void Sources_AVoterThatAnswers_IsNamedWhileItIsBehind(bool answers, Handicaps handicaps, params string[] codes)
+    {
+        AddMember();
+        _api.Meet(new() { Address = Other, MemberId = 0x22 });
+        _api.Replica.Progress.Add(new(new MemberId(0x22), default, default, answers, Snapshotting: true) { Handicaps = handicaps });
+
+        Codes.Should().Equal(codes);
+    }
+
     [Fact]
     public void Sources_DrainedReplicaStillServes_NameIt()
     {
@@ -99,6 +112,7 @@ public sealed class HealthTests : IAsyncLifetime
 
         UnservedAddresses.Find(_api.State, view, hasLog: true).Select(f => f.Subject).Should().Equal(isNamed ? ["192.0.2.1"] : []);
         UnservedAddresses.Find(_api.State with { WithdrawnAddresses = [Vip] }, view, hasLog: true).Should().BeEmpty();
+        UnservedAddresses.Find(_api.State, view with { MissesRunningReplicas = true }, hasLog: true).Should().BeEmpty();
         UnservedAddresses.Find(ClusterState.Empty, view, hasLog: true).Should().HaveCount(isNamed ? 1 : 0);
         UnservedAddresses.Find(ClusterState.Empty, view, hasLog: false).Should().BeEmpty();
     }
