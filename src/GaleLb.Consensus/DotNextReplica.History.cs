@@ -26,6 +26,9 @@ public sealed partial class DotNextReplica
     internal SenderState OwnState =>
         new(_log.Committed, Loss != LogLoss.None, _log.DiskFull) { Applied = _applier.Applied, HasFailingCalls = HasFailingCalls };
 
+    /// <summary>Whether the cluster of a single voter may have members that its log lacks.</summary>
+    private bool MayHaveGrown => IsFresh(Volatile.Read(ref _heardAt)) || AwaitsNewerLogThan(Status.End);
+
     private LogHistory History
     {
         get
@@ -43,15 +46,19 @@ public sealed partial class DotNextReplica
     {
         if (Now >= Volatile.Read(ref _awaitsLogsUntil) || candidate.Index == LogIndex.Zero)
             return false;
-        PeerIntroduction?[] voters =
-        [
-            .. Membership.Members.Where(member => member is { Role: MemberRole.Voter, Vacant: false } && member.Id != Self)
-                .Select(member => _introduced.GetValueOrDefault(member.Address)),
-        ];
+        PeerIntroduction?[] voters = [.. OtherVoters(Membership).Select(address => _introduced.GetValueOrDefault(address))];
         // A voter that has kept running has today's log, so the silent ones do not matter.
         bool mayBeOld = voters.Contains(null) && !voters.Any(voter => voter is { HasHadLeader: true });
         return mayBeOld || voters.Any(voter => voter?.End.IsNewerThan(candidate) == true);
     }
+
+    /// <summary>The log of a single voter may be an image from before the other replicas of its file were added.</summary>
+    private IEnumerable<string> OtherVoters(Membership members) => IsOnlyVoterOf(members)
+        ? _options.Addresses.Where(address => members.Find(address) is null)
+        : members.Members.Where(member => member is { Role: MemberRole.Voter, Vacant: false } && member.Id != Self)
+            .Select(member => member.Address);
+
+    private bool IsOnlyVoterOf(Membership members) => members.Voters is [var only] && only == Self;
 
     /// <summary>Whether a granted vote counts. A replica must not lead members that would have to give up committed entries.</summary>
     internal bool Counts(VoteResponse granted)
@@ -96,11 +103,18 @@ public sealed partial class DotNextReplica
     private void Take(Contradiction verdict)
     {
         // A late message may be about the log that an earlier process has set aside.
-        if (verdict.Term != Term || _cluster.Followed?.Member.Id != verdict.From || !_log.Has(verdict.Committed))
+        if (verdict.Term != Term || !IsFromLeader(verdict) || !_log.Has(verdict.Committed))
             return;
         if (verdict.SetAside && _introduced.Values.Any(peer => peer.Id == verdict.From && peer.IsOfSameCluster))
             Volatile.Write(ref _orderedAt, Now);
         _isContradicted = true;
+    }
+
+    /// <summary>DotNext names no leader that this log does not have as a member, so this compares with the last request.</summary>
+    private bool IsFromLeader(Message message)
+    {
+        lock (_gate)
+            return _heardLeader == (message.Term, message.From);
     }
 
     /// <summary>Returns whether a request must be rejected for a difference that DotNext would not see, or would overwrite.</summary>

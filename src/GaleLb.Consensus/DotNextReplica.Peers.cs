@@ -20,6 +20,9 @@ public sealed partial class DotNextReplica
     /// <summary>When a leader was last heard, by <see cref="Now"/>.</summary>
     private long _heardAt = Never;
 
+    /// <summary>The sender of the last request whose term DotNext has accepted.</summary>
+    private (Term Term, MemberId Id) _heardLeader;
+
     /// <summary>When this replica last confirmed leaders.</summary>
     private LeaderContacts _contacts;
 
@@ -127,6 +130,8 @@ public sealed partial class DotNextReplica
         {
             Volatile.Write(ref _heardAt, Now);
             Volatile.Write(ref _yieldsUntil, 0);
+            lock (_gate)
+                _heardLeader = (request.Term, request.From);
             EndRepetition(mayCampaign: false);
         }
 

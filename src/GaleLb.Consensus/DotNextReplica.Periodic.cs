@@ -85,7 +85,7 @@ public sealed partial class DotNextReplica
             Bootstrap();
             if (!IsMembershipInForce)
                 await FollowMembershipAsync();
-            if (_campaignsFirst && MayCampaign)
+            if (_campaignsFirst && MayCampaign && !MayHaveGrown)
             {
                 _campaignsFirst = false;
                 if (!_cluster.IsLeading)
@@ -206,7 +206,7 @@ public sealed partial class DotNextReplica
         // A pre-vote that waits has the former members.
         EndRepetition(mayCampaign: true);
         // A single voter need not wait for a leader.
-        _campaignsFirst |= membership.IsVoter(Self) && membership.Voters.Length == 1;
+        _campaignsFirst = IsOnlyVoterOf(membership);
     }
 
     /// <summary>Sends a former member its removal once that is committed, so that it stops campaigning.</summary>
