@@ -13,9 +13,10 @@ internal static class AddressFindings
 
     /// <param name="configured">That of this replica's file; null if it asks for no leases.</param>
     /// <param name="nodeAt">Returns the name of the node with a MAC address; null if none is known.</param>
+    /// <param name="otherLeader">Why a replica may hold addresses beside this cluster, with the remedy; null if none does.</param>
     public static IEnumerable<Finding> Find(
         FitnessView fitness, ClusterState state, IEnumerable<AddressConflict> conflicts, FailoverTime? configured,
-        Func<string, string?>? nodeAt = null) =>
+        Func<string, string?>? nodeAt = null, string? otherLeader = null) =>
     [
         .. Finding.Each(FindingCode.NodesUnreached, Unreached(fitness))
             .Select(finding => finding with { Service = fitness.Unreached is [var only] ? only : "" }),
@@ -25,8 +26,7 @@ internal static class AddressFindings
         .. conflicts.GroupBy(c => (c.Mac, c.Interface)).Select(machine => new Finding(
             FindingCode.AddressConflict,
             $"another machine, {machine.Key.Mac} on {machine.Key.Interface}, also answers for "
-            + $"{List(AddressesOf(machine))}; remove the address there, or "
-            + "stop the program that adds it, such as keepalived" + AboutNode(nodeAt?.Invoke(machine.Key.Mac), state))
+            + $"{List(AddressesOf(machine))}; {otherLeader ?? AboutProgram(nodeAt?.Invoke(machine.Key.Mac), state)}")
         {
             Subject = $"{machine.Key.Mac}",
         }),
@@ -35,7 +35,9 @@ internal static class AddressFindings
     private static IEnumerable<string> AddressesOf(IEnumerable<AddressConflict> machine) =>
         machine.Select(c => c.Address.ToString()).Order(StringComparer.Ordinal);
 
-    private static string AboutNode(string? node, ClusterState state) => (node is null ? "" : $". That machine is the node {node}")
+    private static string AboutProgram(string? node, ClusterState state) =>
+        "remove the address there, or stop the program that adds it, such as keepalived"
+        + (node is null ? "" : $". That machine is the node {node}")
         + (state.Groups.IsEmpty ? "" : ". If kube-proxy runs in IPVS mode there, set ipvs.strictARP to true");
 
     /// <summary>Finds what does not fit floating addresses on this machine.</summary>

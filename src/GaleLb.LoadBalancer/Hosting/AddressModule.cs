@@ -6,6 +6,7 @@ using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Paths;
+using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.LoadBalancer.Runtime;
@@ -162,7 +163,9 @@ internal sealed class AddressModule : IAsyncDisposable
 
     public IEnumerable<Finding> Findings => AddressFindings.Find(
         Fitness, _cluster.Machine.State, _plane.DataPlane.AddressConflicts, _holder is null ? null : _plane.Options.FailoverTime,
-        mac => _plane.DataPlane.Status.NextHops.FirstOrDefault(hop => hop.Mac?.ToString() == mac)?.Name);
+        mac => _plane.DataPlane.Status.NextHops.FirstOrDefault(hop => hop.Mac?.ToString() == mac)?.Name,
+        OldImageAdvice.OfThisReplica(_cluster.Replica.Status, _cluster.Network)
+            ?? OldImageAdvice.OfAnotherReplica(_cluster.Network.Directory));
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>

@@ -38,8 +38,9 @@ internal sealed class LinkObstacles(ReplicaIdentity identity, TlsIdentity? tls, 
             return $"{address} accepts connections but does not answer: its process may hang, or the network may lose large packets";
         if (failure.StatusCode == StatusCode.PermissionDenied && isMember)
         {
-            return $"{address} runs, but refuses this replica: {failure.Detail}. If it has missed a change of members, add "
-                + $"{identity.Address} to its load_balancer_quorum.addresses and restart it; if this replica was removed, stop this one";
+            return $"{address} runs, but refuses this replica: {failure.Detail}. If it has missed a change of members, or was "
+                + $"restored from an older image, add {identity.Address} to its load_balancer_quorum.addresses and restart it; if this "
+                + "replica was removed, stop this one";
         }
         if (IsAnswer(failure))
             return $"{address} runs, but answers {failure.Describe()}";

@@ -34,6 +34,9 @@ internal sealed record PeerRecord(string Address)
     /// <summary>Why introductions fail although the replica's port accepts connections; null if they work, or the port does not.</summary>
     public string? Obstacle { get; init; }
 
+    /// <summary>Whether the obstacle, if there is one, is that this member does not know this replica.</summary>
+    public bool DeniesMembership { get; init; }
+
     /// <summary>When the obstacle was first seen, on the monotonic clock; null once it is logged.</summary>
     public long? UnloggedSince { get; init; }
 

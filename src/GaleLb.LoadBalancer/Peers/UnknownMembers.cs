@@ -57,13 +57,20 @@ internal sealed class UnknownMembers(TimeProvider time)
     }
 
     /// <summary>The addresses of those that know this replica as a member, and have a newer log.</summary>
-    public string[] Ahead(ReplicaStatus own)
+    public string[] Ahead(ReplicaStatus own) =>
+        [.. ClaimsTo(own.Self).Where(claim => claim.End.IsNewerThan(own.End)).Select(claim => claim.Address)];
+
+    /// <summary>
+    /// The addresses of those that know this replica as a member, while it is the only voter by its log. Both sides can then elect leaders,
+    /// so the ends of their logs say nothing.
+    /// </summary>
+    public string[] BesideSingleVoter(ReplicaStatus own) =>
+        own.Membership.Voters.Length == 1 ? [.. ClaimsTo(own.Self).Select(claim => claim.Address).Order(StringComparer.Ordinal)] : [];
+
+    private MemberClaim[] ClaimsTo(MemberId self)
     {
         lock (_calls)
-        {
-            IEnumerable<MemberClaim> recent = _calls.Where(call => !IsOld(call.At)).Select(call => call.Claim);
-            return [.. recent.Where(claim => claim.Called == own.Self && claim.End.IsNewerThan(own.End)).Select(claim => claim.Address)];
-        }
+            return [.. _calls.Where(call => !IsOld(call.At) && call.Claim.Called == self).Select(call => call.Claim)];
     }
 
     private bool IsOld(long at) => time.GetElapsedTime(at) > Memory;

@@ -49,6 +49,8 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
             string code = advice.LacksQuorum ? FindingCode.NoQuorum : FindingCode.NoLeader;
             yield return new(parts.Replica.Status.History == LogHistory.Common ? code : FindingCode.HistoryDiffers, advice.Text);
         }
+        if (OldImageAdvice.OfThisReplica(parts.Replica.Status, parts.Network) is { } restored)
+            yield return new(FindingCode.HistoryDiffers, restored);
         if (WaitingReason.Of(parts) is { Waiting: true, Reason: var reason })
             yield return new(FindingCode.ReplicaWaiting, reason);
         if (parts.Replica.Status.Loss != LogLoss.None)

@@ -111,6 +111,8 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
             .Match("another machine, 02:00:00:00:00:07 on pub, also answers for 192.0.2.1, *, 192.0.2.5 and 2 more; *");
         AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null, nodeAt: mac => $"w{mac[^1]}").Texts()
             .Should().ContainMatch("*keepalived. That machine is the node w7");
+        AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null, otherLeader: "an image").Texts()
+            .Should().ContainMatch("*and 2 more; an image");
     }
 
     [Theory]

@@ -71,6 +71,23 @@ public sealed class HealthTests : IAsyncLifetime
         Codes.Should().Equal(codes);
     }
 
+    [Theory]
+    [InlineData(false, 0x11)]
+    [InlineData(true, 0x12)]
+    [InlineData(true, 0x11, "history_differs")]
+    public void Sources_ARefusedCallerKnowsThisSingleVoter_NameTheOtherHistory(bool isAlone, ulong called, params string[] codes)
+    {
+        if (!isAlone)
+        {
+            AddMember();
+            _api.Meet(new() { Address = Other, MemberId = 0x22 });
+        }
+
+        _api.Parts.Network.UnknownMembers.Add(new(new MemberId(called), "127.0.0.3:9090", default));
+
+        Codes.Should().Equal(codes);
+    }
+
     [Fact]
     public void Sources_DrainedReplicaStillServes_NameIt()
     {

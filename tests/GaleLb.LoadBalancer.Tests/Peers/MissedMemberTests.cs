@@ -150,6 +150,23 @@ public sealed class MissedMemberTests : IAsyncDisposable
         claims.Should().HaveCount(isNoticed ? 1 : 0);
     }
 
+    [Theory]
+    [InlineData(true, Grpc.Core.StatusCode.PermissionDenied, true)]
+    [InlineData(false, Grpc.Core.StatusCode.PermissionDenied, false)]
+    [InlineData(true, Grpc.Core.StatusCode.Unavailable, false)]
+    public void Advice_AMemberDeniesAccess_NamesAnOldImageUntilItAnswers(bool isMember, Grpc.Core.StatusCode answer, bool isNamed)
+    {
+        const string Other = "10.98.2.2:9090";
+        if (isMember)
+            _replica.Membership = _replica.Membership.With(new Member(new MemberId(0x22), Other, MemberRole.Voter));
+
+        _network.Diagnosed(Other, new Grpc.Core.Status(answer, "no"));
+
+        $"[{OldImageAdvice.OfAnotherReplica(_network.Directory)}]".Should().Match(isNamed ? $"*{Other}*present lb.toml there*" : "[]");
+        _network.ProcessHandshake(Ahead(0x22), Other);
+        OldImageAdvice.OfAnotherReplica(_network.Directory).Should().BeNull();
+    }
+
     private static PeerAccess Unlisting(Action<MemberClaim> claimed) =>
         new(Identity with { Peers = [] }, () => Membership.Empty, () => [], mutualTls: false,
             new Refusals(new ManualTime(), NullLogger<Refusals>.Instance))
