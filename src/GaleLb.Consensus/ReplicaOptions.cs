@@ -74,8 +74,8 @@ public sealed record ReplicaOptions
             throw new StorageException(
                 StorageFault.Mismatch,
                 $"The data directory belongs to member {self} at {member.Address}, but the configuration gives this replica the address "
-                + $"{Address}. " +
-                "Restore the address, or start with an empty data_directory and replace the member (galectl cluster replace ID ADDRESS).");
+                + $"{Address}. Restore the address. Or keep the directory under another name, start with an empty data_directory and "
+                + "replace the member (galectl cluster replace ID ADDRESS).");
         }
     }
 }

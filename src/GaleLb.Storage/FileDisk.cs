@@ -43,6 +43,9 @@ public sealed class FileDisk : IDisk
         return new FileDisk(location, TakeLock(location), directory);
     }
 
+    /// <summary>Whether a path leads to the files of a replica. One that runs can go on writing to deleted files.</summary>
+    public static bool HasReplica(string path) => File.Exists(Path.Combine(path, IdentityFile.Name));
+
     public IReadOnlyList<string> List() => NamesIn(Location);
 
     /// <summary>Lists the files of any directory like <see cref="List"/>.</summary>

@@ -1,6 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
+using GaleLb.Storage;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
@@ -57,7 +58,8 @@ internal static class RunningReplicas
     }
 
     private static string Recovered(string address, Introduction theirs) =>
-        $"{address} goes on as the new cluster {theirs.NamedCluster():x16}: to join it, empty data_directory of this replica";
+        $"{address} goes on as the new cluster {theirs.NamedCluster():x16}: to let this replica join, {StorageAdvice.SaveFirst}, and "
+        + "then empty its data_directory";
 
     private static string? Removal(string address, Introduction theirs, ReplicaStatus status) =>
         theirs.Members.Count > 0 && theirs.IsAheadOf(status) && !theirs.HasMember(status.Self)

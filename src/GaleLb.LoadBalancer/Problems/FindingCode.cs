@@ -105,7 +105,8 @@ internal static class FindingCode
     public static readonly string DiskLow = Define(
         "disk_low", Risk, Replica, "the disk of the data directory has less than 256 MiB and a quarter free, or less than 32 MiB",
         "Make room: a cluster with full disks accepts no changes");
-    public static readonly string DiskFailed = Define("disk_failed", Risk, Replica, "a replica cannot write its log");
+    public static readonly string DiskFailed = Define(
+        "disk_failed", Risk, Replica, "a replica cannot write its log, or its data directory is gone");
     public static readonly string LogIncomplete = Define(
         "log_incomplete", Risk, Replica, "a replica has a [damaged log](../operations/recovery.md#a-damaged-disk)",
         "Keep the other replicas running, and check the disk");

@@ -1,5 +1,6 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.Storage;
 
 namespace GaleLb.LoadBalancer.Rest;
 
@@ -35,6 +36,6 @@ internal static class WaitingReason
 
     private static BootstrapStatus Copy(string own, string other) => new(
         true,
-        $"{own} and {other} have the same member id: one is a copy of the other machine. On the copy, stop gale-lb, empty data_directory "
-        + "and start gale-lb again");
+        $"{own} and {other} have the same member id: one is a copy of the other machine. To make the copy a new replica, "
+        + $"{StorageAdvice.SaveFirst}, empty data_directory and start it again");
 }

@@ -89,6 +89,21 @@ public sealed class HealthTests : IAsyncLifetime
     }
 
     [Fact]
+    public void DataDirectory_EmptiedOrDeleted_IsNamedWithABackupAsTheFirstStep()
+    {
+        string directory = Directory.CreateTempSubdirectory("galelb-").FullName, identity = Path.Combine(directory, "identity");
+        File.WriteAllText(identity, "");
+        DiskSpace.Find(directory).Should().NotContain(finding => finding.Code == FindingCode.DiskFailed);
+
+        File.Delete(identity);
+        Finding emptied = DiskSpace.Find(directory).Single();
+        Directory.Delete(directory);
+
+        DiskSpace.Find(directory).Should().Equal(emptied);
+        $"{emptied.Code}: {emptied.Message}".Should().Match($"disk_failed: *{directory} was deleted*galectl backup*restart*");
+    }
+
+    [Fact]
     public void Sources_DrainedReplicaStillServes_NameIt()
     {
         _api.Fitness = _api.Fitness with { IsLastResort = true };
