@@ -3,6 +3,7 @@
 import argparse
 import concurrent.futures
 import dataclasses
+import json
 import pathlib
 import random
 import subprocess
@@ -10,6 +11,8 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 
+import aging
+import rounds
 from gale import LocalConnection, wait
 from network import ADDRESS, FARM, LOAD, PORT, Network, address_of, nodes, service
 from report import report
@@ -132,6 +135,13 @@ def idle(network: Network, count: int, check: str) -> Iterator[tuple[int, str, s
             yield turn, name, f"idle: {count} nodes {'with' if check else 'without'} checks, ms/s", used
 
 
+def compare_ages(options: argparse.Namespace) -> None:
+    results = list(aging.measure(options.prefix, options.data, options.bin.resolve(), options.reloads))
+    report("overload", results, "new", options.json)
+    if exceeded := aging.exceeded(results):
+        raise SystemExit(f"bench overload: the old cluster needs too much: {'; '.join(exceeded)}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="bench overload")
     parser.add_argument("prefix")
@@ -139,8 +149,15 @@ def main() -> None:
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--json")
     parser.add_argument("--bin", type=pathlib.Path, default="bin")
+    parser.add_argument("--failover-time")
+    parser.add_argument("--reloads", type=rounds.count)
     parser.add_argument("loads", nargs="*")
     options = parser.parse_intermixed_args()
+    if options.reloads:
+        if options.loads or options.failover_time:
+            parser.error("--reloads takes neither loads nor --failover-time")
+        compare_ages(options)
+        return
     if unknown := set(options.loads) - {*LOADS, "idle"}:
         parser.error(f"unknown load {min(unknown)}; expected {', '.join(LOADS)} or idle")
     chosen = options.loads or (["readers"] if options.quick else [*LOADS.keys() - {"crowd"}, "idle"])
@@ -148,6 +165,8 @@ def main() -> None:
     harmful = []
     for name in filter(chosen.__contains__, LOADS):
         network = Network(options.prefix, options.data / name, options.bin.resolve())
+        if options.failover_time:
+            network.quorum = f"failover_time = {json.dumps(options.failover_time)},"
         figures = dict(overload(network, LOADS[name]))
         network.stop()
         print(f"{name}: " + "; ".join(f"{figures[harm]} {harm.split(',')[0]}" for harm in HARMS), flush=True)

@@ -33,28 +33,32 @@ class Network:
         self.processes: list[Process] = []
         self.replicas: dict[int, Process] = {}
         self.key = ""  # its line in the files
+        self.quorum = ""  # further keys of load_balancer_quorum, each followed by a comma
         self.pins = pathlib.Path("/sys/fs/bpf", prefix[:-1])
 
     def run(self, namespace: str, log: str, *command: object, nice: int = -10) -> Process:
         self.processes.append(Process(self.prefix, namespace, self.data / f"{log}.log", "setsid", "sh", "-c", WITH_SHARE, nice, *command))
         return self.processes[-1]
 
-    def file(self, replica: int, definitions: str) -> pathlib.Path:
+    def file(self, replica: int, definitions: str, name: str = "lb") -> pathlib.Path:
         peers = ", ".join(f'{{ ip = "10.98.2.{n}", port = 9090 }}' for n in REPLICAS)
         web = "".join(f'[[nodes]]\nname = "web-{n}"\nip = "10.98.2.1{n}"\nservices = ["s{PORT}"]\n' for n in (1, 2))
-        path = self.data / f"lb-{replica}-{len(definitions)}.toml"
+        path = self.data / "new.toml"
         path.write_text(self.key + f"""
             private_interface.net_interface_private = "priv"
             public_interface = {{ net_interface_public = "pub", failover = "arp" }}
-            load_balancer_quorum = {{ data_directory = "{self.data}/lb-{replica}", addresses = [{peers}] }}
+            load_balancer_quorum = {{ {self.quorum} data_directory = "{self.data}/lb-{replica}", addresses = [{peers}] }}
             data_plane = {{ xdp_mode = "tc", pin_path = "{self.pins}/{replica}", source_addresses = ["10.98.2.5{replica}"] }}
             security.allowed_nodes = ["10.98.0.0/16"]
             """ + service(PORT, 'nodes = ["web-*"]\ncheck.type = "http"') + web + definitions)
-        return path
+        return path.replace(self.data / f"{name}-{replica}.toml")
 
     def start(self, definitions: str, has_key: bool = True) -> None:
         self.data.mkdir()
         self.key = create_key(self.binaries, self.data) if has_key else ""
+        self.boot(definitions)
+
+    def boot(self, definitions: str) -> None:
         self.start_servers()
         for n in REPLICAS:
             self.replicas[n] = self.run(f"lb-{n}", f"lb-{n}", self.binaries / "gale-lb", "--config", self.file(n, definitions))
@@ -95,14 +99,14 @@ class Network:
 
     def apply(self, definitions: str) -> None:
         leader = self.leader()
-        command = self.binaries / "galectl", "apply", self.file(leader, definitions), "--timeout", "60s"
+        command = self.binaries / "galectl", "apply", self.file(leader, definitions, "applied"), "--timeout", "60s"
         if self.run(f"lb-{leader}", "galectl", *command).child.wait():
             raise SystemExit(f"bench overload: galectl apply failed; see {self.data}")
 
     def reload(self, definitions: str) -> None:
-        """Replaces the files of replicas that have started without definitions, and reloads all at once."""
+        """Replaces the files of all replicas, and reloads them at once."""
         for n, replica in self.replicas.items():
-            self.file(n, definitions).replace(self.file(n, ""))
+            self.file(n, definitions)
             replica.child.send_signal(signal.SIGHUP)
 
     def stop(self) -> None:

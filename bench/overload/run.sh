@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # bench/overload/run.sh - whether too much work inside gale-lb harms the clients of an unrelated service, and what nodes cost. Needs root.
 #
-#   run.sh [--quick] [--json FILE] [--bin DIRECTORY] [LOAD...]
+#   run.sh [--quick] [--json FILE] [--bin DIRECTORY] [--failover-time TIME] [LOAD...]
+#   run.sh [--json FILE] [--bin DIRECTORY] --reloads N
 #
 # Each LOAD (all by default) gets three new replicas with failover = "arp" and default times, and a client with 100 connections a second.
 # The run fails if one of these loads costs a connection, a lease or an election:
@@ -16,6 +17,9 @@
 #   reload    all replicas reload a file with 10,000 new nodes
 # And without a client:
 #   idle      the processor time of the leader and of HAProxy, at the same time and with the same nodes
+# --failover-time: the failover_time during the loads, such as 1s
+# --reloads: instead of the loads, compares a cluster after N reloads of 22 kB with a new one. It fails if a start takes more than twice
+#   the processor time, or if a replica has more than 1.5 times the memory.
 # --bin: the programs of another build
 # --quick: only readers, to see that the benchmark works
 set -euo pipefail

@@ -1,0 +1,56 @@
+"""Compares a cluster after many reloads with a new one that has the same services and nodes."""
+
+import json
+import pathlib
+import statistics
+import time
+from collections.abc import Iterator
+
+from gale import get, wait
+from network import REPLICAS, Network, nodes, service
+from rounds import in_turn
+
+Result = tuple[int, str, str, float]
+START, STARTED, RUNNING = "processor time of a start, ms", "memory after a start, MB", "memory after the last reload, MB"
+RATIOS_MAX = {START: 2.0, STARTED: 1.5, RUNNING: 1.5}
+ROUNDS = 6
+
+
+def definitions(weight: int) -> str:
+    """Returns 22 kB, which end with the weight of the last node."""
+    return service(81, 'protocol = "udp"') + nodes(500) + f"weight = {weight}\n"
+
+
+def reload(network: Network, weight: int) -> None:
+    def is_in_effect(replica: int) -> bool:
+        status, body = get(network.prefix, replica, "/api/v1/nodes/n499") or (0, "")
+        return bool(status == 200 and json.loads(body)["weight"] == weight)
+
+    network.reload(definitions(weight))
+    wait(lambda: all(map(is_in_effect, REPLICAS)), "a reload had no effect", pause=0.05)
+
+
+def measure(prefix: str, data: pathlib.Path, binaries: pathlib.Path, reloads: int) -> Iterator[Result]:
+    networks = {name: Network(prefix, data / name, binaries) for name in ("new", "old")}
+    for (name, network), count in zip(networks.items(), (1, reloads)):
+        network.start(definitions(100))
+        for left in reversed(range(count)):
+            reload(network, 1 + left % 99)
+        time.sleep(3)
+        yield from ((0, name, RUNNING, replica.resident()) for replica in network.replicas.values())
+        network.stop()
+    for turn in range(ROUNDS):
+        for name, network in in_turn(networks.items()):
+            network.boot(definitions(1))
+            for replica in network.replicas.values():
+                yield turn, name, START, 1000 * replica.cpu()
+                yield turn, name, STARTED, replica.resident()
+            network.stop()
+
+
+def exceeded(results: list[Result]) -> list[str]:
+    """Returns the figures in which the old cluster is too far above the new one."""
+    def median(name: str, figure: str) -> float:
+        return statistics.median(result[3] for result in results if result[1:3] == (name, figure))
+
+    return [figure for figure, limit in RATIOS_MAX.items() if median("old", figure) > limit * median("new", figure)]
