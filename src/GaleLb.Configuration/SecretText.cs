@@ -39,6 +39,12 @@ public static partial class SecretText
 
     internal static bool HasSecretForm(string value) => IsCredential(value) || Login().IsMatch(value);
 
+    /// <summary>Whether the first line is only a word in base64, whose padding TOML takes for the = after a key.</summary>
+    internal static bool StartsWithPaddedWord(ReadOnlySpan<char> text) => PaddedWord().IsMatch(text);
+
+    [GeneratedRegex(@"\A\s*[\w.-]{6,}=+[ \t]*(?:[\r\n#]|\z)", RegexOptions.None, Timeout.Infinite)]
+    private static partial Regex PaddedWord();
+
     [GeneratedRegex(
         @"galelb(?:1\.\S{1,64}|-local)\.[0-9a-f]{48}|eyJ[\w-]{8,512}\.eyJ|-----BEGIN|LS0tLS1CRUdJT", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex Credential();

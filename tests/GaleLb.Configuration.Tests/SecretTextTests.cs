@@ -33,6 +33,10 @@ public sealed class SecretTextTests
     [InlineData($"[security]\ncluster_key = '-----BEGIN X----- {Secret}'")]
     [InlineData($"[security]\nallowed_nodes = ['{Token}']")]
     [InlineData(Token)]
+    [InlineData($"c2Vj{Secret}=")]
+    [InlineData($"  c2V{Secret}== # of the nodes")]
+    [InlineData($"[security]\r\nc2Vj{Secret}=\r\naccept_plain = true")]
+    [InlineData($"check.password=x{Secret}")]
     public void Mistake_WithASecret_IsReportedWithoutIt(string lines)
     {
         var result = ConfigurationFile.ReadLoadBalancer("lb.toml", Encoding.UTF8.GetBytes($$"""

@@ -101,6 +101,7 @@ internal static class TomlSyntaxError
             .Where(k => k.Span.Offset <= at && text.AsSpan(k.Span.Offset, at - k.Span.Offset).Contains('='));
         SyntaxNodeBase? node = begun
             .Where(k => k.Span.End.Offset >= at || !text.AsSpan(k.Span.End.Offset, at - k.Span.End.Offset).Contains('\n'))
+            .Where(k => !SecretText.StartsWithPaddedWord(text.AsSpan(k.Span.Offset)))
             .MaxBy(k => k.Span.Offset);
         List<string> path = [];
         for (; node is not null; node = node.Parent)

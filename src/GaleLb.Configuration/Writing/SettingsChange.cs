@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.State.Keys;
 using GaleLb.State.Settings;
 
 namespace GaleLb.Configuration.Writing;
@@ -58,6 +59,20 @@ public sealed record SettingsChange(FileEntry? Before, FileEntry? After)
             .Select(key => $", {key} {Entry.Find(key)!.Trim('[', ']').Replace("\"", "", StringComparison.Ordinal)}");
         return Before is null || After is null
             ? subject + string.Concat(leading)
-            : $"{subject}: {string.Join(", ", Keys.Select(key => $"{key.Key} from {key.Ours ?? "default"} to {key.Theirs ?? "default"}"))}";
+            : $"{subject}: {string.Join(", ", Keys.Select(Describe))}";
+    }
+
+    private static string Describe(SettingDifference key)
+    {
+        // These lines reach logs, and a password may have been written in place of its file.
+        bool isHidden = key.Key.EndsWith(CheckKeys.PasswordFile.Name, StringComparison.Ordinal);
+        return $"{key.Key} from {Show(key.Ours)} to {Show(key.Theirs)}";
+
+        string Show(string? value) => value switch
+        {
+            null => "default",
+            _ when isHidden => "…",
+            _ => value,
+        };
     }
 }

@@ -517,6 +517,14 @@ public sealed class FileReloaderTests : IAsyncLifetime
             .Should().Match($"*{_path}:*: services[0].scheduler: *--check-config*").And.NotContain("hunter2");
     }
 
+    [Fact]
+    public async Task Reload_PasswordInPlaceOfItsFile_IsNotRepeated()
+    {
+        await EditAsync(Web + "check = { send = '{password}', password_file = 'hunter2' }\n");
+
+        string.Join('\n', (await ReloadAsync()).Lines).Should().Contain("check.password_file from default to …").And.NotContain("hunter2");
+    }
+
     private static ClusterSettings Settings(string services) => SampleOptions.Of(services: services).ToClusterSettings();
 
     private void Apply(string services) =>
