@@ -161,16 +161,25 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
     private string? FindRest(SetMemberDrain command)
     {
-        bool takesClients = fitness().Reported(command.Member).TakesAddresses;
+        FitnessView view = fitness();
         if (!command.IsDrained)
         {
             bool lacksSource = parts.Machine.State.Addresses.Values.Any(a => a.Home == command.Member && a.Holder != a.Home);
-            return takesClients && !lacksSource ? null : "is not ready for clients yet";
+            return view.Reported(command.Member).TakesAddresses && !lacksSource ? null : "is not ready for clients yet";
         }
 
         if (AddressesToLeave(command.Member) is { Length: > 0 } held)
             return $"still holds {string.Join(", ", held)}";
-        return IsRouted && takesClients ? "still announces its routes" : null;
+        return IsRouted ? FindRoutes(view, command.Member) : null;
+    }
+
+    private static string? FindRoutes(FitnessView view, MemberId drained)
+    {
+        if (view.Reported(drained).TakesAddresses)
+            return "still announces its routes";
+        // A replica also reports that it takes no addresses while its BGP sessions are new. It keeps them until another one takes over.
+        bool isRelieved = view.Others.Keys.Append(view.Self).Any(other => view.Reported(other).TakesAddresses);
+        return view.Reported(drained).IsCurrent && !isRelieved ? "may still announce its routes, because no other replica is ready" : null;
     }
 
     /// <summary>The log keeps the last holders of service addresses also when these do not move by ARP any more.</summary>

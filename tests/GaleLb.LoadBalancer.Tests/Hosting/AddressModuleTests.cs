@@ -137,6 +137,27 @@ public sealed class AddressModuleTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Bgp_SessionsChangeOrCannotBeRead_LogsEachOnce()
+    {
+        Create(AddressFailover.Bgp);
+        ToldLogger<BgpSessionMonitor> log = new();
+        await using BgpSessionMonitor monitor = new(_kernel, _side.Time, log);
+
+        foreach (char round in "001111!!")
+        {
+            _kernel.Bgp = () => round switch
+            {
+                '!' => throw new BpfException("no tcp_diag", errno: 2),
+                _ => new(Listens: true, round - '0'),
+            };
+            await monitor.RunOnceAsync(CancellationToken.None);
+        }
+
+        log.Lines.SkipLast(1).Should().Equal("The routing daemon has no BGP session", "The routing daemon has a BGP session");
+        log.Warnings.Should().ContainSingle().Which.Should().Match("Drains of other replicas cannot wait*no tcp_diag*");
+    }
+
+    [Fact]
     public async Task Bgp_LinkIsLost_WithdrawsTheRoutes()
     {
         Create(AddressFailover.Bgp);

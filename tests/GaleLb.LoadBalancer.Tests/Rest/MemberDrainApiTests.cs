@@ -128,6 +128,30 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
         (await _api.SendAsync("POST", $"{Own}/drain?wait=applied")).Being(409)["detail"].Should().Contain("undrain one");
     }
 
+    [Fact]
+    public async Task Wait_ForTheDrainOfAWitness_IsRefusedAtOnce()
+    {
+        _api.Meet(new Rpc.V1.Introduction { MemberId = Two.Value, Address = "127.0.0.2:9090", Witness = true });
+
+        Task<ApiAnswer> answer = _api.SendAsync("POST", $"{Second}/drain?wait=applied&timeout=1m");
+
+        (await Task.WhenAny(answer, _api.Time.UntilDueAsync(FailoverTime.Default.Interval))).Should().BeSameAs(answer);
+        (await answer).Being(422)["detail"].Should().Contain("is a witness");
+    }
+
+    [Fact]
+    public async Task Wait_OwnBgpSessionsAreNewAndNobodyTakesOver_NamesTheReplicaAsMissing()
+    {
+        await HoldAsync(AddressFailover.Bgp, source: null);
+        (await _api.SendAsync("POST", $"{Own}/drain")).Being(200);
+        _api.Fitness = new(SoleReplica.Id, Good with { TakesAddresses = false }, FitnessView.Empty.Others.Add(Two, Starting));
+
+        ApiAnswer answer = await WaitAsync("drain");
+
+        answer["detail"].Should().Contain("may still announce its routes");
+        answer["missing"].Should().Contain(SoleReplica.Address);
+    }
+
     [Theory]
     [InlineData(true, 200)]
     [InlineData(false, 409)]
