@@ -142,11 +142,14 @@ internal sealed partial class NodeChecker
         catch (Exception error)
         {
             // For instance, there are no file descriptors left. That says nothing about the node.
-            Log.LogWarning(error, "The check of service {Service} at {Target} could not run", services[0].Service, target.EndPoint);
+            LogCouldNotRun(error, services[0], target);
             lock (_gate)
                 Release(node, services);
         }
     }
+
+    private void LogCouldNotRun(Exception error, CheckedService service, ProbeTarget target) =>
+        Log.LogWarning(error, "The check of service {Service} at {Target} could not run", service.Service, target.EndPoint);
 
     /// <summary>Lets the next checks of these services begin when they are due.</summary>
     private void Release(CheckedNode node, CheckedService[] services)

@@ -48,7 +48,7 @@ internal sealed partial class NodeChecker
         catch (Exception error)
         {
             // This kernel may lack the IP version. The pass at the first address must count all the same.
-            Log.LogWarning(error, "The check of service {Service} at {Target} could not run", services[0].Service, target.EndPoint);
+            LogCouldNotRun(error, services[0], target);
             return;
         }
 
