@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Configuration.Options;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.Client;
@@ -11,7 +12,7 @@ namespace GaleLb.LoadBalancer.Access;
 internal sealed class KeyFile(string path, TimeProvider time)
 {
     private long _checkedAt = time.GetTimestamp();
-    private string? _fault;
+    private Finding[] _findings = [];
 
     public ClusterKey Key { get; } = ClusterKey.Read(path);
 
@@ -43,26 +44,43 @@ internal sealed class KeyFile(string path, TimeProvider time)
 
     public TlsIdentity Issue(IEnumerable<IPAddress> addresses) => TlsIdentity.OfKey(Key.Id, Key.Authority, Key.Issue(addresses), time);
 
-    /// <summary>Says if the next start would find another key, or none. Not thread-safe.</summary>
-    public IEnumerable<Finding> Read()
+    /// <summary>Returns a recent result of <see cref="Compare"/>. A finding ends as soon as its cause does. Not thread-safe.</summary>
+    public IEnumerable<Finding> Read(LoadBalancerSecurityOptions onDisk, string? formerId)
     {
-        if (time.GetElapsedTime(_checkedAt) >= CertificateWatch.Interval)
-            (_fault, _checkedAt) = (FindFault(), time.GetTimestamp());
-        return Finding.Each(FindingCode.CertificateFault, _fault);
+        if (_findings.Length > 0 || time.GetElapsedTime(_checkedAt) >= CertificateWatch.Interval)
+        {
+            _findings = [.. Compare(onDisk, formerId)];
+            _checkedAt = time.GetTimestamp();
+        }
+
+        return _findings;
     }
 
-    private string? FindFault()
+    /// <summary>Says if the next start would find other keys than this replica uses, or could not read them.</summary>
+    /// <param name="formerId">The id of the former key while this replica accepts it; otherwise null.</param>
+    public IEnumerable<Finding> Compare(LoadBalancerSecurityOptions onDisk, string? formerId)
     {
+        if (onDisk.ClusterKeyFile is not { } file)
+            return [];
         try
         {
-            string id = ClusterKey.Read(path).Id;
-            return id == Key.Id ? null
-                : $"{path} now has the cluster key {id}, but this replica runs with {Key.Id}; before a restart, put that one back, or "
-                    + "name it in former_cluster_key";
+            string next = ClusterKey.Read(file).Id;
+            string? nextFormer = onDisk.FormerClusterKeyFile is { } formerFile ? ClusterKey.Read(formerFile).Id : null;
+            if (next == Key.Id)
+                return Finding.Each(FindingCode.CertificateFault, FindEarlyRemoval(formerId, nextFormer));
+            string change = $"{file} now has the cluster key {next}, but this replica runs with {Key.Id} until a restart";
+            return nextFormer == Key.Id
+                ? Finding.Each(FindingCode.FileNotApplied, $"{change} (systemctl restart gale-lb); a reload does not change the key")
+                : Finding.Each(FindingCode.CertificateFault, $"{change}; first put that key back, or name it in former_cluster_key");
         }
         catch (InvalidDataException error)
         {
-            return $"this replica would not start again: {error.Message}";
+            return Finding.Each(FindingCode.CertificateFault, $"this replica would not start again: {error.Message}");
         }
     }
+
+    private static string? FindEarlyRemoval(string? formerId, string? nextFormer) => formerId is null || formerId == nextFormer
+        ? null
+        : $"former_cluster_key no longer has the key {formerId}, but the change is not finished, so a restart would shut out those who "
+            + "still use that key; put it back, or run galectl security finish";
 }

@@ -62,6 +62,9 @@ internal sealed class FileReloader(
     /// <summary>Whether the log is applied as far as it was committed at the start.</summary>
     public Func<bool> HasCaughtUp { get; init; } = static () => true;
 
+    /// <summary>Returns how the files of the cluster keys differ from the keys in use. A reload only reports that.</summary>
+    public Func<IEnumerable<Finding>> CompareKeys { get; init; } = static () => [];
+
     /// <summary>Called after each reload that has succeeded.</summary>
     public Action Reloaded { get; init; } = static () => { };
 
@@ -85,6 +88,7 @@ internal sealed class FileReloader(
             _failure = _file.Errors.Count > 0 ? string.Join("; ", _file.Errors) : await ApplyAsync(lines, requiresChecks, stop);
             if (_failure is null && !_file.Options.Programs.IsEmpty && !running.Started.Quorum.IsWitness)
                 lines.Add("this machine reads exec, on_hold and on_release again; galectl addresses shows whether it passes");
+            lines.AddRange(CompareKeys().Select(finding => finding.Message));
             foreach (string line in lines)
                 Log.LogInformation("Reload of {File}: {Line}", path, line);
             if (_failure is not null)

@@ -26,6 +26,9 @@ internal sealed class SecurityModule : IAsyncDisposable
     /// <summary>The options of the start, without those that <see cref="FollowFile"/> has dropped.</summary>
     private volatile LoadBalancerSecurityOptions _running;
 
+    /// <summary>The options that the next start would have.</summary>
+    private volatile LoadBalancerSecurityOptions _onDisk;
+
     /// <exception cref="StartException">A token file cannot be used.</exception>
     /// <exception cref="InvalidDataException">A certificate cannot be used.</exception>
     public SecurityModule(
@@ -36,6 +39,7 @@ internal sealed class SecurityModule : IAsyncDisposable
         Refusals = new Refusals(time, logging.CreateLogger<Refusals>()) { HasKey = options.ClusterKeyFile is not null };
         Secrets = new CheckSecrets(options.SecretsDirectory);
         _running = options;
+        _onDisk = options;
         _key = options.ClusterKeyFile is { } keyPath ? new KeyFile(keyPath, time) : null;
         _formerKey = options.FormerClusterKeyFile is { } formerPath ? new KeyFile(formerPath, time) : null;
         Tls = Identify(options, [.. privateSide.Addresses.Select(a => a.Address).Union([identity.Endpoint.Address])], time);
@@ -99,11 +103,13 @@ internal sealed class SecurityModule : IAsyncDisposable
         new[] { _running.ApiTokenFile, _running.NodeTokenFile, _running.ClusterKeyFile, _running.FormerClusterKeyFile }
             .OfType<string>().Select(path => FileExposure.Find(path, isSecret: true)).OfType<string>();
 
-    public IEnumerable<Finding> ReadFindings()
-    {
-        KeyFile? former = _running.FormerClusterKeyFile is null ? null : _formerKey;
-        return [.. _key?.Read() ?? [], .. former?.Read() ?? [], .. Monitor?.Read() ?? [], .. Refusals.ReadFindings()];
-    }
+    private string? FormerId => Tls?.Change?.Former?.Name;
+
+    public IEnumerable<Finding> ReadFindings() =>
+        [.. _key?.Read(_onDisk, FormerId) ?? [], .. Monitor?.Read() ?? [], .. Refusals.ReadFindings()];
+
+    /// <summary>Reads the files of the keys now, and says what a restart would change.</summary>
+    public IEnumerable<Finding> CompareKeys() => _key?.Compare(_onDisk, FormerId) ?? [];
 
     /// <summary>
     /// Notes the credentials that the file names now. Drops accept_plain and former_cluster_key once their change is finished and the file
@@ -111,6 +117,7 @@ internal sealed class SecurityModule : IAsyncDisposable
     /// </summary>
     public LoadBalancerSecurityOptions FollowFile(LoadBalancerSecurityOptions onDisk)
     {
+        _onDisk = onDisk;
         Monitor?.Configured = _configured.Read(onDisk);
         if (Tls?.Change is not { } change)
             return _running;

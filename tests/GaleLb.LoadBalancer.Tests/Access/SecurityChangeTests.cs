@@ -152,6 +152,37 @@ public sealed class SecurityChangeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task NewKey_BeforeTheRestart_IsAFaultOnlyWithoutTheFormerOne()
+    {
+        await _lb.StartAsync(FromPlain);
+        File.Copy(_lb.Key("a"), _lb.Key("former"), overwrite: true);
+        File.Copy(_lb.Key("b"), _lb.Key("a"), overwrite: true);
+        _lb.Security.CompareKeys().Should().ContainSingle().Which.Message.Should().Match("*until a restart*name it in former_cluster_key");
+
+        _lb.Security.FollowFile(FromPlain with { FormerClusterKeyFile = _lb.Key("former") });
+
+        var finding = _lb.Security.CompareKeys().Single();
+        finding.Code.Should().Be("file_not_applied");
+        finding.Message.Should().Contain("systemctl restart").And.NotContain("former_cluster_key");
+    }
+
+    [Fact]
+    public async Task FormerKey_RemovedBeforeTheEnd_IsNamedUntilThen()
+    {
+        LoadBalancerSecurityOptions during = ToNextKey;
+        await _lb.StartAsync(during);
+        _lb.Security.FollowFile(during with { FormerClusterKeyFile = null });
+        File.Delete(during.FormerClusterKeyFile!);
+        await _lb.ReviewAsync(seconds: 10);
+
+        _lb.Security.ReadFindings().Should().ContainSingle(finding => finding.Code == "certificate_fault")
+            .Which.Message.Should().EndWith("put it back, or run galectl security finish");
+
+        (await FinishAsync("?force=true")).Being(200);
+        _lb.Security.ReadFindings().Should().NotContain(finding => finding.Code == "certificate_fault");
+    }
+
+    [Fact]
     public async Task TokenOfTheFormerKey_WorksUntilTheEnd()
     {
         await _lb.StartAsync(ToNextKey);

@@ -40,6 +40,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     private MemberDigests _members = null!;
     private string? _obstacle;
     private string? _conflict;
+    private string? _keyChange;
     private DateTime _written = DateTime.UnixEpoch;
 
     private IEnumerable<string> Services => _machine.State.Services.Keys;
@@ -525,6 +526,14 @@ public sealed class FileReloaderTests : IAsyncLifetime
         string.Join('\n', (await ReloadAsync()).Lines).Should().Contain("check.password_file from default to …").And.NotContain("hunter2");
     }
 
+    [Fact]
+    public async Task Reload_OnlyTheFileOfTheKeyHasChanged_SaysSo()
+    {
+        _keyChange = "the new key needs a restart";
+
+        (await ReloadAsync()).Lines.Should().Contain(_keyChange);
+    }
+
     private static ClusterSettings Settings(string services) => SampleOptions.Of(services: services).ToClusterSettings();
 
     private void Apply(string services) =>
@@ -574,6 +583,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         {
             FindConflict = whole => whole.Services.Length > 1 ? _conflict : null,
             HasCaughtUp = () => !_isReplaying,
+            CompareKeys = () => Finding.Each(FindingCode.FileNotApplied, _keyChange),
         };
         _parts.Push(network);
         _parts.Push(_reloader);
