@@ -54,6 +54,10 @@ public sealed class AccessCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Show_MissingFile_SaysThatItTakesOne() =>
+        (await GalectlRun.OfAsync("key", "show", $"{_folder}/none")).Error.Should().Contain("key show FILE").And.NotContain("key create");
+
+    [Fact]
     public async Task Token_InPlaceOfItsFile_IsNotPrinted()
     {
         foreach (string token in new[] { ClusterToken.Create("a", new ClusterKey(ClusterKey.Create()).Authority), "c2VjcmV0/c2VjcmV0==" })

@@ -21,7 +21,7 @@ internal static class KeyCommand
         }),
         WithFile(environment, new("show", "Print the id of a key, and the public certificate that verifies its replicas"), path =>
         {
-            ClusterKey key = ClusterKey.Read(path);
+            ClusterKey key = ReadToShow(path);
             return $"cluster key {key.Id}\n{key.IssuePublicAuthority()}";
         }),
     };
@@ -37,6 +37,18 @@ internal static class KeyCommand
         {
             environment.Error.WriteLine($"warning: the other replicas need --token-file, since {UsualPath} cannot be read");
             return null;
+        }
+    }
+
+    private static ClusterKey ReadToShow(string path)
+    {
+        try
+        {
+            return ClusterKey.Read(path);
+        }
+        catch (InvalidDataException error) when (error.InnerException is FileNotFoundException or DirectoryNotFoundException)
+        {
+            throw new InvalidDataException($"{path} does not exist; expected the file of a cluster key: galectl key show FILE", error);
         }
     }
 

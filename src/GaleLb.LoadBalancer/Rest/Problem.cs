@@ -28,8 +28,9 @@ internal sealed class Problem(
     /// <summary>A value that members with an earlier release cannot read.</summary>
     public static Problem TooNew(string field) => new(
         StatusCodes.Status409Conflict, "Not yet",
-        "this request needs a later state version, which all replicas must support: upgrade all of them first, and start those that have "
-        + "not joined the cluster (galectl cluster). If the state version is pinned, release it (galectl cluster release)",
+        "this request needs a later state version. A new cluster gets it within seconds once all replicas run, so try again. Otherwise, "
+        + "all replicas must support it: upgrade all of them first, and start those that have not joined the cluster (galectl cluster). "
+        + "If the state version is pinned, release it (galectl cluster release)",
         field);
 
     /// <summary>The header that RFC 9110 requires with this status, such as WWW-Authenticate with 401; null if none.</summary>

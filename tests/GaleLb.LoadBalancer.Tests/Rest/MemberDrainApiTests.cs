@@ -247,7 +247,7 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
     {
         await using ApiHarness old = await ApiHarness.StartAsync();
 
-        (await old.SendAsync("POST", $"{Own}/drain?force=true")).Being(409)["detail"].Should().Contain("later state version");
+        (await old.SendAsync("POST", $"{Own}/drain?force=true")).Being(409)["detail"].Should().Match("*later state version*try again*");
     }
 
     private async Task StartAsync(AddressFailover failover)
