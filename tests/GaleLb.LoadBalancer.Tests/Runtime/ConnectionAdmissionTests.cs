@@ -56,14 +56,19 @@ public sealed class ConnectionAdmissionTests
     public async Task Accept_WhileHandshakesWait_TakesNoFurtherGroup()
     {
         await using IConnectionListener listener = new ConnectionAdmission(_thread, _handshakes, _time).Pace(new Sockets(waiting: 100));
+        await using IConnectionListener unhindered = new ConnectionAdmission(_thread, new("idle"), _time).Pace(new Sockets(waiting: 100));
         for (int i = 0; i < ConnectionAdmission.Group; i++)
+        {
             await listener.AcceptAsync();
+            await unhindered.AcceptAsync();
+        }
 
         Task<ConnectionContext?> next;
         using (new BlockedThread(_handshakes))
         {
             next = listener.AcceptAsync().AsTask();
-            await Task.Delay(100);
+            // This one begins later, and takes the same steps.
+            await unhindered.AcceptAsync();
             next.IsCompleted.Should().BeFalse();
         }
 
