@@ -171,6 +171,7 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
     /// <summary>Days may pass between the end of one process and the start of the next.</summary>
     [RootTheory]
     [InlineData(31_000, 0)]
+    [InlineData((1u << 31) + HourMs, 0)]
     [InlineData(1_000, 1_000)]
     public void OpeningFlows_WhileNobodyHasSweptForHalfAMinute_TakesOutWhatIsOver(uint unattendedMs, int left)
     {

@@ -38,6 +38,16 @@ public sealed class ConnectionLogCommandTests
     }
 
     [Fact]
+    public async Task Connections_OpenOneOfUnknownAge_ShowsNoAge()
+    {
+        GalectlRun run = await GalectlRun.WithAnswerAsync("connections --open", "GET connections?state=open", """
+            {"count":1,"connections":[{"client":"C","service_name":"web","node":"N","source":"S","state":"fin","idle_ms":1500}]}
+            """);
+
+        run.Lines[1].Should().Be("C web N S fin - 1.5s");
+    }
+
+    [Fact]
     public async Task Connections_NoRecords_SaysWhy()
     {
         GalectlRun run = await GalectlRun.WithAnswerAsync(

@@ -52,6 +52,18 @@ public sealed class FlowCodecTests
             .Should().Equal((proxy, 0xfedcba98), (GaleFlowProxy.None, 0u));
     }
 
+    [Theory]
+    [InlineData(1u << 31)]
+    [InlineData(49u * 86_400_000)]
+    public void Flow_OfManyDays_KeepsItsAge(uint ageMs)
+    {
+        FlowRecord flow = Flow(1, ipv4: true, Tcp, GaleFlowState.Established);
+        flow = flow with { Flow = flow.Flow with { CreatedMs = Here - ageMs } };
+        (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = new FlowEncoder().Encode([flow], Here);
+
+        new FlowDecoder().Decode(routes.Span, bytes.Span, There).Single().Flow.CreatedMs.Should().Be(There - ageMs);
+    }
+
     [Fact]
     public void Flows_OfAFewServicesAndNodes_TakeLittleSpace()
     {

@@ -16,6 +16,7 @@ public sealed class FlowCopierTests : IDisposable
 {
     private const byte Tcp = 6;
     private const ushort Number = 3;
+    private const uint DayMs = 86_400_000;
     private readonly Lab _lab = new();
 
     public void Dispose() => _lab.Dispose();
@@ -371,6 +372,58 @@ public sealed class FlowCopierTests : IDisposable
         Count(table).Should().Be(7);
     }
 
+    [RootFact]
+    public void Forget_IdleFlowOfThirtyDays_DeletesIt()
+    {
+        using KernelDataPlane plane = Start();
+        using FlowTable table = Table();
+        IFlowCopier copier = plane.Copier!;
+        FlowRecord old = Older(Flow(copier, 1, ageMs: 30_000), 30 * DayMs);
+        table.Put(old.Key, old.Flow);
+
+        copier.Forget(new HashSet<GaleAddress> { old.Flow.Source }, Number, copier.NowMs, _ => false);
+
+        Count(table).Should().Be(0);
+    }
+
+    /// <summary>Replicas do not agree on the start of a connection that is older than 48 days.</summary>
+    [RootTheory]
+    [InlineData(30 * DayMs, 0u)]
+    [InlineData(48 * DayMs, 6_000u)]
+    public void End_OfAnOldConnection_IsReportedAndEndsItsCopy(uint ageMs, uint differenceMs)
+    {
+        using KernelDataPlane plane = Start();
+        using FlowTable table = Table();
+        FlowRecord old = Older(Flow(plane.Copier!, 1, ageMs: 2_000), ageMs);
+        plane.Copier!.Insert([Older(old, differenceMs)], Number);
+        plane.EndFlows(FlowFilter.Everything).Should().Be(1);
+        FlowRecord ended = Changed(plane).Should().ContainSingle().Which;
+        table.Remove(old.Key).Should().BeTrue();
+        plane.Copier.Insert([old], Number);
+
+        plane.Copier.Insert([ended], Number);
+
+        State(table, old).State.Should().Be(GaleFlowState.Closed);
+    }
+
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Copy_HasAPortOfAConnectionOfThirtyDays_TakesItsPlace(bool isSourcePort)
+    {
+        using KernelDataPlane plane = Start();
+        using FlowTable table = Table();
+        IFlowCopier copier = plane.Copier!;
+        FlowRecord old = Older(Flow(copier, 1), 30 * DayMs);
+        FlowRecord next = Flow(copier, isSourcePort ? 1 : 2) with { Key = Flow(copier, isSourcePort ? 2 : 1).Key };
+
+        copier.Insert([old, next, old], Number);
+
+        table.TryLookUp(next.Key, out GaleFlow found).Should().BeTrue();
+        found.SourcePort.Should().Be(next.Flow.SourcePort);
+        Count(table).Should().Be(1);
+    }
+
     /// <summary>The time stamps are those of the last report, which comes every 30 s.</summary>
     [RootFact]
     public void Copy_BetweenTwoReports_DoesNotExpire()
@@ -458,6 +511,9 @@ public sealed class FlowCopierTests : IDisposable
 
     private static FlowRecord With(FlowRecord flow, GaleFlowState state, byte finClient = 0, byte finNode = 0) =>
         flow with { Flow = flow.Flow with { State = state, FinClient = finClient, FinNode = finNode } };
+
+    private static FlowRecord Older(FlowRecord flow, uint byMs) =>
+        flow with { Flow = flow.Flow with { CreatedMs = flow.Flow.CreatedMs - byMs } };
 
     private static int Count(FlowTable table) => Enumerable.Range(0, table.Sets)
         .Sum(set => Enumerable.Range(0, GaleLimit.FlowSlots).Count(slot => table.TryRead(set, slot, out _, out _)));
