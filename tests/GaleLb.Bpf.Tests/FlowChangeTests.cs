@@ -148,6 +148,26 @@ public sealed class FlowChangeTests
         slot.Copied.Should().Be(0);
     }
 
+    [RootTheory]
+    [InlineData(PublicHook.Xdp)]
+    [InlineData(PublicHook.Tc)]
+    public void Copy_OfAHandshake_IsMarkedByItsAcknowledgementButNotByAnotherSyn(PublicHook hook)
+    {
+        using PacketRig rig = PacketRig.LoadCopying(hook);
+        World.SetUp(rig, 1, _ => 0);
+        IPEndPoint client = World.Client(ipv4: true, 1);
+        Establish(rig, client);
+        TakeMarked(rig);
+        Only(rig).Copied = 5;
+        Only(rig).LastSeenMs += 55_000;
+
+        ToNode(rig, client, PacketBuilder.Syn);
+        TakeMarked(rig).Should().BeEmpty("anybody can forge a SYN");
+
+        ToNode(rig, client, Ack);
+        TakeMarked(rig).Should().Equal(GaleFlowState.Established);
+    }
+
     [RootFact]
     public void Flow_InTheSlotOfACopy_IsNone()
     {

@@ -14,7 +14,7 @@ namespace GaleLb.DataPlane.Tests.Copies;
 /// <summary>Reading and inserting flows in the kernel.</summary>
 public sealed class FlowCopierTests : IDisposable
 {
-    private const byte Tcp = 6;
+    private const byte Tcp = 6, SynAgain = 16;
     private const ushort Number = 3;
     private const uint DayMs = 86_400_000;
     private readonly Lab _lab = new();
@@ -180,10 +180,9 @@ public sealed class FlowCopierTests : IDisposable
         FlowRecord flow = All(plane).Single();
         using FlowTable table = Table();
         table.Remove(flow.Key).Should().BeTrue();
-        const byte SynAgain = 16;
         GaleFlow open = flow.Flow with { State = GaleFlowState.SynReceived, FinNode = SynAgain };
-        // However slow this machine is, the handshake has not ended without success.
-        table.Put(flow.Key, open with { CreatedMs = plane.Copier!.NowMs + 60_000 });
+        // The first SYN is old. However slow this machine is, the last one is not.
+        table.Put(flow.Key, open with { CreatedMs = open.CreatedMs - 3_000, LastSeenMs = plane.Copier!.NowMs + 60_000 });
         using BpfMap map = BpfMap.OpenPinned($"{_lab.PinDirectory}/{FlowCopier.Changes}");
         using BpfMappedArray changes = map.MapMemory();
         MemoryMarshal.Cast<byte, ulong>(changes.Bytes)[..plane.Copier.Sets].Fill((1ul << GaleLimit.FlowSlots) - 1);
@@ -193,6 +192,66 @@ public sealed class FlowCopierTests : IDisposable
         table.Put(flow.Key, open);
         GaleFlow copy = Changed(plane).Should().ContainSingle().Which.Flow;
         (copy.State, copy.FinNode).Should().Be((GaleFlowState.Established, 0));
+    }
+
+    /// <summary>The replica first has the copy, and then stands for the one that has seen only the SYNs of the client.</summary>
+    [RootTheory]
+    [InlineData(XdpMode.Native, 3_000u, true)]
+    [InlineData(XdpMode.Tc, 3_000u, true)]
+    [InlineData(XdpMode.Tc, 70_000u, false)]
+    public void Copy_GetsItsFirstPacket_CompletesTheHandshakeAtItsOwnerIfItIsYoung(XdpMode mode, uint ageMs, bool isReported)
+    {
+        _lab.StartServers();
+        using KernelDataPlane plane = Start(mode);
+        Hold(plane, [GaleAddress.From(Lab.PrivateOne)]);
+        using TcpClient connection = _lab.Open(Lab.VipOne);
+        _lab.Silence(true);
+        FlowRecord flow = Changed(plane).Single();
+        using FlowTable table = Table();
+        table.Remove(flow.Key).Should().BeTrue();
+        flow = flow with { Flow = flow.Flow with { CreatedMs = plane.Copier!.NowMs - ageMs } };
+        plane.Copier.Insert([flow], Number);
+
+        _lab.Silence(false);
+        Lab.Exchange(connection);
+        _lab.Silence(true);
+        FlowRecord[] reports = [.. Changed(plane, ageMs: 50)];
+
+        table.Remove(flow.Key).Should().BeTrue();
+        table.Put(flow.Key, With(flow, GaleFlowState.SynReceived, finNode: SynAgain).Flow);
+        plane.Copier.Insert(reports, 0);
+        State(table, flow).Should().Be(isReported ? (GaleFlowState.Established, 0, 0) : (GaleFlowState.SynReceived, 0, SynAgain));
+    }
+
+    /// <summary>If the node answers with a reset, the replica that has the source address reports that meanwhile.</summary>
+    [RootFact]
+    public void ReadChanged_PacketOfAnotherReplicasConnection_WaitsForTheNodesAnswer()
+    {
+        using KernelDataPlane plane = Start();
+        using FlowTable table = Table();
+        using BpfMap map = BpfMap.OpenPinned($"{_lab.PinDirectory}/{FlowCopier.Changes}");
+        using BpfMappedArray changes = map.MapMemory();
+        IFlowCopier copier = plane.Copier!;
+        FlowRecord flow = Older(Flow(copier, 1), 3_000);
+        table.Put(flow.Key, flow.Flow);
+        MemoryMarshal.Cast<byte, ulong>(changes.Bytes)[..copier.Sets].Fill((1ul << GaleLimit.FlowSlots) - 1);
+
+        Wait.Until(() => Changed(plane, ageMs: 50).Count == 1, "the packet is reported");
+
+        (copier.NowMs - flow.Flow.LastSeenMs).Should().BeGreaterThanOrEqualTo(300);
+    }
+
+    [RootFact]
+    public void Report_OfAPacketThatTheNodeHasAnsweredWithAReset_LeavesTheFlowClosed()
+    {
+        using KernelDataPlane plane = Start();
+        FlowRecord flow = Flow(plane.Copier!, 1);
+        using FlowTable table = Table();
+        table.Put(flow.Key, With(flow, GaleFlowState.Closed, finClient: 1, finNode: 1).Flow);
+
+        plane.Copier!.Insert([flow], 0);
+
+        State(table, flow).Should().Be((GaleFlowState.Closed, 1, 1));
     }
 
     /// <summary>Both replicas may forward packets of a connection, and then each sees one side close it.</summary>
