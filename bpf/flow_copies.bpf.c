@@ -84,11 +84,14 @@ static __always_inline int has_client(const struct gale_flow *found, const struc
 }
 
 /* Whether a copy is a new connection at the same ports, or one that the client had reset and the node has not given up. */
-static __always_inline int copy_reopens(const struct gale_flow_slot *slot, const struct gale_flow *flow, int is_later)
+static __always_inline int copy_reopens(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later)
 {
 	if (state_is_over(slot->state) && is_later)
 		return 1;
-	return slot->state == GALE_FLOW_CLOSED && flow->state == GALE_FLOW_ESTABLISHED;
+	/* A replica that sees only the client's packets has yet to learn of the node's reset. */
+	if (!copy->copied && slot->fin_node)
+		return 0;
+	return slot->state == GALE_FLOW_CLOSED && copy->flow.state == GALE_FLOW_ESTABLISHED;
 }
 
 /*
@@ -145,7 +148,7 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 		}
 	} else if (slot->node_generation == GALE_GENERATION_ENDED && !is_later) {
 		/* The other replica has yet to learn that the connection was ended. */
-	} else if (state_is_half_open(slot->state) || copy_reopens(slot, flow, is_later)) {
+	} else if (state_is_half_open(slot->state) || copy_reopens(slot, copy, is_later)) {
 		slot->state = flow->state;
 		slot->node_generation = flow->node_generation;
 		slot->client_progress = flow->client_progress;

@@ -49,6 +49,13 @@ static __always_inline void flow_touch(int slot, const struct gale_flow *flow, _
 		flow_note_seen(slot, now_ms);
 }
 
+/* The same for a client's packet that may be a SYN. A SYN does not show that a connection is in use, and must not confirm its copy. */
+static __always_inline void flow_touch_unless_syn(int slot, const struct gale_flow *flow, const struct packet *packet, __u32 now_ms)
+{
+	if (unlikely(flow_is_stale(flow, now_ms)) && !(flow->state == GALE_FLOW_ESTABLISHED && packet->tcp_flags & TCP_SYN))
+		flow_note_seen(slot, now_ms);
+}
+
 static __always_inline int flow_is_half_open(const struct gale_flow *flow)
 {
 	return state_is_half_open(flow->state);

@@ -232,7 +232,7 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 		if (unlikely(refused || state_may_lose_port(flow->state) || packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST)))
 			reason = flow_update_state(packet, flow, service, refused);
 		if (likely(!reason))
-			flow_touch(slot, flow, clock_ms());
+			flow_touch_unless_syn(slot, flow, packet, clock_ms());
 	}
 	if (unlikely(!confirmed || reason < 0)) {
 		int half_open = !confirmed && slot >= 0;

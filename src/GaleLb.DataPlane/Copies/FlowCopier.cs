@@ -32,6 +32,9 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     /// <summary>After that, most clients have confirmed a connection that the node has accepted.</summary>
     private const int HandshakeMs = 200;
 
+    /// <summary>In this time, a node answers a packet, and the replica that gets the answer reports it.</summary>
+    private const uint AnswerMs = 300;
+
     private sealed record Held(ImmutableHashSet<GaleAddress> Sources, TimeSpan Until);
 
     private readonly Lock _reading = new();
@@ -104,6 +107,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             Span<ulong> marks = MemoryMarshal.Cast<byte, ulong>(_changes.Bytes);
+            ImmutableHashSet<GaleAddress> held = Sources;
             Prefetch(marks);
             for (int set = 0; set < marks.Length; set++)
             {
@@ -115,7 +119,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
                 for (ulong changed = Interlocked.Exchange(ref marks[set], 0); changed != 0; changed &= changed - 1)
                 {
                     int slot = BitOperations.TrailingZeroCount(changed);
-                    if (!ReadChanged(set, slot, found, ageMs))
+                    if (!ReadChanged(set, slot, found, ageMs, held))
                         Interlocked.Or(ref marks[set], 1ul << slot);
                 }
             }
@@ -254,15 +258,16 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     }
 
     /// <summary>Returns false if the flow is still too young.</summary>
-    private bool ReadChanged(int set, int slot, ICollection<FlowRecord> found, int ageMs)
+    private bool ReadChanged(int set, int slot, ICollection<FlowRecord> found, int ageMs, ImmutableHashSet<GaleAddress> held)
     {
         if (!_table.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || !IsForOthers(key, flow))
             return true;
         int age = (int)(NowMs - flow.CreatedMs);
         if (flow.State == GaleFlowState.SynReceived)
         {
+            // After a repeated SYN, the node's last answer is much younger than the flow.
             if (ageMs > 0)
-                return age > HandshakeMs;
+                return (int)(NowMs - flow.LastSeenMs) > HandshakeMs;
             // A handshake uses the byte of the node's FIN for SYN_AGAIN.
             flow = flow with { State = GaleFlowState.Established, FinNode = 0 };
         }
@@ -271,9 +276,15 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
             return true;
         if (age < ageMs)
             return flow.State is GaleFlowState.TimeWait or GaleFlowState.Closed;
+        if (ageMs > 0 && AwaitsAnswerElsewhere(flow, held))
+            return false;
         found.Add(Record(set, slot, key, flow));
         return true;
     }
+
+    /// <summary>The node's answer may be a reset. A replica of 0.3.0 would open the flow again for a report that crosses it.</summary>
+    private bool AwaitsAnswerElsewhere(in GaleFlow flow, ImmutableHashSet<GaleAddress> held) =>
+        flow.State == GaleFlowState.Established && !held.Contains(flow.Source) && NowMs - flow.LastSeenMs < AnswerMs;
 
     private FlowRecord Record(int set, int slot, in GaleFlowKey key, in GaleFlow flow)
     {
