@@ -106,12 +106,14 @@ static __always_inline int node_is_crowded(const struct flow_opening *opening, c
 {
 	struct gale_node_ports *ports = node_ports_lookup(opening->node_index);
 	struct gale_node *node = node_lookup(opening->node_index);
+	__u32 now_ms;
 
 	if (has_policy(&opening->service))
 		return 0;
 	if (!ports || !node || ports->crowded_port != service_port_at(&opening->service, node, port))
 		return 0;
-	if (ms_since(ports->crowded_ms, clock_ms()) >= CROWDED_MS)
+	now_ms = clock_ms();
+	if (!crowd_is_recent(ports, now_ms) || ms_since(ports->crowded_ms, now_ms) >= CROWDED_MS)
 		return 0;
 	return !limits_are_counted(settings) || !node_is_full(opening->node_index, 0);
 }

@@ -33,6 +33,15 @@ static __always_inline struct gale_node_ports *node_ports_lookup(__u32 node_inde
 	return bpf_map_lookup_elem(&node_ports, &node_index);
 }
 
+/*
+ * Whether a search for a port has failed lately. Nothing clears the time stamps, so here one that seems to be ahead is 49 days old.
+ * overrun_ms is the earlier of the two, by CROWDED_MS at most.
+ */
+static __always_inline int crowd_is_recent(const struct gale_node_ports *ports, __u32 now_ms)
+{
+	return (__u32)(now_ms - ports->overrun_ms) < CROWD_MEMORY_MS;
+}
+
 /* Returns the place of a SYN in dropped_syns, and the mark that it has there once it was dropped. */
 static __always_inline __u16 *dropped_syn_place(const struct gale_config *settings, const struct gale_flow_key *key, __u16 *mark)
 {
@@ -72,8 +81,7 @@ static __always_inline int syn_meets_crowd(struct flow_args *args)
 {
 	struct gale_node_ports *ports = node_ports_lookup(args->flow.node_index);
 
-	args->is_crowded = ports && ports->crowded_port == args->flow.destination_port &&
-			   ms_since(ports->crowded_ms, args->flow.last_seen_ms) < CROWD_MEMORY_MS;
+	args->is_crowded = ports && ports->crowded_port == args->flow.destination_port && crowd_is_recent(ports, args->flow.last_seen_ms);
 	if (likely(!args->is_crowded))
 		return 0;
 	if (syn_was_dropped(0))

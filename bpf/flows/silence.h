@@ -59,12 +59,12 @@ static __always_inline void silence_note_syn(const struct packet *packet, __u32 
 	__u32 client, flow;
 	__u64 hash;
 
-	if (!silence || is_explaining() || ms_since(silence->answered_ms, now_ms) < SILENCE_GRAIN_MS)
+	if (!silence || is_explaining() || ms_since_event(silence->answered_ms, now_ms) < SILENCE_GRAIN_MS)
 		return;
 	hash = hash_address(0, &packet->key.source);
 	client = 1u << (hash >> 59);
 	flow = 1u << (hash_word(hash, packet->key.source_port) >> 59);
-	if (!silence->clients || ms_since(silence->asked_ms, now_ms) >= SILENCE_PAUSE_MS) {
+	if (!silence->clients || ms_since_event(silence->asked_ms, now_ms) >= SILENCE_PAUSE_MS) {
 		silence->since_ms = now_ms;
 		silence->asked_ms = now_ms;
 		silence->flows = flow;
@@ -75,7 +75,7 @@ static __always_inline void silence_note_syn(const struct packet *packet, __u32 
 		silence->flows |= flow;
 	if (!(silence->clients & client))
 		silence->clients |= client;
-	if (ms_since(silence->asked_ms, now_ms) >= SILENCE_GRAIN_MS)
+	if (ms_since_event(silence->asked_ms, now_ms) >= SILENCE_GRAIN_MS)
 		silence->asked_ms = now_ms;
 }
 
@@ -101,7 +101,7 @@ __attribute__((noinline)) int silence_end(__u32 node_index, __u32 service_id)
 		silence->clients = 0;
 	if (silence->refused_service == service_id + 1)
 		silence->refused_service = 0;
-	if (ms_since(silence->answered_ms, now_ms) >= SILENCE_GRAIN_MS)
+	if (ms_since_event(silence->answered_ms, now_ms) >= SILENCE_GRAIN_MS)
 		silence->answered_ms = now_ms;
 	return 0;
 }
@@ -231,7 +231,8 @@ static __always_inline int syn_successor(const struct packet *packet, const stru
 		if (ms_since(flow->created_ms, now_ms) < repeat_ms)
 			return -1;
 		silence = silence_lookup(flow->node_index);
-		answers = silence && silence->answered_ms && (__s32)(silence->answered_ms - flow->created_ms) >= 0;
+		answers = silence && silence->answered_ms &&
+			  silence->answered_ms - flow->created_ms <= now_ms - flow->created_ms + SKEW_MAX_MS;
 		if (service->hash == GALE_HASH_SOURCE && answers)
 			return -1;
 		if (service->extras & GALE_EXTRA_PERSISTENCE && (answers || ms_since(flow->created_ms, now_ms) < SYN_PERSISTENT_MS))

@@ -167,7 +167,7 @@ static __always_inline int is_unattended(__u32 now_ms)
 	__u32 walk = SWEEP_OF_PACKETS;
 	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
 
-	return counts && (__s32)(now_ms - counts->attended_ms) >= UNATTENDED_MS;
+	return counts && ms_since_event(counts->attended_ms, now_ms) >= UNATTENDED_MS;
 }
 
 /*

@@ -150,7 +150,7 @@ __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 ac
 		set = GALE_PROXY_DOUBTED;
 	} else if (proxy & GALE_PROXY_DOUBTED && (flags & TCP_SYN || acknowledged != *start)) {
 		/* A connection that acknowledges only the first number has begun with a probe. */
-		if (ms_since(check->since_ms, clock_ms()) >= PROXY_RESET_MS)
+		if (ms_since_event(check->since_ms, clock_ms()) >= PROXY_RESET_MS)
 			clear = GALE_PROXY_DOUBTED;
 	}
 	if ((flags & (TCP_SYN | TCP_ACK)) == (TCP_SYN | TCP_ACK)) {
@@ -189,7 +189,7 @@ static __always_inline int proxy_hides_reset(__u32 proxy, __u8 flags)
 
 	if (!check || (flags & (TCP_RST | TCP_ACK)) != TCP_RST)
 		return 0;
-	if (proxy & (GALE_PROXY_TAKEN | GALE_PROXY_DOUBTED) || ms_since(check->since_ms, clock_ms()) >= PROXY_EARLY_MS)
+	if (proxy & (GALE_PROXY_TAKEN | GALE_PROXY_DOUBTED) || ms_since_event(check->since_ms, clock_ms()) >= PROXY_EARLY_MS)
 		return 0;
 	proxy_change(proxy, 0, GALE_PROXY_SENT);
 	return 1;

@@ -10,6 +10,7 @@ extern const volatile struct gale_options options;
 enum {
 	LAST_SEEN_GRAIN_MS = 1000, /* so that the entry of a busy flow is mostly read and rarely written */
 	AHEAD_MAX_MS = 60000,
+	SKEW_MAX_MS = 32,      /* between the times that two processors have read: three ticks of the slowest clock */
 	COPY_AHEAD_MS = 55000, /* the time stamp of another replica's flow is so far ahead, unless the flow has ended */
 };
 
@@ -35,6 +36,14 @@ static __always_inline __u32 ms_since(__u32 then_ms, __u32 now_ms)
 	__u32 age = now_ms - then_ms;
 
 	return age > (__u32)-AHEAD_MAX_MS ? 0 : age;
+}
+
+/* The same for a time stamp that nothing clears. It seems to be ahead every 49.7 days, and must not count as new for a minute then. */
+static __always_inline __u32 ms_since_event(__u32 then_ms, __u32 now_ms)
+{
+	__u32 age = now_ms - then_ms;
+
+	return age > (__u32)-SKEW_MAX_MS ? 0 : age;
 }
 
 #endif

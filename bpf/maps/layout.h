@@ -10,7 +10,7 @@
  * serves both families and the family can be read off the address.
  *
  * Times are CLOCK_MONOTONIC in milliseconds, truncated to 32 bits: compare by ms_since (maps/clock.h), since
- * a time stamp may be a moment ahead. They wrap after 49 days, far beyond any timeout.
+ * a time stamp may be a moment ahead. They wrap after 49.7 days: see docs/internals/time-stamps.md.
  */
 #ifndef GALELB_LAYOUT_H
 #define GALELB_LAYOUT_H

@@ -128,8 +128,13 @@ __attribute__((noinline)) int node_is_full(__u32 node_index, __u32 own)
 			limit->crowded_ms = 0;
 		return 0;
 	}
-	if (limit->crowded_ms)
-		return ms_since(limit->crowded_ms, clock_ms()) < HANDSHAKES_MS;
+	if (limit->crowded_ms) {
+		__u32 now_ms = clock_ms(), age = ms_since(limit->crowded_ms, now_ms);
+
+		if ((__s32)age < 0 && !is_explaining())
+			limit->crowded_ms = (now_ms - 2 * HANDSHAKES_MS) | 1; /* before the clock wraps around */
+		return age < HANDSHAKES_MS;
+	}
 	if (!is_explaining())
 		limit->crowded_ms = clock_ms() | 1;
 	return 1;

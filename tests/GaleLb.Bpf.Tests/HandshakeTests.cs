@@ -154,7 +154,7 @@ public sealed class HandshakeTests(PacketRig rig) : IClassFixture<PacketRig>
         return begun;
     }
 
-    /// <summary>The programs take a time of the next minute for the present.</summary>
+    /// <summary>While OverrunMs is recent, the programs take a CrowdedMs of the next minute for the present.</summary>
     private void NoteCrowd(int inMs, ushort port)
     {
         long now = Environment.TickCount64;

@@ -39,6 +39,8 @@ internal sealed class RecentTables
 
     public void Expire(uint nowMs)
     {
+        if (nowMs - _disconnectedMs > LaterMaxMs)
+            _disconnectedMs = null;
         while (_tables.Count > 1 && nowMs - _tables[1].FromMs >= KeptMs)
             _tables.RemoveAt(0);
     }

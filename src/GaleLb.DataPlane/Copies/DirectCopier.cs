@@ -277,7 +277,9 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
             return isClosed;
         if (flow.ChangedAt == 0)
             return ownAt == 0 && !isClosed && (own & State) == Ending;
-        return ownAt == 0 || unchecked((int)(flow.ChangedAt - ownAt)) >= 0;
+        // Ages are compared, because the difference of two times changes its sign after 397 days. Either may be a little ahead.
+        uint later = unchecked(now + EndTicks);
+        return ownAt == 0 || unchecked(later - flow.ChangedAt <= later - ownAt);
     }
 
     /// <summary>Whether the end of a new connection has come here before its copy.</summary>
