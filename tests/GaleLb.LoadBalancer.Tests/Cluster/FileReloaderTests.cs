@@ -519,11 +519,12 @@ public sealed class FileReloaderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reload_PasswordInPlaceOfItsFile_IsNotRepeated()
+    public void LineOfAChange_PasswordInPlaceOfItsFile_HidesIt()
     {
-        await EditAsync(Web + "check = { send = '{password}', password_file = 'hunter2' }\n");
+        ClusterSettings edited = Settings(Web + "check = { send = '{password}', password_file = 'hunter2' }\n");
 
-        string.Join('\n', (await ReloadAsync()).Lines).Should().Contain("check.password_file from default to …").And.NotContain("hunter2");
+        SettingsChange.Between(Settings(Web), edited).Single().ToString()
+            .Should().Contain("check.password_file from default to …").And.NotContain("hunter2");
     }
 
     [Fact]
