@@ -48,6 +48,34 @@ public sealed partial class NodeAgentTests
     }
 
     [Fact]
+    public async Task RunAsync_ServiceReturnsBeforeTheSecondAddressIsDue_ReportsBothInOneHeartbeat()
+    {
+        using LocalPort server = new();
+        TimeSpan interval = TimeSpan.FromMilliseconds(1300);
+        NodeOptions options = TestOptions.Create([_first.Port], checkInterval: interval);
+        ServiceConfig web = new() { Name = "web", Protocol = "tcp", Forwarding = "l4", TargetPort = (uint)server.Number };
+        _first.Config.Services.Add(web);
+        await using Running node = Start(options with { Node = options.Node with { SecondIp = options.Node.Ip } });
+        (await _first.NextAsync()).SecondNotServing.Should().Equal("web");
+        await node.AnsweredAsync(1);
+        await _time.UntilDueAsync(interval, timers: 2).WaitAsync(Watchdog);
+
+        // A new configuration restarts only the interval of the second address.
+        _first.Config = new(_first.Config) { ConfigVersion = 2 };
+        _first.Answer = beat => new HeartbeatResponse { Sequence = beat.Sequence, ConfigVersion = 2 };
+        _time.Advance(Second);
+        await _time.UntilDueAsync(interval).WaitAsync(Watchdog);
+        server.Open();
+        _time.Advance(interval - Second);
+
+        HeartbeatRequest heartbeat;
+        do
+            heartbeat = await _first.NextAsync();
+        while (heartbeat.Status != ServingStatus.Serving);
+        heartbeat.SecondNotServing.Should().BeEmpty();
+    }
+
+    [Fact]
     public async Task RunAsync_ServiceStops_IsReportedAtOnce()
     {
         _first.Config.HeartbeatIntervalMs = 60_000;
