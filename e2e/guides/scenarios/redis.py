@@ -99,6 +99,9 @@ def run_quickly(lab: Lab, gale: Gale, report: Report) -> None:
         report.require("its writers keep their connections", writers.answers() == {node(1)} and not writers.times([FAILED], began))
         lab.say("it hands over, and keeps its connections")
         operator.execute_command("FAILOVER", "TO", node(2), PORT)
+        if gale.service(PORT)["scheduler"] != "first":
+            # As in an imported file. Several servers may then be in use, so a full one stays until it answers a check.
+            operator.config_set("maxclients", 100)
         writers.wait_for(node(2))
         operator.config_set("maxclients", 100)
     report.require("all writers move to the new primary", primaries() == [2])
