@@ -79,7 +79,7 @@
     != (lb_tokens_there.results[lb_token].stat.checksum | default(''))
   no_log: true
 
-- name: Read the id of the present cluster key
+- name: Read the certificate of the present cluster key
   ansible.builtin.command: galectl key show /etc/gale-lb/cluster.key
   register: lb_key_there
   changed_when: false
