@@ -88,7 +88,8 @@ public sealed class WrapTests(PacketRig rig) : IClassFixture<PacketRig>
         }
 
         TimeSpan? age = FlowListing.Read(rig.Table, FlowFilter.Everything, 1, MonotonicClock.Milliseconds(TimeProvider.System))[0].Age;
-        (age?.Days).Should().Be(hasAge ? days : null);
+        int? expected = hasAge ? days : null;
+        (age?.Days).Should().Be(expected);
     }
 
     /// <summary>The flows expire on the first day. The time stamps of the nodes stay.</summary>

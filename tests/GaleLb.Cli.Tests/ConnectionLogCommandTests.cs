@@ -48,6 +48,16 @@ public sealed class ConnectionLogCommandTests
     }
 
     [Fact]
+    public async Task Connections_RecordOfUnknownAge_ShowsNoStartAndNoDuration()
+    {
+        string old = Record.Replace("1500", "4150800000", StringComparison.Ordinal);
+
+        GalectlRun run = await GalectlRun.WithAnswerAsync("connections", "GET connections/log", $$"""{"records":[{{old}}]}""");
+
+        run.Lines[1].Should().StartWith("- - 203.0.113.9:5 db");
+    }
+
+    [Fact]
     public async Task Connections_NoRecords_SaysWhy()
     {
         GalectlRun run = await GalectlRun.WithAnswerAsync(
