@@ -56,6 +56,14 @@ static __always_inline int state_is_over(__u8 state)
 	return state == GALE_FLOW_TIME_WAIT || state == GALE_FLOW_CLOSED;
 }
 
+/* By how much a flow has begun later than another one. All flows whose age is unknown count as equally old. */
+static __always_inline __s64 begun_later_ms(__u32 created_ms, __u32 other_ms, __u32 now_ms)
+{
+	__u32 age = now_ms + AHEAD_MAX_MS - created_ms, other_age = now_ms + AHEAD_MAX_MS - other_ms;
+
+	return (__s64)(other_age < AGE_MAX_MS ? other_age : AGE_MAX_MS) - (age < AGE_MAX_MS ? age : AGE_MAX_MS);
+}
+
 /* state: that of the flow here, which may have ended although the report does not say so. */
 static __always_inline __u32 copy_last_seen(const struct gale_copy *copy, __u8 state)
 {
@@ -124,6 +132,7 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 	struct gale_flow_slot *slot;
 	__u32 how = 0, now_ms = clock_ms(), last_seen_ms, *start;
 	int error = 0, is_later;
+	__s64 later_ms;
 
 	if (!lock || !set)
 		return -EINVAL;
@@ -137,12 +146,13 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 		logs = slot_is_open(slot);
 		args->record.flow.node_progress = slot->node_progress;
 	}
-	is_later = (__s32)(flow->created_ms - slot->created_ms) >= REOPENED_MS;
+	later_ms = begun_later_ms(flow->created_ms, slot->created_ms, now_ms);
+	is_later = later_ms >= REOPENED_MS;
 	if (slot->version != args->version || slot->traits & GALE_FLOW_REPLACED) {
 		error = -ENOENT;
 	} else if (flow->node_generation == GALE_GENERATION_ENDED) {
 		/* Unless the report is about an earlier connection at the same ports. */
-		if ((__s32)(slot->created_ms - flow->created_ms) < REOPENED_MS) {
+		if (later_ms > -REOPENED_MS) {
 			slot->node_generation = GALE_GENERATION_ENDED;
 			slot_close(slot, CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN);
 		}
@@ -232,7 +242,7 @@ int gale_copy(struct __sk_buff *skb)
 			return 0;
 		}
 		/* The other replica has given this port to another flow. If that one is older, it does not know the present one yet. */
-		if ((__s32)(args->found.created_ms - copy->flow.created_ms) >= REOPENED_MS)
+		if (begun_later_ms(args->found.created_ms, copy->flow.created_ms, clock_ms()) >= REOPENED_MS)
 			return 0;
 		flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, 0, 0);
 	}
@@ -242,7 +252,7 @@ int gale_copy(struct __sk_buff *skb)
 	args->key = copy->key;
 	if (flow_find_global(FLOW_ARGS_SWEEP) >= 0) {
 		/* The client has opened another connection from the same port. The later one counts. */
-		if ((__s32)(copy->flow.created_ms - args->found.created_ms) < 0)
+		if (begun_later_ms(copy->flow.created_ms, args->found.created_ms, clock_ms()) < 0)
 			return 0;
 		flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, GALE_CAUSE_EVICTED, 0);
 	}

@@ -95,6 +95,8 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	args->found.service_id = slot->service_id;
 	is_half_open = flow_is_half_open(&args->found);
 	now_ms = clock_ms();
+	if (unlikely(ms_since(slot->created_ms, now_ms) > AGE_HELD_MS))
+		slot->created_ms = now_ms - AGE_HELD_MS;
 	timeout_ms = flow_timeout_ms(settings, &args->found);
 	is_idle = ms_since(slot->last_seen_ms, now_ms) > timeout_ms && state_has_idle_timeout(args->found.state);
 	if (unlikely(is_idle || settings->flags & GALE_CONFIG_REMOVED)) {

@@ -14,6 +14,10 @@ enum {
 	COPY_AHEAD_MS = 55000, /* the time stamp of another replica's flow is so far ahead, unless the flow has ended */
 };
 
+/* From 48 days on, the age of a flow is unknown. gale_sweep holds it an hour above that, so that it does not wrap around. */
+#define AGE_MAX_MS (48u * 86400000)
+#define AGE_HELD_MS (AGE_MAX_MS + 3600000)
+
 /*
  * CLOCK_MONOTONIC in milliseconds. A division costs as much as the rest of the fast path's arithmetic: 2^20 ns
  * are 1.048576 ms, and 0.048576 is 208632331 / 2^32 to ten digits. A tick's grain is fine enough, and reading the

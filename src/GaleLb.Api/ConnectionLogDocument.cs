@@ -23,6 +23,8 @@ public sealed record ConnectionLogDocument
 public sealed record ConnectionRecordDocument
 {
     public DateTimeOffset Start { get; set; }
+
+    /// <summary>From 48 days on, this is a lower bound: the connection may have begun before the given start.</summary>
     public long DurationMs { get; set; }
     public string Protocol { get; set; } = "";
     public string Client { get; set; } = "";

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 public sealed record ConnectionsDocument : AnswerDocument
@@ -26,6 +28,9 @@ public sealed record ConnectionDocument
     public string? NodeName { get; set; }
     public string? ServiceName { get; set; }
     public string State { get; set; } = "";
-    public long AgeMs { get; set; }
+
+    /// <summary>Absent if the connection is older than 48 days.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? AgeMs { get; set; }
     public long IdleMs { get; set; }
 }

@@ -78,7 +78,7 @@ internal static class ConnectionLogCommand
         {
             table.Add(
                 one.Client, one.ServiceName ?? one.Service, one.NodeName ?? one.Node, one.Source, one.State,
-                Quantity.Milliseconds(one.AgeMs), Quantity.Milliseconds(one.IdleMs));
+                one.AgeMs is { } age ? Quantity.Milliseconds(age) : "-", Quantity.Milliseconds(one.IdleMs));
         }
 
         table.Write(call.Output);

@@ -113,10 +113,14 @@ internal sealed class ConnectionLogView(ApiCall call)
 
     private string[] ColumnsOf(ConnectionRecordDocument record)
     {
+        const long KnownMaxMs = 48 * TimeSpan.MillisecondsPerDay;
+        string[] times = record.DurationMs < KnownMaxMs
+            ? [Quantity.Time(record.Start), Quantity.Milliseconds(record.DurationMs)]
+            : ["-", "-"];
         string[] wide = call.IsWide ? [record.Protocol, record.ServiceAddress, Quantity.OrDash(record.NodeAddress), record.Replica] : [];
         return
         [
-            Quantity.Time(record.Start), Quantity.Milliseconds(record.DurationMs), record.Client, record.Service ?? record.ServiceAddress,
+            .. times, record.Client, record.Service ?? record.ServiceAddress,
             Quantity.OrDash(record.Node ?? record.NodeAddress), Quantity.OrDash(record.Source), .. wide,
             record.Reason is null ? record.End : $"{record.End}: {record.Reason}",
         ];

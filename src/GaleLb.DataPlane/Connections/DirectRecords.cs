@@ -13,7 +13,7 @@ namespace GaleLb.DataPlane.Connections;
 internal sealed class DirectRecords(BpfMap flows, Func<Protocol, ulong, bool> isElsewhere, RecentTables tables, FlowTimeoutOptions timeouts)
     : IDisposable
 {
-    private const uint IntervalMs = 5_000;
+    private const uint IntervalMs = 5_000, HoldIntervalMs = 3_600_000;
     private const int StepSize = 2048;
 
     private readonly GaleFlowKey[] _keys = new GaleFlowKey[StepSize];
@@ -40,6 +40,8 @@ internal sealed class DirectRecords(BpfMap flows, Func<Protocol, ulong, bool> is
         {
             (GaleFlowKey key, GaleLogDirect entry) = (_keys[_next], _values[_next]);
             _next++;
+            if (MonotonicClock.MsSince(entry.Flow.CreatedMs, nowMs) > MonotonicClock.AgeHeldMs + HoldIntervalMs)
+                HoldAge(key, entry.Flow.CreatedMs, nowMs);
             // The entry is read again, because this step may have waited for the reader.
             if (CauseOf(key, entry, nowMs) is null || !flows.TryLookUp(key, out entry))
                 continue;
@@ -59,6 +61,22 @@ internal sealed class DirectRecords(BpfMap flows, Func<Protocol, ulong, bool> is
     }
 
     public void Dispose() => flows.Dispose();
+
+    /// <summary>Keeps the age of an old flow from wrapping around, as gale_sweep does in L4.</summary>
+    private void HoldAge(in GaleFlowKey key, uint createdMs, uint nowMs)
+    {
+        if (!flows.TryLookUp(key, out GaleLogDirect entry) || entry.Flow.CreatedMs != createdMs)
+            return;
+        entry.Flow.CreatedMs = nowMs - MonotonicClock.AgeHeldMs;
+        try
+        {
+            flows.Update(key, entry, BpfUpdate.Exist);
+        }
+        catch (BpfException e) when (e.Errno == Errno.ENOENT)
+        {
+            // A packet has just ended the flow.
+        }
+    }
 
     /// <summary>Returns null if the entry stays.</summary>
     private GaleLogCause? CauseOf(in GaleFlowKey key, in GaleLogDirect entry, uint nowMs)

@@ -23,7 +23,7 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
         record = new ConnectionRecord
         {
             Start = now - TimeSpan.FromMilliseconds((long)(int)(nowMs - raw.EndedMs) + ageMs),
-            Duration = TimeSpan.FromMilliseconds(Math.Min(usedMs, ageMs)),
+            Duration = TimeSpan.FromMilliseconds(ageMs < MonotonicClock.AgeMaxMs ? Math.Min(usedMs, ageMs) : ageMs),
             Protocol = (Protocol)raw.Key.Protocol,
             ClientAddress = raw.Key.Source,
             ClientPort = raw.Key.SourcePort.Host,

@@ -202,8 +202,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
                     if (!hasNamedSource)
                         continue;
 
-                    bool isKept = copied == 0
-                        && ((int)(flow.LastSeenMs - (sinceMs - SeenGrainMs)) >= 0 || (int)(flow.CreatedMs - (sinceMs - NewMs)) >= 0);
+                    bool isKept = copied == 0 && IsUsedOrNew(flow, sinceMs);
                     if (!isKept && !isSpared(flow.Source))
                         old.Add(new GaleCopy { Key = key, Flow = flow with { State = GaleFlowState.None }, Copied = copied });
                 }
@@ -244,6 +243,13 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     private static bool IsForOthers(in GaleFlowKey key, in GaleFlow flow) =>
         flow.Direction == GaleFlowDirection.Forward && key.Source != key.Destination;
 
+    private bool IsUsedOrNew(in GaleFlow flow, uint sinceMs)
+    {
+        uint nowMs = NowMs;
+        return (int)(flow.LastSeenMs - (sinceMs - SeenGrainMs)) >= 0
+            || MonotonicClock.MsSince(flow.CreatedMs, nowMs) <= MonotonicClock.MsSince(sinceMs - NewMs, nowMs);
+    }
+
     private void Prefetch(ReadOnlySpan<ulong> marks)
     {
         for (int set = 0; set < marks.Length; set++)
@@ -262,19 +268,18 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     {
         if (!_table.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || !IsForOthers(key, flow))
             return true;
-        int age = (int)(NowMs - flow.CreatedMs);
         if (flow.State == GaleFlowState.SynReceived)
         {
             // After a repeated SYN, the node's last answer is much younger than the flow.
             if (ageMs > 0)
-                return (int)(NowMs - flow.LastSeenMs) > HandshakeMs;
+                return MonotonicClock.IdleMs(flow.LastSeenMs, NowMs) > HandshakeMs;
             // A handshake uses the byte of the node's FIN for SYN_AGAIN.
             flow = flow with { State = GaleFlowState.Established, FinNode = 0 };
         }
 
         if (FlowTable.IsHalfOpen(flow.State))
             return true;
-        if (age < ageMs)
+        if (MonotonicClock.MsSince(flow.CreatedMs, NowMs) < ageMs)
             return flow.State is GaleFlowState.TimeWait or GaleFlowState.Closed;
         if (ageMs > 0 && AwaitsAnswerElsewhere(flow, held))
             return false;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 
 namespace GaleLb.DataPlane.Copies;
@@ -64,8 +65,8 @@ public sealed class FlowEncoder
         WritePort(to, ref at, key.SourcePort);
         WritePort(to, ref at, flow.SourcePort);
         // Rounded up: two replicas that both forward a flow must not keep it alive by telling each other.
-        WriteNumber(to, ref at, (Age(nowMs, flow.LastSeenMs) + 999) / 1000);
-        WriteNumber(to, ref at, Age(nowMs, flow.CreatedMs) >> CreatedShift);
+        WriteNumber(to, ref at, (MonotonicClock.IdleMs(flow.LastSeenMs, nowMs) + 999) / 1000);
+        WriteNumber(to, ref at, MonotonicClock.MsSince(flow.CreatedMs, nowMs) >> CreatedShift);
         if (proxy != GaleFlowProxy.None)
         {
             BinaryPrimitives.WriteUInt32LittleEndian(to[at..], proxyStart);
@@ -74,9 +75,6 @@ public sealed class FlowEncoder
 
         _flows.Advance(at);
     }
-
-    /// <summary>A time stamp ahead of the clock is one of this moment.</summary>
-    private static uint Age(uint nowMs, uint thenMs) => nowMs - thenMs < int.MaxValue ? nowMs - thenMs : 0;
 
     private static void WritePort(Span<byte> to, ref int at, Be16 port)
     {

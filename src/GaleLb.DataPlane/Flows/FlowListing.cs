@@ -48,10 +48,9 @@ internal static class FlowListing
         new NodeIndex(flow.NodeIndex),
         new ServiceId(flow.ServiceId),
         SnakeCase.Of(flow.ShownState),
-        TimeSpan.FromMilliseconds(Age(nowMs, flow.CreatedMs)),
-        TimeSpan.FromMilliseconds(Age(nowMs, flow.LastSeenMs)))
+        KnownAge(MonotonicClock.MsSince(flow.CreatedMs, nowMs)),
+        TimeSpan.FromMilliseconds(MonotonicClock.IdleMs(flow.LastSeenMs, nowMs)))
     { WasEnded = flow.NodeGeneration == GaleLimit.GenerationEnded };
 
-    /// <summary>Treats a timestamp slightly in the future as now.</summary>
-    private static uint Age(uint nowMs, uint thenMs) => nowMs - thenMs < int.MaxValue ? nowMs - thenMs : 0;
+    private static TimeSpan? KnownAge(uint ageMs) => ageMs < MonotonicClock.AgeMaxMs ? TimeSpan.FromMilliseconds(ageMs) : null;
 }

@@ -167,7 +167,7 @@ internal sealed class PacketApi(
         NodeName = names.Of(flow.NodeIndex),
         ServiceName = names.Of(flow.ServiceId),
         State = flow.State,
-        AgeMs = (long)flow.Age.TotalMilliseconds,
+        AgeMs = (long?)flow.Age?.TotalMilliseconds,
         IdleMs = (long)flow.Idle.TotalMilliseconds,
     };
 }
