@@ -48,9 +48,9 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
 
         async Task TalkAsync(WatchedConnection connection, bool isBusy)
         {
-            while (!step.IsCompleted)
+            while (!step.IsCompleted && connection is { IsLeft: false, Failure: null })
             {
-                await (isBusy ? Task.WhenAny(step, Task.Delay(Random.Shared.Next(100, 1000))) : Task.WhenAny(step));
+                await Task.WhenAny(step, connection.Finishing, isBusy ? Task.Delay(Random.Shared.Next(100, 1000)) : step);
                 var asking = connection.AskAsync(Timeout.InfiniteTimeSpan);
                 await Task.WhenAny(asking, step);
                 await asking.WaitAsync(Eventually.Patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -70,7 +70,11 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
     public async Task LeaveAsync(int server)
     {
         await Task.Delay(TimeSpan.FromSeconds(2));
-        _held.FindAll(c => c.Server == server && !c.Service.IsFloating).ForEach(connection => connection.Leave());
+        var leaving = _held.FindAll(c => c.Server == server && !c.Service.IsFloating);
+        leaving.ForEach(connection => connection.Finish());
+        await Eventually.HoldsAsync(
+            "the clients of the drained server have their last answers",
+            () => Task.FromResult(leaving.TrueForAll(c => c.IsLeft || c.Failure is not null || oracle.MayEnd(c))));
     }
 
     /// <summary>Whether a server answers one new connection, which the oracle does not judge.</summary>

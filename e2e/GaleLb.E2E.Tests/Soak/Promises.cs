@@ -38,6 +38,10 @@ internal sealed class Promises(Site site, Oracle oracle)
 
     private ImmutableArray<DefinedService> Services => site.Present.Services;
 
+    /// <summary>Returns the replica to which a floating address fails back; null if it stays where it is.</summary>
+    public static int? ReturnsTo(DefinedService floating) =>
+        floating.Keys["prefer"] is not null && floating.Keys["failback"] is null ? floating.Servers[0] : null;
+
     /// <summary>Clients may reach another replica from now on.</summary>
     public void AddressesMove()
     {
@@ -50,7 +54,7 @@ internal sealed class Promises(Site site, Oracle oracle)
     /// <summary>A replica gives up its floating addresses, or may get them by its preference.</summary>
     public void HolderChanges(int replica)
     {
-        foreach (var floating in site.Present.Floating.Where(each => oracle.ServerOf(each) == replica || each.Servers[0] == replica))
+        foreach (var floating in site.Present.Floating.Where(each => oracle.ServerOf(each) == replica || ReturnsTo(each) == replica))
         {
             AllowAnyServer(floating);
         }

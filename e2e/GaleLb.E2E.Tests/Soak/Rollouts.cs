@@ -93,7 +93,7 @@ internal sealed class Rollouts(Plan plan, Site site, Faults faults, Promises pro
         await Secrets.IssueOperatorTokenAsync();
         if (Secrets.Key > 1)
         {
-            (await FormerTokenWritesAsync()).Should().BeTrue("the former key is valid until the change is finished");
+            (await WriteWithAsync(1, Secrets.Key - 1)).Should().BeTrue("the former key is valid until the change is finished");
         }
     }
 
@@ -109,11 +109,16 @@ internal sealed class Rollouts(Plan plan, Site site, Faults faults, Promises pro
         });
         Secrets.IsChanging = false;
         await site.WriteFilesAsync();
-        await Eventually.HoldsAsync("the former token is refused", async () => Secrets.Key == 1 || !await FormerTokenWritesAsync());
+        foreach (var replica in site.Members.Where(_ => Secrets.Key > 1))
+        {
+            await Eventually.HoldsAsync(
+                $"replica {replica} takes only the new token",
+                async () => await WriteWithAsync(replica, Secrets.Key) && !await WriteWithAsync(replica, Secrets.Key - 1));
+        }
     }
 
-    private async Task<bool> FormerTokenWritesAsync() => (await Command.InAsync(
-        Topology.Replica(1), Cluster.Binary("galectl"), "--token-file", Secrets.OperatorTokenFile(Secrets.Key - 1),
+    private async Task<bool> WriteWithAsync(int replica, int key) => (await Command.InAsync(
+        Topology.Replica(replica), Cluster.Binary("galectl"), "--token-file", Secrets.OperatorTokenFile(key),
         "block", "203.0.113.0/24", "--dry-run")).ExitCode == 0;
 
     private async Task DeployAsync()

@@ -59,8 +59,7 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
         }
 
         var usable = Balancers.Remove(DrainedReplica);
-        var failsBack = target.Keys["prefer"] is not null && target.Keys["failback"] is null;
-        return failsBack && usable.Contains(target.Servers[0]) ? [target.Servers[0]] : usable;
+        return Promises.ReturnsTo(target) is { } preferred && usable.Contains(preferred) ? [preferred] : usable;
     }
 
     public async Task StartAsync()

@@ -10,6 +10,7 @@ namespace GaleLb.E2E.Tests.Soak;
 internal sealed class WatchedConnection(DefinedService service, int clientPort) : IDisposable
 {
     public const int BufferBytes = 4096;
+    private readonly TaskCompletionSource _finishing = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Socket? _socket;
     private volatile bool _isLeft;
 
@@ -19,6 +20,9 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
     public string Name { get; private set; } = $"port {clientPort} to {service.Endpoint}";
 
     public bool IsLeft => _isLeft;
+
+    /// <summary>Completes when the next request is to be the last one.</summary>
+    public Task Finishing => _finishing.Task;
 
     public bool HadHandshake { get; private set; }
 
@@ -50,6 +54,7 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
             return;
         }
 
+        var isLast = Finishing.IsCompleted;
         using var deadline = new CancellationTokenSource(patience);
         try
         {
@@ -67,15 +72,15 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
 
             Verify(await answer, line, (IPEndPoint)_socket.LocalEndPoint!);
             AliveAt = DateTime.UtcNow;
+            if (isLast)
+            {
+                _isLeft = true;
+                Dispose();
+            }
         }
         catch (Exception error) when (
             error is SocketException or IOException or OperationCanceledException or InvalidDataException or ObjectDisposedException)
         {
-            if (_isLeft)
-            {
-                return;
-            }
-
             // A reset can follow the handshake before connecting has returned.
             HadHandshake |= error is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown };
             IsCorrupt = error is InvalidDataException;
@@ -86,12 +91,8 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
         }
     }
 
-    /// <summary>Closes it as a client that has finished, so that a request on its way is no failure.</summary>
-    public void Leave()
-    {
-        _isLeft = true;
-        Dispose();
-    }
+    /// <summary>Lets the client close the connection after one more answer.</summary>
+    public void Finish() => _finishing.TrySetResult();
 
     public void Dispose() => _socket?.Dispose();
 
