@@ -66,8 +66,9 @@ internal sealed class KeyFile(string path, TimeProvider time)
         {
             string next = ClusterKey.Read(file).Id;
             string? nextFormer = onDisk.FormerClusterKeyFile is { } formerFile ? ClusterKey.Read(formerFile).Id : null;
-            if (next == Key.Id)
-                return Finding.Each(FindingCode.CertificateFault, FindEarlyRemoval(formerId, nextFormer));
+            string? removal = next == formerId ? null : FindEarlyRemoval(formerId, nextFormer);
+            if (next == Key.Id || removal is not null)
+                return Finding.Each(FindingCode.CertificateFault, removal);
             string change = $"{file} now has the cluster key {next}, but this replica runs with {Key.Id} until a restart";
             return nextFormer == Key.Id
                 ? Finding.Each(FindingCode.FileNotApplied, $"{change} (systemctl restart gale-lb); a reload does not change the key")
