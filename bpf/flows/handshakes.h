@@ -34,12 +34,12 @@ static __always_inline struct gale_node_ports *node_ports_lookup(__u32 node_inde
 }
 
 /*
- * Whether a search for a port has failed lately. Nothing clears the time stamps, so here one that seems to be ahead is 49 days old.
+ * Whether a search for a port has failed lately. Nothing clears the time stamps.
  * overrun_ms is the earlier of the two, by CROWDED_MS at most.
  */
 static __always_inline int crowd_is_recent(const struct gale_node_ports *ports, __u32 now_ms)
 {
-	return (__u32)(now_ms - ports->overrun_ms) < CROWD_MEMORY_MS;
+	return ms_since_event(ports->overrun_ms, now_ms) < CROWD_MEMORY_MS;
 }
 
 /* Returns the place of a SYN in dropped_syns, and the mark that it has there once it was dropped. */

@@ -157,6 +157,7 @@ public sealed class HandshakeTests(PacketRig rig) : IClassFixture<PacketRig>
     /// <summary>While OverrunMs is recent, the programs take a CrowdedMs of the next minute for the present.</summary>
     private void NoteCrowd(int inMs, ushort port)
     {
+        rig.IgnoreWaits();
         long now = Environment.TickCount64;
         rig.Map("node_ports").Update(
             0u, new GaleNodePorts { CrowdedMs = (uint)(now + inMs), OverrunMs = (uint)(now - 1_000), CrowdedPort = new(port) });
