@@ -58,6 +58,9 @@ public sealed partial class DotNextReplica
     private async Task MakeWayAsync(Term term)
     {
         MemberProgress? successor = FindSuccessor();
+        // A voter with a longer log would refuse it. A later tick tries again.
+        if (Answering.Any(voter => voter.Match > successor?.Match))
+            return;
         if (await _cluster.StepDownAsync(_stop.Token) && successor is not null)
             Calls.Notify(new TimeoutNow(Self, successor.Id, term));
     }

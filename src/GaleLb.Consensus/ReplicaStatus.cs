@@ -37,11 +37,11 @@ public sealed record ReplicaStatus(
 
     /// <summary>
     /// Returns the best next leader: of the other voters that respond, the one with the least handicaps, and then with the longest log.
-    /// Returns null if none responds, or if this replica does not lead.
+    /// One that still needs a snapshot comes last. Returns null if none responds, or if this replica does not lead.
     /// </summary>
     public MemberProgress? FindSuccessor() => Progress
         .Where(member => member.Id != Self && member.RecentlyActive && Membership.IsVoter(member.Id))
-        .OrderBy(member => member.Handicaps).ThenByDescending(member => member.Match).FirstOrDefault();
+        .OrderBy(member => (member.Snapshotting, member.Handicaps)).ThenByDescending(member => member.Match).FirstOrDefault();
 }
 
 /// <summary>How the committed entries of a replica relate to those of others. They differ only after disks went back in time.</summary>
