@@ -11,6 +11,9 @@ internal sealed class AppendSize(int bytesMax)
 
     public int Bytes { get; private set; } = bytesMax;
 
+    /// <summary>Whether a large request was lost, and the member has accepted nothing since.</summary>
+    public bool HasLoss { get; private set; }
+
     /// <summary>Records a large request.</summary>
     public void Sent(int bytes) => _underWay = bytes;
 
@@ -18,9 +21,9 @@ internal sealed class AppendSize(int bytesMax)
     public void Answered(bool isAccepted)
     {
         if (isAccepted)
-            Bytes = (int)Math.Min(2L * Bytes, bytesMax);
+            (Bytes, HasLoss) = ((int)Math.Min(2L * Bytes, bytesMax), false);
         else if (_underWay > 0)
-            Bytes = Math.Min(_underWay / 4, Bytes);
+            (Bytes, HasLoss) = (Math.Min(_underWay / 4, Bytes), true);
         _underWay = 0;
     }
 }

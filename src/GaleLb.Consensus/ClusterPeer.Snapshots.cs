@@ -9,6 +9,9 @@ internal sealed partial class ClusterPeer
 {
     public bool IsReceivingSnapshot { get; private set; }
 
+    /// <summary>A single entry can be too large for a slow link, but a snapshot that covers it goes in chunks.</summary>
+    private bool PrefersSnapshot(LogIndex previous) => _appendSize.HasLoss && _replica.Log.Snapshot?.Metadata.Index > previous;
+
     /// <summary>
     /// Sends a snapshot. The member repeats the offset at the end until it has installed the snapshot. Returns the latest term that the
     /// member knows; if it is not that of this leadership, the snapshot is not installed.

@@ -184,7 +184,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
             // With that entry, it would not campaign, and would refuse its vote to members that lack the entry and still need that vote.
             if (_replica.IsBeingRemoved(Member.Id))
                 throw new MemberUnavailableException(this, $"The removal of member {Member.Id} is not committed yet.");
-            if (missing is not { } portion)
+            if (missing is not { } portion || PrefersSnapshot(previous))
             {
                 Snapshot snapshot = _replica.Log.Snapshot!;
                 Term newest = await SendSnapshotAsync(leading, snapshot, token).ConfigureAwait(false);

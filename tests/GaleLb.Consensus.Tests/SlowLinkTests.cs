@@ -80,26 +80,29 @@ public sealed class SlowLinkTests
         (offsets.Count - offsets.Distinct().Count()).Should().Be(losesOne ? 1 : 0);
     }
 
-    [Fact]
+    [Theory]
     [Trait("Category", "Extended")]
-    public async Task Entries_LargeRequestsAreLost_ArriveInSmallerOnes()
+    [InlineData(10, 20_000, 0)]
+    [InlineData(1, 300_000, 1)]
+    public async Task Entries_LargeRequestsAreLost_ArriveInSmallerOnesOrInASnapshot(int count, int bytes, int snapshots)
     {
         int lost = 0;
-        await using TestCluster cluster = new(3, time: new ManualTime())
+        await using TestCluster cluster = new(3, new SnapshotPolicy { BytesMax = 300_000 }, new ManualTime())
         {
-            Carry = (_, _, message, deliver) =>
+            Carry = (_, to, message, deliver) =>
             {
-                if (message is CalledMessage { Body: AppendRequest { Entries.Length: > 4 } })
+                if (to == 2 && message is CalledMessage { Body: AppendRequest sent } && sent.Entries.Sum(e => e.Payload.Length) > 80_000)
                     Interlocked.Increment(ref lost);
                 else
                     deliver();
             },
         };
-        await MissWritesAsync(cluster, count: 10, bytes: 20_000);
+        await MissWritesAsync(cluster, count, bytes);
 
-        await ReturnAsync(cluster, commands: 10);
+        await ReturnAsync(cluster, count);
 
         lost.Should().BePositive();
+        cluster.Running.Last().Machine.Restored.Should().Be(snapshots);
     }
 
     private static async Task<TestCluster.Node> MissWritesAsync(TestCluster cluster, int count, int bytes)
