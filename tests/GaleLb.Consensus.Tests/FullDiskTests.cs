@@ -82,6 +82,25 @@ public sealed class FullDiskTests
         (await cluster.LeaderAsync()).Number.Should().Be(balancer);
     }
 
+    [Fact]
+    public async Task Snapshot_WhileTheDirectoryIsGone_IsRetriedAndTheStateCanBeRead()
+    {
+        ManualTime time = new();
+        await using TestCluster cluster = new(1, new SnapshotPolicy { BytesMax = 10 << 10 }, time);
+        IReplica replica = (await cluster.StartAllAsync()).Replica;
+        await cluster.WriteAsync("the log has its files");
+        string directory = cluster.DirectoryOf(0);
+        Directory.Move(directory, $"{directory}-moved");
+
+        await cluster.WriteAsync(new string('x', 10 << 10));
+        await Task.WhenAny(replica.Fatal, time.UntilDueAsync(MemoryLog.Options.DiskRetry)).WaitAsync(TestCluster.Patience);
+
+        replica.Fatal.IsCompleted.Should().BeFalse();
+        (await cluster.ReadAsync(0)).Should().HaveCount(2);
+        Directory.Move($"{directory}-moved", directory);
+        await cluster.BeatUntilAsync("the snapshot is saved", () => replica.Status.SnapshotIndex.Value > 0);
+    }
+
     private static async Task<TestCluster> StartWithoutSparesAsync(int[] full, int? witness = null)
     {
         TestCluster cluster = new(3, time: new ManualTime()) { Witness = witness };

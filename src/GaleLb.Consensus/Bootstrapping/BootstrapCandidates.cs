@@ -139,7 +139,7 @@ internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnu
             if (!holders.TryAdd(peer.Id, peer.Address))
             {
                 return $"the replicas at {holders[peer.Id]} and {peer.Address} have the same member id {peer.Id}: a data directory was "
-                    + "copied; empty the directory of one of them";
+                    + "copied; move the directory of one of them aside";
             }
         }
 

@@ -82,14 +82,15 @@ internal sealed class LogWriter : IDisposable
         }
     }
 
-    /// <summary>Writes a snapshot on the calling thread, in parallel with the log. Returns false if there is not enough space.</summary>
+    /// <summary>Writes a snapshot on the calling thread, in parallel with the log. Returns false if it should be tried again.</summary>
     public bool TryWriteSnapshot(Snapshot snapshot)
     {
         DiskBatch batch = new();
         _store.WriteSnapshot(snapshot, batch.Operations);
         if (batch.Execute(_disk) is not { } failure)
             return true;
-        if (failure.Fault != StorageFault.Full)
+        // If the directory was deleted, this process may have the only copy of the state, and the operator needs it for a backup.
+        if (failure.Fault != StorageFault.Full && failure.InnerException is not DirectoryNotFoundException)
             throw failure;
         _note($"A snapshot could not be written; retrying. {failure.Message}");
         // Remove the incomplete snapshot, because the log needs its space.
