@@ -2,7 +2,9 @@
 
 import json
 import pathlib
+import shutil
 import statistics
+import subprocess
 import time
 from collections.abc import Iterator
 
@@ -30,6 +32,13 @@ def reload(network: Network, weight: int) -> None:
     wait(lambda: all(map(is_in_effect, REPLICAS)), "a reload had no effect", pause=0.05)
 
 
+def copy(source: pathlib.Path, target: pathlib.Path) -> None:
+    """Keeps the unwritten parts of a log as holes, which a replica does not read."""
+    if target.exists():
+        shutil.rmtree(target)
+    subprocess.run(["cp", "--archive", "--sparse=always", source, target], check=True)
+
+
 def measure(prefix: str, data: pathlib.Path, binaries: pathlib.Path, reloads: int) -> Iterator[Result]:
     networks = {name: Network(prefix, data / name, binaries) for name in ("new", "old")}
     for (name, network), count in zip(networks.items(), (1, reloads)):
@@ -39,8 +48,10 @@ def measure(prefix: str, data: pathlib.Path, binaries: pathlib.Path, reloads: in
         time.sleep(3)
         yield from ((0, name, RUNNING, replica.resident()) for replica in network.replicas.values())
         network.stop()
+        copy(network.data, data / f"{name}-image")
     for turn in range(ROUNDS):
         for name, network in in_turn(networks.items()):
+            copy(data / f"{name}-image", network.data)  # a start may take a snapshot
             network.boot(definitions(1))
             for replica in network.replicas.values():
                 yield turn, name, START, 1000 * replica.cpu()

@@ -85,11 +85,14 @@ public sealed class ClusterKeyTests(UnsecuredClusterFixture fixture) : ClusterTe
         var file = PathOf("lb-1/lb.toml");
         await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(file)).Replace(change, "", StringComparison.Ordinal));
         await Eventually.HoldsAsync("a restart would end the change", NeedsRestartAsync);
+        (await ReloadAsync()).Contains("the change is not finished").Should().Be(change.Contains("former_cluster_key"));
         await FinishAsync();
         await Eventually.HoldsAsync("the last step needs no restart", async () => !await NeedsRestartAsync());
 
-        async Task<bool> NeedsRestartAsync() => (await Command.InAsync(
-            Topology.Replica(1), Repository.Binary("gale-lb"), "--config", file, "--reload")).Output.Contains("need a restart");
+        async Task<bool> NeedsRestartAsync() => (await ReloadAsync()).Contains("need a restart");
+
+        async Task<string> ReloadAsync() => (await Command.InAsync(
+            Topology.Replica(1), Repository.Binary("gale-lb"), "--config", file, "--reload")).Output;
     }
 
     private async Task RestartReplicasAsync(Func<int, string> section)

@@ -53,7 +53,7 @@ node_file() { # N
 	TOML
 }
 
-# A snapshot is taken every 50,000 entries.
+# A snapshot is taken after 50,000 entries at the latest.
 fill_log() {
 	on lb-1 python3 - "$(local_token)" <<'PY'
 import concurrent.futures, http.client, json, sys
@@ -97,6 +97,10 @@ cat {node,reader,operator,team,revoked}.token >"results/state-$version.tokens"
 ctl backup last.backup
 gzip -9n <last.backup >"results/backup-1-state-$version.gz"
 save "state-$version-log"
+if compgen -G 'lb-1/data/snapshot-*'; then
+	echo "write.sh: the replica has taken a snapshot, so no test would replay the commands; use an optimized build" >&2
+	exit 1
+fi
 
 start_replica lb-1
 await ctl block 192.0.2.3

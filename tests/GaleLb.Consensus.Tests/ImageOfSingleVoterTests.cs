@@ -10,13 +10,14 @@ namespace GaleLb.Consensus.Tests;
 public sealed class ImageOfSingleVoterTests : IAsyncLifetime
 {
     private readonly ConcurrentDictionary<int, MemoryDisk> _disks = [];
-    private TestCluster _cluster = null!;
     private bool _isAlone = true;
     private TimeSpan _wait;
 
+    private TestCluster Cluster { get; set; } = null!;
+
     public async Task InitializeAsync()
     {
-        _cluster = new TestCluster(3, time: new ManualTime())
+        Cluster = new TestCluster(3, time: new ManualTime())
         {
             Configure = options => options with
             {
@@ -25,40 +26,40 @@ public sealed class ImageOfSingleVoterTests : IAsyncLifetime
                 Store = MemoryLog.Options.Store,
                 NewerLogWait = _wait,
             },
-            OpenDisk = number => _disks.GetOrAdd(number, n => new MemoryDisk(_cluster.DirectoryOf(n), static operation => operation)),
+            OpenDisk = number => _disks.GetOrAdd(number, n => new MemoryDisk(Cluster.DirectoryOf(n), static operation => operation)),
         };
-        _cluster.Start(0);
-        await _cluster.WriteAsync("alone");
+        Cluster.Start(0);
+        await Cluster.WriteAsync("alone");
         MemoryDisk image = _disks[0].TakeImage();
         _isAlone = false;
         foreach (int number in (int[])[1, 2])
         {
-            Member added = new(_cluster.Start(number).Replica.Self, TestCluster.AddressOf(number), MemberRole.Learner);
-            await _cluster.ChangeAsync(members => members.Find(added.Id) is null, members => members.With(added));
-            await _cluster.BeatUntilAsync("it votes", () => _cluster.Running.First().Replica.Membership.IsVoter(added.Id));
-            await _cluster.SettleAsync();
+            Member added = new(Cluster.Start(number).Replica.Self, TestCluster.AddressOf(number), MemberRole.Learner);
+            await Cluster.ChangeAsync(members => members.Find(added.Id) is null, members => members.With(added));
+            await Cluster.BeatUntilAsync("it votes", () => Cluster.Running.First().Replica.Membership.IsVoter(added.Id));
+            await Cluster.SettleAsync();
         }
 
-        await _cluster.KillAsync(0);
-        await _cluster.ElectAsync(1);
-        await _cluster.WriteAsync("together");
+        await Cluster.KillAsync(0);
+        await Cluster.ElectAsync(1);
+        await Cluster.WriteAsync("together");
         _disks[0] = image;
     }
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
     public async Task Start_TheOthersAnswer_FollowsThemWithoutLeading()
     {
         _wait = TimeSpan.FromHours(1);
-        _cluster.Cut(0);
-        TestCluster.Node restored = _cluster.Start(0);
-        await _cluster.BeatUntilAsync("it has started", () => restored.Engine.IsMembershipInForce);
-        await _cluster.BeatAsync(20);
+        Cluster.Cut(0);
+        TestCluster.Node restored = Cluster.Start(0);
+        await Cluster.BeatUntilAsync("it has started", () => restored.Engine.IsMembershipInForce);
+        await Cluster.BeatAsync(20);
         restored.Engine.Term.Should().Be(new Term(1));
 
-        _cluster.Cut(0, isCut: false);
-        await _cluster.SettleAsync();
+        Cluster.Cut(0, isCut: false);
+        await Cluster.SettleAsync();
 
         restored.Machine.Commands.Should().Equal("alone", "together");
     }
@@ -66,12 +67,12 @@ public sealed class ImageOfSingleVoterTests : IAsyncLifetime
     [Fact]
     public async Task Return_AfterItHasLedAlone_IsRepairedByALeaderThatItsLogLacks()
     {
-        _cluster.Cut(0);
-        IReplica restored = _cluster.Start(0).Replica;
-        await _cluster.BeatUntilAsync("it leads", () => restored.IsLeading);
+        Cluster.Cut(0);
+        IReplica restored = Cluster.Start(0).Replica;
+        await Cluster.BeatUntilAsync("it leads", () => restored.IsLeading);
 
-        _cluster.Cut(0, isCut: false);
-        await _cluster.BeatUntilAsync("the leader orders the repair", () => restored.Status.History == LogHistory.MustBeSetAside);
+        Cluster.Cut(0, isCut: false);
+        await Cluster.BeatUntilAsync("the leader orders the repair", () => restored.Status.History == LogHistory.MustBeSetAside);
 
         restored.IsLeading.Should().BeFalse();
     }

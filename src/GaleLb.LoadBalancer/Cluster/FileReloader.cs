@@ -254,7 +254,7 @@ internal sealed class FileReloader(
 
     private async Task CompareAsync(CancellationToken stop)
     {
-        bool isReplaying = replica.Status.LeaderContact && !HasCaughtUp();
+        bool isReplaying = !HasCaughtUp();
         ClusterState state = _compared = machine.State;
         List<Finding> found = [];
         if (_file.Errors.Count > 0)

@@ -50,10 +50,10 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         if (isUnauthenticated && !reads && OfAPage(request) is { } message)
             return Refuse(caller, RefusalReason.Page, StatusCodes.Status403Forbidden, message);
         string? token = TokenOf(request);
-        bool isEarly = Tokens is { HasCaughtUp: false } && ClusterToken.NameOf(token ?? "") is not null;
-        TokenRecord? record = Tokens?.Find(token);
-        if (isEarly && (record is null || !reads))
+        // The snapshot with which a replica starts may have a token that was revoked long ago.
+        if (Tokens is { HasCaughtUp: false } && ClusterToken.NameOf(token ?? "") is not null)
             return Problem.NoLeader("This replica cannot check the token until it has caught up with a leader; sudo galectl works on it.");
+        TokenRecord? record = Tokens?.Find(token);
         ApiRole? role = record is null ? RoleOf(request, caller, token) : TokenRoles.OfApi(record.Role);
         GroupScope? group = record is null ? tokens?.GroupOf(token ?? "") : TokenRoles.GroupOf(record.Role);
         if (role is not null)

@@ -15,7 +15,7 @@ internal static class FindingDocuments
         State = view switch
         {
             { Worst: not Severity.Note } => StateDocuments.Word(view.Worst),
-            { HasLeader: true, IsStale: false } => "ok",
+            { HasLeader: true, IsStale: false, MissesRunningReplicas: false } => "ok",
             _ => "unknown",
         },
         Summary = view.Summary,

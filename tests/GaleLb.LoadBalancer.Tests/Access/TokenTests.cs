@@ -63,7 +63,7 @@ public sealed class TokenTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Replica_BeforeItHasCaughtUp_LetsOnlyTheLocalTokenWrite()
+    public async Task Replica_BeforeItHasCaughtUp_TakesOnlyTheLocalToken()
     {
         (string node, string token) = (await _lb.CreateAsync("a", "node"), await _lb.CreateAsync("b", "operator"));
         _lb.Security.HasCaughtUp = () => false;
@@ -71,7 +71,7 @@ public sealed class TokenTests : IAsyncLifetime
         (await TryAsync()).Should().Equal(200, 404, 200);
         (await _lb.Api.GetAsync("tokens?consistency=local")).Being(503);
         _lb.Api.Authorize(token);
-        (await TryAsync()).Should().Equal(200, 503, 503);
+        (await TryAsync()).Should().Equal(503, 503, 503);
         await _lb.Awaiting(lb => lb.JoinAsync(node)).Should().ThrowAsync<RpcException>().WithMessage("*has not caught up*");
     }
 

@@ -119,9 +119,12 @@ public sealed class FileReloaderTests : IAsyncLifetime
         Services.Should().Equal("web");
     }
 
-    [Fact]
-    public async Task Restart_WhileTheLogIsReplayed_GivesAdviceOnlyAfterwards()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Restart_WhileTheLogIsReplayed_GivesAdviceOnlyAfterwards(bool hasLeader)
     {
+        _replica.HasLeaderContact = hasLeader;
         _isReplaying = true;
         await StartAsync(Web + Db);
         _reloader.Findings.Should().BeEmpty();

@@ -69,6 +69,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
     public async Task Status_NewKindsOfFindings_AreOnlyInTheNewFieldAndMetric()
     {
         Upgrade();
+        Report(2, [], []);
         _own = [new(FindingCode.NoCertificates, "none."), new(FindingCode.DiskFailed, "full"), new(FindingCode.NoNodes, "gone")];
 
         await RunAsync(2);
@@ -87,10 +88,13 @@ public sealed class FindingBoardTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true, "ok", "clients are served")]
-    [InlineData(false, "unknown", "*cannot tell*")]
-    public async Task Status_OnlyNotes_IsFineWithALeader(bool hasLeader, string state, string summary)
+    [InlineData(true, true, "ok", "clients are served")]
+    [InlineData(true, false, "unknown", "*cannot call the others*cannot tell*")]
+    [InlineData(false, false, "unknown", "*no leader*cannot tell*")]
+    public async Task Status_OnlyNotes_IsFineWithALeaderAndReports(bool hasLeader, bool hasReport, string state, string summary)
     {
+        if (hasReport)
+            Report(2, [], []);
         (_own, _api.Replica.HasLeaderContact) = ([new(FindingCode.NoCertificates, "")], hasLeader);
 
         await RunAsync(1);
