@@ -6,6 +6,8 @@ namespace GaleLb.Consensus;
 /// </summary>
 internal sealed class AppendSize(int bytesMax)
 {
+    private readonly int _bytesMax = bytesMax;
+
     /// <summary>The size of the last large request; zero once an answer has shown whether the member has it.</summary>
     private int _underWay;
 
@@ -21,7 +23,7 @@ internal sealed class AppendSize(int bytesMax)
     public void Answered(bool isAccepted)
     {
         if (isAccepted)
-            (Bytes, HasLoss) = ((int)Math.Min(2L * Bytes, bytesMax), false);
+            (Bytes, HasLoss) = ((int)Math.Min(2L * Bytes, _bytesMax), false);
         else if (_underWay > 0)
             (Bytes, HasLoss) = (Math.Min(_underWay / 4, Bytes), true);
         _underWay = 0;
