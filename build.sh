@@ -28,7 +28,7 @@ usage: ./build.sh VERB [arguments]
   package                       make Debian packages and a tarball in .build/packages
   check                         before a commit: run the linters, and the unit tests that need no root
 
-./build.sh help --all lists all verbs and options. CONTRIBUTING.md describes the test suites.
+./build.sh help --all lists all verbs and options. docs/HACKING.md describes the test suites.
 USAGE
 }
 
@@ -62,7 +62,7 @@ usage: ./build.sh VERB [arguments]
   paused [NAME...]              the tests that need no root, while their processes are stopped for 3 s at random moments
   elsewhere VERB [arguments]    that command in a copy without git, in a closed directory with blanks, and in German; needs root
   nightly [--list] [--part K/N] [TEXT...]
-                                each suite of CONTRIBUTING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
+                                each suite of docs/HACKING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
   demo [--once]                 three replicas, three nodes and a client in network namespaces; without root or BPF, on loopback
   demo --kubernetes [--once]    a Service of a real cluster, through a rolling update and a failover; needs root
   e2e [FILTER]                  the tests against real processes; needs root

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs each command in the table of CONTRIBUTING.md, as it is written there. ./build.sh nightly calls it.
+"""Runs each command in the table of docs/HACKING.md, as it is written there. ./build.sh nightly calls it.
 
 A command passes if it ends with status 0 and changes no file of the repository. None is repeated. The output of each one, and the logs
 and captures of those that fail, stay in .build/nightly. The last line counts commands that passed or failed, and skipped tests.
@@ -26,9 +26,9 @@ HUNG_MINUTES = float(os.environ.get("GALE_NIGHTLY_MINUTES", "120"))
 
 
 def listed_commands(text: str) -> list[str]:
-    """Returns the first column of the table under "Tests", without optional arguments, and one command for each benchmark."""
+    """Returns the first column of the table under "Test suites", without optional arguments, and one command for each benchmark."""
     found: list[str] = []
-    for cell in ROW.findall(text.partition("## Tests\n")[2].partition("\n## ")[0]):
+    for cell in ROW.findall(text.partition("## Test suites\n")[2].partition("\n## ")[0]):
         command = re.sub(r" \[[^]]*]", "", cell)
         if command.endswith(" bench NAME"):
             found += [command.replace("NAME", script.parent.name) for script in sorted(ROOT.glob("bench/*/run.sh"))]
@@ -105,10 +105,10 @@ def main() -> int:
     usage.add_argument("--part", type=part, default=slice(None), metavar="K/N", help="every Nth command, beginning with the Kth")
     usage.add_argument("texts", nargs="*", metavar="TEXT", help="only the commands that contain one of these")
     options = usage.parse_args()
-    commands = listed_commands((ROOT / "CONTRIBUTING.md").read_text())[options.part]
+    commands = listed_commands((ROOT / "docs/HACKING.md").read_text())[options.part]
     commands = [command for command in commands if not options.texts or any(text in command for text in options.texts)]
     if not commands:
-        usage.error("no command of CONTRIBUTING.md matches; --list shows them")
+        usage.error("no command of docs/HACKING.md matches; --list shows them")
     if options.list:
         print("\n".join(commands))
         return 0

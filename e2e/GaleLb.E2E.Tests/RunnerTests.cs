@@ -96,14 +96,16 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
     [InlineData("trap 'exit 3' TERM; echo Left running; idle", 1, "exit code 3")]
     [InlineData("trap 'exit 0' TERM; idle", 1, "it still ran", "0.005")]
     [InlineData("echo 5 passed, 0 failed, 7 skipped", 0, "1 passed, 0 failed, 7 skipped")]
-    [InlineData("echo >>CONTRIBUTING.md", 1, "it changed files")]
+    [InlineData("echo >>docs/HACKING.md", 1, "it changed files")]
     public async Task Nightly_WithThisDemo_PassesOnlyIfItHasEndedWell(string demo, int status, string says, string minutes = "4")
     {
         await WriteScriptAsync("build.sh", $"idle() {{ for _ in $(seq 3000); do sleep 0.1; done; }}\n{demo}");
-        await WriteScriptAsync("tools/git", "cat CONTRIBUTING.md");
+        await WriteScriptAsync("tools/git", "cat docs/HACKING.md");
 
         var result = await RunAsync($"""
-            printf '%s\n' '## Tests' 'Try `sudo ./build.sh example`.' '| `sudo ./build.sh demo [X]` | `./build.sh other` |' >CONTRIBUTING.md
+            mkdir -p docs
+            echo '## Test suites' >docs/HACKING.md
+            printf '%s\n' 'Try `sudo ./build.sh example`.' '| `sudo ./build.sh demo [X]` | `./build.sh other` |' >>docs/HACKING.md
             GALE_NIGHTLY_MINUTES={minutes} tests/nightly.py
             """);
 
