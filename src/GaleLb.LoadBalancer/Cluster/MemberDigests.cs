@@ -8,7 +8,8 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>Lists the members with the files that they run with, so that a new baseline locks none of them out.</summary>
-internal sealed class MemberDigests(IReplica replica, FileSettings file, PeerDirectory directory, PeerHandshake introductions)
+internal sealed class MemberDigests(
+    IReplica replica, ClusterMachine machine, FileSettings file, PeerDirectory directory, PeerHandshake introductions)
 {
     /// <summary>A file that the cluster does not accept now does not become acceptable.</summary>
     public ImmutableArray<MemberDigest> List()
@@ -25,9 +26,22 @@ internal sealed class MemberDigests(IReplica replica, FileSettings file, PeerDir
 
     private MemberDigest AcceptedDigest(Member member, ClusterSettingsStatus? agreed)
     {
-        string? digest = member.Id == replica.Self ? file.Digest : directory.Find(member.Id)?.Introduction?.ConfigDigest;
+        string? digest = member.Id == replica.Self ? file.Digest : FindNewDigest(member.Id);
         return digest is not null && agreed?.Takes(member.Id, digest) == true
             ? new MemberDigest(member.Id, digest)
             : new MemberDigest(member.Id, "");
+    }
+
+    /// <summary>
+    /// Returns the digest in another member's last introduction; null to keep what the log has. The member may have reloaded since, and an
+    /// outdated digest would replace the one that it runs with, so that it would refuse its clients.
+    /// </summary>
+    private string? FindNewDigest(MemberId member)
+    {
+        if (directory.Find(member)?.Introduction is not { } theirs || introductions.Agreed is not { } logged)
+            return null;
+        bool isRecorded = machine.State.MemberFiles.GetValueOrDefault(member)?.Running == theirs.ConfigDigest;
+        bool isOutdated = theirs.MemberFilesIndex < logged.MemberFilesSince.Value && !logged.Takes(theirs);
+        return isRecorded || isOutdated ? null : theirs.ConfigDigest;
     }
 }

@@ -577,7 +577,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         LoadBalancerOptions options = SampleOptions.Of(enforce: true, services: services);
         _running = new FileSettings(options with { Quorum = options.Quorum with { AutoReload = autoReload } });
         _handshake = new PeerHandshake(identity, _running, () => _replica.Status, _machine, () => view);
-        _members = new MemberDigests(_replica, _running, network.Directory, _handshake);
+        _members = new MemberDigests(_replica, _machine, _running, network.Directory, _handshake);
         CommandProposer proposer = new(_replica, network, _machine, _time);
         PendingChanges pending = new(_machine, _replica, proposer, _members, _ => "w: refused", _time);
         _reloader = new FileReloader(

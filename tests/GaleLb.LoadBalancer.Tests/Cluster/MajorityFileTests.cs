@@ -76,6 +76,40 @@ public sealed class MajorityFileTests : IAsyncDisposable
         Meet(2, "7s").Should().BeNull();
     }
 
+    [Fact]
+    public async Task Record_IntroductionsAreFromBeforeTheirReloads_KeepsTheFilesThatTheyRunWithNow()
+    {
+        foreach (ulong id in (ulong[])[2, 3, 4])
+            Meet(id, "5s");
+        foreach (ulong id in (ulong[])[2, 3, 4])
+            Reload(id, running: "6s", next: "7s");
+
+        (await RecordsAsync()).Should().BeFalse();
+
+        Meet(2, "6s").Should().BeNull();
+    }
+
+    [Fact]
+    public void Reload_IsOvertakenByThatOfAnotherMember_KeepsTheFileThatThisRunsWithNow()
+    {
+        Reload(2, running: "5s", next: "6s");
+        Meet(2, "5s");
+        var (listed, file) = (_side.Cluster.Files.List(), FileWith("7s").Cluster);
+        Reload(2, running: "6s", next: "7s");
+
+        _side.Apply(new ReloadSettings(file, listed, SoleReplica.Id, file, file));
+
+        Meet(2, "6s").Should().BeNull();
+    }
+
+    /// <summary>A member goes on with its former file until the checks of its reload have passed.</summary>
+    private void Reload(ulong id, string running, string next)
+    {
+        var file = FileWith(next).Cluster;
+        var all = _side.Replica.Membership.Members.Select(m => new MemberDigest(m.Id, m.Id.Value == id ? FileWith(running).Digest : ""));
+        _side.Apply(new ReloadSettings(file, [.. all], new MemberId(id), file, file));
+    }
+
     private static FileSettings FileWith(string checksTimeout) => new(SampleOptions.Of(checksTimeout: checksTimeout));
 
     private async Task<bool> RecordsAsync()
