@@ -180,6 +180,30 @@ public sealed class PersistenceTests(PacketRig rig) : IClassFixture<PacketRig>, 
         void Insert(List<DirectFlow> flows) => _copier.Insert(DirectFlowCodec.Decode(DirectFlowCodec.Encode([.. flows], _copier.Now), 9));
     }
 
+    /// <summary>Two replicas have chosen different nodes at once. Each takes the other's, and reports that back.</summary>
+    [RootTheory]
+    [InlineData(0, 1, 0, 0)]
+    [InlineData(1, 0, 0, 0)]
+    [InlineData(1, 0, 10, 1)]
+    public void Changes_ThatSwapTwoNodesBack_EndWithTheLowerOneUnlessTheyAreLater(uint own, uint other, uint ticksLater, int kept)
+    {
+        const ulong Client = 1ul << 40, Confirmed = 1 << 14;
+        _service.Begin(ForwardingMode.L4, Persistent);
+        using ClientTable clients = new(rig.Map(ClientTable.Map).MapMemory(), new Testing.ManualTime());
+        Report(own, ticks: 100);
+        Report(other, ticks: 100).Should().Be((int)other, "the first change may have a cause");
+
+        Report(own, ticks: 100 + ticksLater).Should().Be(kept);
+
+        Report(own, ticks: 100).Should().Be((int)own, "the other replica insists");
+
+        int Report(uint node, uint ticks)
+        {
+            clients.Insert(new DirectFlow(DirectFlow.Sets, Client | (ticks << 15) | Confirmed | node, ChangedAt: 1));
+            return clients.Find(Client)!.Node.Value;
+        }
+    }
+
     private static ulong HashOf(IPAddress client, int bits = 128) => FlowHash.OfClient(client, bits, firstId: 1, World.Seed);
 
     private int[] Connect(int clients) => [.. Enumerable.Range(0, clients).Select(n => _service.Connect(_service.From(n)))];

@@ -107,6 +107,7 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
         Dictionary<DefinedService, ImmutableArray<int>> servers = [];
         foreach (var service in site.Present.Targets)
         {
+            await (service.IsPersistent ? WaitForOneServerAsync(service) : Task.CompletedTask);
             List<WatchedConnection> opened = [];
             var inUse = site.InUse(service);
             await Eventually.HoldsAsync($"{service.Name} has connections to its servers", async () =>
@@ -154,6 +155,14 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
         _ended.Enqueue(connection);
         return connection;
     }
+
+    /// <summary>Replicas that get a client's first connections at the same moment agree on its server only a little later.</summary>
+    private Task<TimeSpan> WaitForOneServerAsync(DefinedService service) => Eventually.HoldsAsync(
+        $"all replicas send the client of {service.Name} to one server", async () =>
+        {
+            var batch = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskOnceAsync(service)));
+            return batch.DistinctBy(connection => connection.Server).Count() == 1;
+        });
 
     private Task<TimeSpan> RequireSpreadAsync(DefinedService service, ImmutableArray<int> inUse) => Eventually.HoldsAsync(
         $"the datagrams of one sender to {service.Name} reach exactly the servers {string.Join(", ", inUse)}", async () =>

@@ -25,6 +25,8 @@ internal sealed class ClientTable(BpfMappedArray memory, TimeProvider time) : ID
     /// <summary>Rounding and the way between replicas make two ends differ by so much.</summary>
     private const int CloseTicks = 2;
 
+    /// <summary>For each group of buckets: the last word that a simultaneous change has replaced, without its end.</summary>
+    private readonly ulong[] _replaced = new ulong[4096];
     private int _nextMark, _nextExpired;
 
     private uint Now => MonotonicClock.Milliseconds(time) / TickMs;
@@ -76,6 +78,9 @@ internal sealed class ClientTable(BpfMappedArray memory, TimeProvider time) : ID
         long left = Left(flow.Word, now: 0), rank = Rank(own, flow.Word, now);
         bool isLater = flow.ChangedAt != 0 || left > Left(own, now) + CloseTicks;
         bool isBetter = ((own ^ flow.Word) & Confirmed) != 0 ? (own & Confirmed) == 0 : isLater;
+        bool isSimultaneous = rank == 0 && Math.Abs(left - Left(own, now)) <= CloseTicks;
+        if (isBetter && isSimultaneous && EndsSwap(own, flow))
+            return;
         if (rank == 1 || (rank != long.MaxValue && isBetter))
             Interlocked.CompareExchange(ref place, WithEnd(flow.Word, now + left), own);
     }
@@ -115,6 +120,20 @@ internal sealed class ClientTable(BpfMappedArray memory, TimeProvider time) : ID
         _ when (word ^ hash) >> TagShift == 0 => 0,
         var left => (word & Confirmed) != 0 ? long.MaxValue : left + 1,
     };
+
+    /// <summary>
+    /// Returns whether this replica keeps its node against a simultaneous change. Two replicas that have chosen different nodes take each
+    /// other's, and can do so again with each connection. So if a node comes straight back, the lower one wins.
+    /// </summary>
+    private bool EndsSwap(ulong own, DirectFlow change)
+    {
+        if (((own ^ change.Word) & Node) == 0)
+            return false;
+        ref ulong replaced = ref _replaced[change.Set % _replaced.Length];
+        bool keeps = replaced == WithEnd(change.Word, 0) && (own & Node) < (change.Word & Node);
+        replaced = keeps ? 0 : WithEnd(own, 0);
+        return keeps;
+    }
 
     private Span<ulong> Words(int set) => MemoryMarshal.Cast<byte, ulong>(memory.Bytes).Slice(set * Ways, Ways);
 
