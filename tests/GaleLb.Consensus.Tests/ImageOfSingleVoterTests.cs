@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using GaleLb.Consensus.Tests.Campaign;
 using GaleLb.State.Log;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 
@@ -17,7 +16,7 @@ public sealed class ImageOfSingleVoterTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        Cluster = new TestCluster(3, time: new ManualTime())
+        Cluster = new TestCluster(3)
         {
             Configure = options => options with
             {
@@ -36,7 +35,7 @@ public sealed class ImageOfSingleVoterTests : IAsyncLifetime
         {
             Member added = new(Cluster.Start(number).Replica.Self, TestCluster.AddressOf(number), MemberRole.Learner);
             await Cluster.ChangeAsync(members => members.Find(added.Id) is null, members => members.With(added));
-            await Cluster.BeatUntilAsync("it votes", () => Cluster.Running.First().Replica.Membership.IsVoter(added.Id));
+            await Cluster.UntilAsync("it votes", () => Cluster.Running.First().Replica.Membership.IsVoter(added.Id));
             await Cluster.SettleAsync();
         }
 
@@ -54,14 +53,15 @@ public sealed class ImageOfSingleVoterTests : IAsyncLifetime
         _wait = TimeSpan.FromHours(1);
         Cluster.Cut(0);
         TestCluster.Node restored = Cluster.Start(0);
-        await Cluster.BeatUntilAsync("it has started", () => restored.Engine.IsMembershipInForce);
-        await Cluster.BeatAsync(20);
+        await Cluster.UntilAsync("it has started", () => restored.Engine.IsMembershipInForce);
+        await Cluster.WriteAsync("meanwhile");
+        await Cluster.SettleAsync();
         restored.Engine.Term.Should().Be(new Term(1));
 
         Cluster.Cut(0, isCut: false);
         await Cluster.SettleAsync();
 
-        restored.Machine.Commands.Should().Equal("alone", "together");
+        restored.Machine.Commands.Should().Equal("alone", "together", "meanwhile");
     }
 
     [Fact]
@@ -69,10 +69,10 @@ public sealed class ImageOfSingleVoterTests : IAsyncLifetime
     {
         Cluster.Cut(0);
         IReplica restored = Cluster.Start(0).Replica;
-        await Cluster.BeatUntilAsync("it leads", () => restored.IsLeading);
+        await Cluster.UntilAsync("it leads", () => restored.IsLeading);
 
         Cluster.Cut(0, isCut: false);
-        await Cluster.BeatUntilAsync("the leader orders the repair", () => restored.Status.History == LogHistory.MustBeSetAside);
+        await Cluster.UntilAsync("the leader orders the repair", () => restored.Status.History == LogHistory.MustBeSetAside);
 
         restored.IsLeading.Should().BeFalse();
     }
