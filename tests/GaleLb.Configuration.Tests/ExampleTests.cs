@@ -8,9 +8,8 @@ public sealed class ExampleTests
 {
     private static readonly string Examples = Path.Combine(TestFiles.RepositoryRoot, "configs", "examples");
 
-    /// <summary>End-to-end tests run the blocks of the first two pages, and SecurityPagesTests checks the others.</summary>
-    private static readonly string[] PagesWithOwnTests =
-        ["install.md", "direct-server-return.md", "security.md", "own-certificates.md", "laptop.md"];
+    /// <summary>End-to-end tests run the files that these pages show.</summary>
+    private static readonly string[] PagesWithOwnTests = ["install.md", "direct-server-return.md", "laptop.md"];
 
     public static TheoryData<string> Names() => [.. Directory.EnumerateFiles(Examples).Select(f => Path.GetFileNameWithoutExtension(f))];
 
