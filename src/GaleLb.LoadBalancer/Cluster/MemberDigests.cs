@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
+using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
@@ -40,8 +41,12 @@ internal sealed class MemberDigests(
     {
         if (directory.Find(member)?.Introduction is not { } theirs || introductions.Agreed is not { } logged)
             return null;
-        bool isRecorded = machine.State.MemberFiles.GetValueOrDefault(member)?.Running == theirs.ConfigDigest;
-        bool isOutdated = theirs.MemberFilesIndex < logged.MemberFilesSince.Value && !logged.Takes(theirs);
+        MemberFile? known = machine.State.MemberFiles.GetValueOrDefault(member);
+        bool isRecorded = known?.Running == theirs.ConfigDigest;
+        bool isTaken = known is not null && ListedSettings.DigestOf(known.Taken) == theirs.ConfigDigest;
+        // A member that is accepted only by the baseline or the staged file needs its record before these change.
+        bool needsRecord = logged.Takes(theirs) && !isTaken;
+        bool isOutdated = theirs.MemberFilesIndex < logged.MemberFilesSince.Value && !needsRecord;
         return isRecorded || isOutdated ? null : theirs.ConfigDigest;
     }
 }

@@ -102,6 +102,18 @@ public sealed class MajorityFileTests : IAsyncDisposable
         Meet(2, "6s").Should().BeNull();
     }
 
+    [Fact]
+    public void List_IntroductionsAreOld_NamesOnlyAFileThatTheNextBaselineWouldShutOut()
+    {
+        Meet(2, "7s");
+        Meet(3, "7s");
+
+        Reload(2, running: "6s", next: "7s");
+
+        _side.Cluster.Files.List().Where(listed => listed.Digest.Length > 0).Select(listed => listed.Member)
+            .Should().BeEquivalentTo([SoleReplica.Id, new MemberId(3)]);
+    }
+
     /// <summary>A member goes on with its former file until the checks of its reload have passed.</summary>
     private void Reload(ulong id, string running, string next)
     {
