@@ -22,7 +22,7 @@ public sealed record SnapshotPolicy
     public int TrailingEntries { get; init; } = 5_000;
 
     /// <summary>The largest size of these entries.</summary>
-    public long TrailingBytes { get; init; } = 4 << 20;
+    public long TrailingBytes { get; init; } = 1 << 20;
 
     /// <summary>Whether the next snapshot is due, after the entries since the last one.</summary>
     /// <param name="encoding">The time that the last snapshot took. A large state must not spend most of its time on snapshots.</param>

@@ -16,7 +16,7 @@ public sealed class StateHistory
 {
     public const int StatesMax = 1024;
     public const int ChangesMax = 16_384;
-    public const int BytesMax = 1 << 20;
+    public const int BytesMax = 256 << 10;
 
     /// <summary>A larger entry counts as this size, so that the states around it stay until its changes have been reported.</summary>
     private const int EntryBytesMax = BytesMax / 8;

@@ -62,7 +62,7 @@ public sealed class StateHistoryTests
     }
 
     [Theory]
-    [InlineData(32 << 10, 32)]
+    [InlineData(8 << 10, 32)]
     [InlineData(6 << 20, 8)]
     public void With_LargeEntriesThatChangeLittle_KeepsFewer(int entryBytes, int kept)
     {
