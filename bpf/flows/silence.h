@@ -231,8 +231,8 @@ static __always_inline int syn_successor(const struct packet *packet, const stru
 		if (ms_since(flow->created_ms, now_ms) < repeat_ms)
 			return -1;
 		silence = silence_lookup(flow->node_index);
-		answers = silence && silence->answered_ms &&
-			  silence->answered_ms - flow->created_ms <= now_ms - flow->created_ms + SKEW_MAX_MS;
+		answers =
+		    silence && silence->answered_ms && silence->answered_ms - flow->created_ms <= now_ms - flow->created_ms + SKEW_MAX_MS;
 		if (service->hash == GALE_HASH_SOURCE && answers)
 			return -1;
 		if (service->extras & GALE_EXTRA_PERSISTENCE && (answers || ms_since(flow->created_ms, now_ms) < SYN_PERSISTENT_MS))

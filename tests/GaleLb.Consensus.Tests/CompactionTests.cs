@@ -52,6 +52,22 @@ public sealed class CompactionTests : IDisposable
     }
 
     [Fact]
+    public async Task Start_DigestsAreOfAnotherSnapshot_FindsNoDifferenceByThem()
+    {
+        await SaveAtAsync(5);
+        byte[] other = new byte[_disk.Length(DigestFiles[0])];
+        _disk.Read(DigestFiles[0], 0, other);
+        await SaveAtAsync(9);
+        string file = DigestFiles[0];
+
+        _disk.Execute(DiskOperation.Delete(file));
+        _disk.Execute(DiskOperation.Write(file, 0, other));
+        Restart();
+
+        _marks.Should().NotContain(mark => _log.Lacks(mark));
+    }
+
+    [Fact]
     public async Task Start_DigestsWithoutTheirSnapshot_DeletesThem()
     {
         await SaveAtAsync(5);
