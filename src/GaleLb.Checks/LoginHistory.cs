@@ -1,4 +1,4 @@
-using GaleLb.State.Health;
+using GaleLb.State.Services;
 
 namespace GaleLb.Checks;
 

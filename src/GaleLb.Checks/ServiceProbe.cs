@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using GaleLb.Checks.Protocols;
-using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Checks;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using GaleLb.Decisions.Health;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
-using GaleLb.State.Health;
+using GaleLb.State.Services;
 
 namespace GaleLb.Executable;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using GaleLb.State.Health;
+using GaleLb.State.Services;
 
 namespace GaleLb.Checks.Protocols;
 

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Text;
-using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Checks.Protocols;

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Checks.Protocols;

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.Decisions.Leases;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Local;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Decisions.Leases;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using Google.Protobuf;
-using ServiceReach = GaleLb.State.Addresses.ServiceReach;
+using ServiceReach = GaleLb.Decisions.Leases.ServiceReach;
 
 namespace GaleLb.LoadBalancer.Addresses;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Runtime.CompilerServices;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
@@ -9,7 +10,7 @@ using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
-using ServiceReach = GaleLb.State.Addresses.ServiceReach;
+using ServiceReach = GaleLb.Decisions.Leases.ServiceReach;
 
 namespace GaleLb.LoadBalancer.Addresses;
 

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Decisions.Leases;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 using Google.Protobuf.Collections;
-using AddressEpoch = GaleLb.State.Addresses.AddressEpoch;
+using AddressEpoch = GaleLb.Decisions.Leases.AddressEpoch;
 
 namespace GaleLb.LoadBalancer.Addresses;
 

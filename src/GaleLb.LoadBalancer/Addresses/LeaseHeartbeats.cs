@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GaleLb.Decisions.Leases;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;

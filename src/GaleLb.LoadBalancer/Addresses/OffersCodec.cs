@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using GaleLb.Decisions.Leases;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Addresses;
 
 namespace GaleLb.LoadBalancer.Addresses;
 

@@ -3,6 +3,7 @@ using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Preview;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
@@ -11,7 +12,6 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
-using GaleLb.State.Preview;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Cluster;

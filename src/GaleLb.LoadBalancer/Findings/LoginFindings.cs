@@ -1,6 +1,6 @@
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Problems;
-using GaleLb.State.Health;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Findings;
 

@@ -6,7 +6,6 @@ using GaleLb.Executable;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
-using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Floating;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.State.Addresses;

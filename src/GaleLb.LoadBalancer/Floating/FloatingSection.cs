@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Checks;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.State.Addresses;
 

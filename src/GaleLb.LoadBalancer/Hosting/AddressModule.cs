@@ -2,6 +2,7 @@ using GaleLb.Checks;
 using GaleLb.Configuration.Options;
 using GaleLb.Consensus;
 using GaleLb.DataPlane.Copies;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Floating;
@@ -10,7 +11,6 @@ using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 using GaleAddress = GaleLb.DataPlane.Layout.GaleAddress;
 

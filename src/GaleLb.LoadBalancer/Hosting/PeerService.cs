@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Consensus.Wire;
 using GaleLb.DataPlane;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Copies;
@@ -11,7 +12,6 @@ using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 using Grpc.Core;
 

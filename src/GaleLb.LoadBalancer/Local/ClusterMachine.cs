@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
+using GaleLb.Decisions.History;
 using GaleLb.State;
-using GaleLb.State.History;
 using GaleLb.State.Log;
 using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.State.Health;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Problems;
-using GaleLb.State.Health;
 
 namespace GaleLb.LoadBalancer.Nodes;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using GaleLb.Decisions.Health;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 
 namespace GaleLb.LoadBalancer.Nodes;
 

@@ -2,13 +2,13 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using Grpc.Core;
@@ -124,7 +124,7 @@ internal sealed partial class HeartbeatRegistry(
         if ((description.Check() ?? NodeDescription.CheckServices("not_serving", notServing)) is { } wrong)
             return wrong.Message;
         heartbeat = new Heartbeat(
-            observation.Node, description, (State.Health.ServingStatus)observation.Status, notServing, observation.Detail)
+            observation.Node, description, (Decisions.Health.ServingStatus)observation.Status, notServing, observation.Detail)
         {
             Load = observation.HasLoad ? observation.Load : null,
             ChecksIndex = observation.HasChecksIndex ? observation.ChecksIndex : null,

@@ -1,9 +1,9 @@
+using GaleLb.Decisions.History;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Events;
-using GaleLb.State.History;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;

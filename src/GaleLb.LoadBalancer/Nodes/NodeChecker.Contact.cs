@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Checks;
-using GaleLb.State.Health;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes;
 

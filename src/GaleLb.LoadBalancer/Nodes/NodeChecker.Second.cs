@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 

@@ -3,12 +3,12 @@ using System.IO.Hashing;
 using System.Net;
 using System.Text;
 using GaleLb.Checks;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 

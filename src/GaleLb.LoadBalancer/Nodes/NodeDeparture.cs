@@ -1,11 +1,11 @@
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using HeartbeatResponse = GaleLb.Rpc.V1.HeartbeatResponse;
-using ServingStatus = GaleLb.State.Health.ServingStatus;
+using ServingStatus = GaleLb.Decisions.Health.ServingStatus;
 
 namespace GaleLb.LoadBalancer.Nodes;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Decisions.Health;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
@@ -7,7 +8,6 @@ using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
-using GaleLb.State.Health;
 using GaleLb.State.Nodes;
 using Grpc.Core;
 using ServingStatus = GaleLb.Rpc.V1.ServingStatus;
@@ -142,7 +142,7 @@ internal sealed class NodeService(
             throw Invalid("address", obstacle);
         string warning = Admit(request.Node, description.Address, source);
         string detail = Cut(request.Detail.Length > 0 ? request.Detail : warning);
-        return new Heartbeat(request.Node, description, (State.Health.ServingStatus)request.Status, notServing, detail)
+        return new Heartbeat(request.Node, description, (Decisions.Health.ServingStatus)request.Status, notServing, detail)
         {
             Second = ReadSecond(request),
             Logins = LoginMessages.Read(request.Logins, machine.State),

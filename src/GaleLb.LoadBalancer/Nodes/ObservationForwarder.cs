@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using Grpc.Core;

@@ -1,4 +1,4 @@
-using GaleLb.State.Health;
+using GaleLb.Decisions.Health;
 
 namespace GaleLb.LoadBalancer.Nodes;
 

@@ -1,7 +1,7 @@
 using System.Net;
+using GaleLb.Decisions.Health;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
-using GaleLb.State.Health;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Nodes;

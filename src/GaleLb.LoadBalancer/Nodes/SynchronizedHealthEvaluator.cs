@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using HeartbeatResponse = GaleLb.Rpc.V1.HeartbeatResponse;
 using NodeRecord = GaleLb.State.Nodes.NodeRecord;

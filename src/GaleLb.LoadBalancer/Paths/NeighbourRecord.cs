@@ -1,6 +1,6 @@
 using System.Net;
 using GaleLb.DataPlane.Probes;
-using GaleLb.State.Addresses;
+using GaleLb.Decisions.Leases;
 
 namespace GaleLb.LoadBalancer.Paths;
 

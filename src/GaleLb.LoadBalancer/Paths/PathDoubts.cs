@@ -1,4 +1,4 @@
-using GaleLb.State.Addresses;
+using GaleLb.Decisions.Leases;
 
 namespace GaleLb.LoadBalancer.Paths;
 

@@ -1,7 +1,7 @@
 using GaleLb.DataPlane.Probes;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
-using GaleLb.State.Addresses;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Paths;

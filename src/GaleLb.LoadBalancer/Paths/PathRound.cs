@@ -1,5 +1,5 @@
+using GaleLb.Decisions.Leases;
 using GaleLb.State;
-using GaleLb.State.Addresses;
 
 namespace GaleLb.LoadBalancer.Paths;
 

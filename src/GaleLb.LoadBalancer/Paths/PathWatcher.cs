@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Probes;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
-using GaleLb.State.Addresses;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 

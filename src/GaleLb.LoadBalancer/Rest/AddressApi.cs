@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.Api;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;

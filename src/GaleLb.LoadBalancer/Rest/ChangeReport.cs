@@ -3,11 +3,11 @@ using GaleLb.Configuration;
 using GaleLb.Configuration.Writing;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Flows;
+using GaleLb.Decisions.Preview;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Preview;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 

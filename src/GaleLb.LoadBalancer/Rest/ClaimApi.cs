@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.IO.Hashing;
 using GaleLb.Api;
+using GaleLb.Decisions.Pools;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.State;
 using GaleLb.State.Commands;

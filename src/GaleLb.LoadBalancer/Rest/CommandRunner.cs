@@ -1,13 +1,13 @@
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Preview;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using GaleLb.State.Preview;
 using GaleLb.State.Rules;
 using GaleLb.State.Services;
 

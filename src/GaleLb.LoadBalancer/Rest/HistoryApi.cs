@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using GaleLb.Api;
+using GaleLb.Decisions.History;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.State;
 using GaleLb.State.Events;
-using GaleLb.State.History;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Rest;

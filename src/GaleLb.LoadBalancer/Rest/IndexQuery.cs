@@ -1,7 +1,7 @@
 using System.Globalization;
+using GaleLb.Decisions.History;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
-using GaleLb.State.History;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Rest;

@@ -1,6 +1,7 @@
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.State;
 using GaleLb.State.Addresses;

@@ -4,6 +4,7 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Connections;
 using GaleLb.DataPlane.Probes;
+using GaleLb.Decisions.Pools;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Forwarding;
@@ -19,7 +20,6 @@ using GaleLb.State.Blocks;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using GaleLb.State.Pools;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Rest;

@@ -1,4 +1,5 @@
 using GaleLb.Api;
+using GaleLb.Decisions.Pools;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.State;
 using GaleLb.State.Addresses;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.Checks;
 using GaleLb.Configuration.Options;
 using GaleLb.Node.Heartbeats;
-using GaleLb.State.Health;
+using GaleLb.State.Services;
 using ServingStatus = GaleLb.Rpc.V1.ServingStatus;
 
 namespace GaleLb.Node.Checks;

@@ -6,7 +6,7 @@ using GaleLb.DataPlane;
 using GaleLb.Node.Forwarding;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Rpc.V1;
-using LoginResult = GaleLb.State.Health.LoginResult;
+using LoginResult = GaleLb.State.Services.LoginResult;
 
 namespace GaleLb.Node.Checks;
 

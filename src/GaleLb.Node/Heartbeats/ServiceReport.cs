@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.Checks;
 using GaleLb.Rpc.V1;
-using LoginResult = GaleLb.State.Health.LoginResult;
+using LoginResult = GaleLb.State.Services.LoginResult;
 
 namespace GaleLb.Node.Heartbeats;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using GaleLb.State.Pools;
 
 namespace GaleLb.State.Commands;
 

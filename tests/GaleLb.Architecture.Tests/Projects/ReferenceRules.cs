@@ -5,10 +5,11 @@ namespace GaleLb.Architecture.Tests.Projects;
 /// </summary>
 internal static class ReferenceRules
 {
-    private static readonly string[] Pure = ["GaleLb.State"];
+    private static readonly string[] Pure = ["GaleLb.State", "GaleLb.Decisions"];
+    private static readonly string[] Basic = ["GaleLb.State"];
     private static readonly string[] PurePackages = ["System.IO.Hashing"];
     private static readonly string[] Edges = ["GaleLb.Api", "GaleLb.Rpc", "GaleLb.DataPlane", "GaleLb.Configuration", "GaleLb.Checks"];
-    private static readonly string[] Libraries = [.. Pure, .. Edges, "GaleLb.Storage"];
+    private static readonly string[] Libraries = [.. Basic, .. Edges, "GaleLb.Storage"];
 
     /// <summary>The allowed references of each project. The test fails for a project under src that is not listed here.</summary>
     private static readonly Dictionary<string, string[]> Allowed = new(StringComparer.Ordinal)
@@ -16,13 +17,14 @@ internal static class ReferenceRules
         ["GaleLb.Api"] = [],
         ["GaleLb.OpenApi"] = ["GaleLb.Api"],
         ["GaleLb.State"] = [],
-        ["GaleLb.Storage"] = Pure,
-        ["GaleLb.Consensus"] = [.. Pure, "GaleLb.Storage"],
-        ["GaleLb.DataPlane"] = Pure,
-        ["GaleLb.Rpc"] = Pure,
-        ["GaleLb.Configuration"] = Pure,
-        ["GaleLb.Checks"] = Pure,
-        ["GaleLb.LoadBalancer"] = [.. Libraries, "GaleLb.Consensus", "GaleLb.OpenApi"],
+        ["GaleLb.Decisions"] = ["GaleLb.State"],
+        ["GaleLb.Storage"] = Basic,
+        ["GaleLb.Consensus"] = [.. Basic, "GaleLb.Storage"],
+        ["GaleLb.DataPlane"] = Basic,
+        ["GaleLb.Rpc"] = Basic,
+        ["GaleLb.Configuration"] = Basic,
+        ["GaleLb.Checks"] = Basic,
+        ["GaleLb.LoadBalancer"] = [.. Libraries, "GaleLb.Consensus", "GaleLb.Decisions", "GaleLb.OpenApi"],
         ["GaleLb.Node"] = Libraries,
         ["GaleLb.Kube"] = ["GaleLb.Api", "GaleLb.Configuration"],
         ["GaleLb.Cli"] = Libraries,

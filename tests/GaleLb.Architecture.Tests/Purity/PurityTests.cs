@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.Decisions.Health;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.Architecture.Tests.Purity;
@@ -26,6 +27,11 @@ public sealed class PurityTests
     [MemberData(nameof(Rules))]
     public void State_CompiledCode_Keeps(string rule) =>
         Violations(typeof(ForwardingTable).Assembly.Location, Rule(rule)).Should().BeEmpty();
+
+    [Theory]
+    [MemberData(nameof(Rules))]
+    public void Decisions_CompiledCode_Keeps(string rule) =>
+        Violations(typeof(NodeHealthEvaluator).Assembly.Location, Rule(rule)).Should().BeEmpty();
 
     [Fact]
     public void State_ReferencedAssemblies_AreTheFrameworksOwn()

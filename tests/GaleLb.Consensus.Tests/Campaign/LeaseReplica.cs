@@ -1,3 +1,4 @@
+using GaleLb.Decisions.Leases;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Http.Json;
 using GaleLb.Api;
+using GaleLb.Decisions.Pools;
 using GaleLb.Executable;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;

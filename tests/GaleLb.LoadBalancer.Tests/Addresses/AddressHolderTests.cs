@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;

@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;

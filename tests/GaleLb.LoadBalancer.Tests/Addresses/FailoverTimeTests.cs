@@ -1,6 +1,7 @@
 using System.Text;
 using GaleLb.Configuration;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Problems;

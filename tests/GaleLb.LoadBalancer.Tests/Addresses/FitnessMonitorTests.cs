@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State.Addresses;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,5 +1,5 @@
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
-using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
@@ -11,7 +12,7 @@ using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
-using AddressEpoch = GaleLb.State.Addresses.AddressEpoch;
+using AddressEpoch = GaleLb.Decisions.Leases.AddressEpoch;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;
 

@@ -1,7 +1,7 @@
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;

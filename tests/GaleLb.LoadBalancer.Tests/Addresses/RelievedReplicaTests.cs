@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Checks;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Programs;

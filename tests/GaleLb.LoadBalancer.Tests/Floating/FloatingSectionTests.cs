@@ -1,8 +1,9 @@
 using System.Net;
 using GaleLb.Checks;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Floating;
 using GaleLb.State.Addresses;
-using static GaleLb.State.Addresses.Suitability;
+using static GaleLb.Decisions.Leases.Suitability;
 
 namespace GaleLb.LoadBalancer.Tests.Floating;
 

@@ -1,11 +1,11 @@
 using GaleLb.Consensus;
 using GaleLb.Consensus.Wire;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using Google.Protobuf;

@@ -1,7 +1,7 @@
 using GaleLb.Checks;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;

@@ -1,10 +1,11 @@
 using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 using static GaleLb.LoadBalancer.Tests.Support.Databases;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;

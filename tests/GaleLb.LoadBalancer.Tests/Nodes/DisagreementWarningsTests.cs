@@ -1,10 +1,10 @@
 using System.Net;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
@@ -65,7 +65,7 @@ public sealed class DisagreementWarningsTests
         ObservationAnswers answers = new();
         for (int second = 0; second < 10; second++)
         {
-            side.Observations.Hear(new Heartbeat("db", db, State.Health.ServingStatus.Serving, [], "") { IsCheck = true });
+            side.Observations.Hear(new Heartbeat("db", db, Decisions.Health.ServingStatus.Serving, [], "") { IsCheck = true });
             answers = side.Observations.Receive(new MemberId(0x33), new ObservationBatch { Heartbeats = { rejected } });
             await side.RunAsync(1);
         }

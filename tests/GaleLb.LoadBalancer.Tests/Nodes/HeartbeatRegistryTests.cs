@@ -1,9 +1,9 @@
 using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using Grpc.Core;
 

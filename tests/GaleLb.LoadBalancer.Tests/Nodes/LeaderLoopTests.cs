@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;

@@ -1,7 +1,7 @@
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Health;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 

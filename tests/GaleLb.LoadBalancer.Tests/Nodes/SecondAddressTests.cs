@@ -118,7 +118,7 @@ public sealed class SecondAddressTests : IAsyncDisposable
         Side.Checker.Probe = (to, _) => Task.FromResult((to.EndPoint.Port, to.EndPoint.Address.Equals(Six) ? second : first) switch
         {
             (81, "drains") => ControlledGroup.NoPod,
-            (81, "full") => new CheckResult(CheckOutcome.Failed, "full") { Login = State.Health.LoginOutcome.Full },
+            (81, "full") => new CheckResult(CheckOutcome.Failed, "full") { Login = State.Services.LoginOutcome.Full },
             (81, "refuses") or (8080, _) => ControlledGroup.Refused,
             (81, "silent") => ControlledGroup.NoAnswer,
             _ => CheckResult.Passed,

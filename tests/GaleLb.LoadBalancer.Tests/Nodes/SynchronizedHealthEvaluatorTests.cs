@@ -1,7 +1,7 @@
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 

@@ -1,10 +1,10 @@
 using System.Net;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
@@ -124,7 +124,7 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
     {
         NodeRecord record = _leader.Node(node);
         _follower.Observations.Report(
-            new Heartbeat(node, record.Definition!.Describe(record.Instance), State.Health.ServingStatus.Serving, [.. failing], "")
+            new Heartbeat(node, record.Definition!.Describe(record.Instance), Decisions.Health.ServingStatus.Serving, [.. failing], "")
             {
                 IsCheck = true,
                 ChecksIndex = _leader.State.AppliedIndex.Value,

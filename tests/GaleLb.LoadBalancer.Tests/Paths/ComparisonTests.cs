@@ -1,6 +1,6 @@
 using GaleLb.Configuration.Options;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Paths;
-using GaleLb.State.Addresses;
 using static GaleLb.DataPlane.Probes.ProbeAnswer;
 using static GaleLb.LoadBalancer.Tests.Paths.WatchedPaths;
 

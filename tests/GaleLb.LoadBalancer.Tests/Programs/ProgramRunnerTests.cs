@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Runtime.Versioning;
 using GaleLb.Checks;
 using GaleLb.DataPlane;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.State.Addresses;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;

@@ -1,12 +1,13 @@
 using System.Net;
 using GaleLb.Configuration.Options;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
-using static GaleLb.State.Addresses.Suitability;
+using static GaleLb.Decisions.Leases.Suitability;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

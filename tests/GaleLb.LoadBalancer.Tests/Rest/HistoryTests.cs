@@ -1,8 +1,8 @@
 using System.Text.Json;
+using GaleLb.Decisions.History;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
-using GaleLb.State.History;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;

@@ -4,7 +4,6 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.DataPlane;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
@@ -13,12 +14,11 @@ using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using NodeService = GaleLb.LoadBalancer.Nodes.NodeService;
-using ServingStatus = GaleLb.State.Health.ServingStatus;
+using ServingStatus = GaleLb.Decisions.Health.ServingStatus;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 

@@ -5,8 +5,8 @@ using GaleLb.Node.Checks;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Node.Tests.Support;
 using GaleLb.Rpc.V1;
-using LoginOutcome = GaleLb.State.Health.LoginOutcome;
-using LoginResult = GaleLb.State.Health.LoginResult;
+using LoginOutcome = GaleLb.State.Services.LoginOutcome;
+using LoginResult = GaleLb.State.Services.LoginResult;
 
 namespace GaleLb.Node.Tests.Checks;
 

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Checks;
 using GaleLb.Node.Tests.Support;
-using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Node.Tests.Checks;

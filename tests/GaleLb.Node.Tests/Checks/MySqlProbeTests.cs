@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text;
 using GaleLb.Checks;
 using GaleLb.Node.Tests.Support;
-using GaleLb.State.Health;
 using GaleLb.State.Services;
 using GaleLb.Testing;
 

@@ -6,7 +6,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using GaleLb.Checks;
 using GaleLb.Node.Tests.Support;
-using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Node.Tests.Checks;

@@ -1,3 +1,4 @@
+using GaleLb.Decisions.Leases;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;

@@ -1,9 +1,10 @@
 using System.Net;
+using GaleLb.Decisions.Leases;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using static GaleLb.State.Addresses.Suitability;
+using static GaleLb.Decisions.Leases.Suitability;
 
 namespace GaleLb.State.Tests.Addresses;
 

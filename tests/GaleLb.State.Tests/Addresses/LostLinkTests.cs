@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Decisions.Leases;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;

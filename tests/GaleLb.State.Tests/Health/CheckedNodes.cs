@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Decisions.Health;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 

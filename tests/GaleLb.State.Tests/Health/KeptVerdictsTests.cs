@@ -1,5 +1,6 @@
+using GaleLb.Decisions.Health;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
+using GaleLb.State.Services;
 
 namespace GaleLb.State.Tests.Health;
 
@@ -109,7 +110,7 @@ public sealed class KeptVerdictsTests
         nodes.Simulation.Ring("web").Should().Equal("n1", "n2");
     }
 
-    private static LoginResult Combine(string votes) => LoginResult.Combine(
+    private static LoginResult Combine(string votes) => LoginVotes.Combine(
         "web",
         [
             .. votes.Split(' ').Select(vote => new SimulatedNode("n1", 1, System.Net.IPAddress.Loopback)

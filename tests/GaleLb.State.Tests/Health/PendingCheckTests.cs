@@ -1,9 +1,9 @@
+using GaleLb.Decisions.Health;
+using GaleLb.Decisions.Preview;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using GaleLb.State.Preview;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 

@@ -1,5 +1,5 @@
+using GaleLb.Decisions.Health;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
 using GaleLb.State.Nodes;
 using GaleLb.State.Settings;
 

@@ -1,8 +1,8 @@
 using System.Net;
+using GaleLb.Decisions.History;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
-using GaleLb.State.History;
 using GaleLb.State.Nodes;
 using GaleLb.State.Settings;
 

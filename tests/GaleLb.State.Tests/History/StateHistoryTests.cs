@@ -1,6 +1,6 @@
+using GaleLb.Decisions.History;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
-using GaleLb.State.History;
 using GaleLb.State.Log;
 
 namespace GaleLb.State.Tests.History;

@@ -1,8 +1,8 @@
 using System.Net;
+using GaleLb.Decisions.Preview;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
-using GaleLb.State.Preview;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;

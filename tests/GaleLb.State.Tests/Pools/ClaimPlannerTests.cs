@@ -1,3 +1,4 @@
+using GaleLb.Decisions.Pools;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Pools;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Decisions.Pools;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;

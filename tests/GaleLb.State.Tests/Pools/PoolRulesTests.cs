@@ -1,7 +1,7 @@
+using GaleLb.Decisions.History;
 using GaleLb.State.Backups;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
-using GaleLb.State.History;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;

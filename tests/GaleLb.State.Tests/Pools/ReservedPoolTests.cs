@@ -1,3 +1,4 @@
+using GaleLb.Decisions.Pools;
 using GaleLb.State.Backups;
 using GaleLb.State.Commands;
 using GaleLb.State.Pools;

@@ -1,8 +1,8 @@
 using System.Net;
+using GaleLb.Decisions.Preview;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
-using GaleLb.State.Preview;
 
 namespace GaleLb.State.Tests.Preview;
 

@@ -1,8 +1,8 @@
 using System.Net;
+using GaleLb.Decisions.Preview;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Preview;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Tests.Settings;

@@ -1,6 +1,6 @@
 using System.Net;
+using GaleLb.Decisions.Health;
 using GaleLb.State.Commands;
-using GaleLb.State.Health;
 using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;

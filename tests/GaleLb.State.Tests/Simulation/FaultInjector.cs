@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Decisions.Leases;
 using GaleLb.State.Addresses;
 using GaleLb.State.Tests.Simulation.Leases;
 

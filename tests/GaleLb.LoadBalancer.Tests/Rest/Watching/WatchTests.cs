@@ -1,10 +1,10 @@
 using System.Net.Sockets;
 using GaleLb.Consensus;
+using GaleLb.Decisions.History;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.History;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest.Watching;

@@ -1,0 +1,231 @@
+using System.Collections.Immutable;
+using GaleLb.State;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+
+namespace GaleLb.Decisions.Health;
+
+/// <summary>
+/// Combines the replicas' checks of a defined node. Each replica sends its results as a heartbeat of the node. A service fails if it does
+/// for a majority of those that forward packets, so that one replica with a broken link removes nobody.
+/// </summary>
+internal sealed class CheckVotes
+{
+    /// <summary>Results that differ for a shorter time are never a disagreement.</summary>
+    private const long DisagreementMsMin = 2_000;
+
+    private readonly SortedList<string, (Heartbeat Result, TimeSpan At)> _latest = new(StringComparer.Ordinal);
+    private TimeSpan _order;
+
+    /// <summary>The last combined result, if the node is healthy for all and no result has changed since, and what it depends on.</summary>
+    private (Heartbeat Combined, (ulong ChecksIndex, int Quorum, NodePlace? Second, ulong Voters) Basis)? _healthy;
+
+    /// <summary>The results that differ from the combined one, each with the time from which on that is a disagreement.</summary>
+    private List<(CheckDisagreement Difference, TimeSpan LastingAt)> _differences = [];
+
+    /// <summary>Whether the result of a replica differs from the combined one, however briefly.</summary>
+    public bool HasDifferences => _differences.Count > 0;
+
+    public IEnumerable<CheckDisagreement> Disagreements(TimeSpan now) =>
+        _differences.Where(known => now >= known.LastingAt).Select(known => known.Difference);
+
+    /// <summary>Records the results of the replica <paramref name="via"/>.</summary>
+    /// <returns>The time to use for the combined heartbeat, which never goes back.</returns>
+    public TimeSpan Take(string via, Heartbeat result, TimeSpan at, TimeSpan order)
+    {
+        if (!_latest.TryGetValue(via, out (Heartbeat Result, TimeSpan At) known) || known.At <= at)
+            _latest[via] = (result, at);
+        if (!ReferenceEquals(known.Result, result))
+            _healthy = null;
+        return _order = order > _order ? order : _order;
+    }
+
+    /// <summary>
+    /// Returns the heartbeat of the whole cluster; null if fewer than <paramref name="quorum"/> replicas have results that decide.
+    /// </summary>
+    /// <param name="since">Earlier results do not count: their replica may be lost.</param>
+    /// <param name="checksIndex">The result of <see cref="ClusterState.FindChecksIndex"/>.</param>
+    public Heartbeat? Combine(ClusterState state, ulong checksIndex, NodeRecord node, int quorum, TimeSpan since, TimeSpan now)
+    {
+        (ulong, int, NodePlace?, ulong) basis = (checksIndex, quorum, node.SecondPlace, VotersSince(since));
+        if (_healthy is { } healthy && healthy.Basis == basis)
+            return healthy.Combined;
+        _healthy = null;
+        Vote[] votes = [.. _latest.Where(vote => vote.Value.At >= since).Select(vote => new Vote(vote.Key, vote.Value.Result))];
+        List<(CheckDisagreement Difference, TimeSpan LastingAt)> before = _differences;
+        if (HasDifferences)
+            _differences = [];
+        if (votes.Length < quorum)
+            return null;
+        Heartbeat combined = new(node.Name, votes[0].Result.Description, ServingStatus.Serving, [], "")
+        {
+            IsCombined = true,
+            PassedTrials = PassedTrialsOf(votes),
+            Logins = CombineLogins(votes, state),
+            Second = node.SecondPlace is { } second ? CombineSecond(votes, node, second, quorum) : null,
+            ChecksIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1)),
+        };
+        if (combined.ChecksIndex == checksIndex && votes.All(vote => vote.Result.NotServing.IsEmpty))
+        {
+            if (votes.All(vote => vote.Result is { Logins.IsEmpty: true, Second: null or { NotServing.IsEmpty: true } }))
+                _healthy = (combined, basis);
+            return combined;
+        }
+
+        ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.Checked.EffectiveCheck is not null)];
+        List<string> notServing = [], draining = [];
+        bool hasAnswered = false, isAwaited = false;
+        _differences = [];
+        foreach (ServiceRecord service in services)
+        {
+            string name = service.Name;
+            if (combined.ChecksIndex < service.CheckChange.Value)
+            {
+                // Too few replicas have results of its present check, so nothing changes.
+                isAwaited = true;
+                if (!IsIn(node, name))
+                    notServing.Add(name);
+                if (node.DrainRequests.Contains(name))
+                    draining.Add(name);
+                continue;
+            }
+
+            Vote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
+            Vote[] voters = Voters(current, name);
+            bool isOut = IsOut(voters, current, node, name);
+            NoteDifferences(current, node, service, isOut, before, now);
+            if (!isOut)
+                continue;
+            notServing.Add(name);
+            Heartbeat[] failures = [.. voters.Where(vote => vote.Fails(name)).Select(vote => vote.Result)];
+            hasAnswered |= 2 * failures.Count(result => !result.Silent.Contains(name)) > voters.Length;
+            // Most of those who do not see it serving must see that it asks for a drain.
+            if (2 * failures.Count(result => result.Draining.Contains(name)) >= failures.Length)
+                draining.Add(name);
+        }
+
+        if (notServing.Count == 0)
+            return combined;
+        IEnumerable<Vote> failingVotes = votes.OrderBy(vote => vote.Result.ForwardsNothing).Where(vote => notServing.Any(vote.Fails));
+        string detail = failingVotes.Select(vote => vote.Result.Detail).FirstOrDefault("");
+        bool failsAll = notServing.Count - draining.Count == services.Length;
+        // A missing result is no failure, and no reason to route a node either.
+        if (failsAll && isAwaited && node.Phase == NodePhase.Probing)
+            return null;
+        if (failsAll && !StaysRoutable(node, services, isAwaited, hasAnswered))
+            return combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail };
+        return combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
+    }
+
+    /// <summary>Returns a bit for each replica whose result counts.</summary>
+    private ulong VotersSince(TimeSpan since)
+    {
+        ulong voters = 0;
+        for (int i = 0; i < _latest.Count; i++)
+            voters |= _latest.GetValueAtIndex(i).At >= since ? 1UL << i : 0;
+        return voters;
+    }
+
+    private static ImmutableArray<LoginResult> CombineLogins(Vote[] votes, ClusterState state)
+    {
+        if (Array.TrueForAll(votes, vote => vote.Result.Logins.IsEmpty))
+            return [];
+        IEnumerable<string> services = votes.SelectMany(vote => vote.Result.Logins).Select(login => login.Service).Distinct();
+        IEnumerable<ServiceRecord> records = services.Select(state.FindService).OfType<ServiceRecord>();
+        return [.. records.Select(Of).OfType<LoginResult>()];
+
+        LoginResult? Of(ServiceRecord service)
+        {
+            Vote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
+            return LoginVotes.Combine(service.Name, [.. Voters(current, service.Name).Select(vote => vote.Result)]);
+        }
+    }
+
+    /// <summary>Returns null while too few replicas know the address. Ties are decided as in <see cref="IsOut"/>.</summary>
+    private static SecondReport? CombineSecond(Vote[] votes, NodeRecord node, NodePlace second, int quorum)
+    {
+        Vote[] all = Array.FindAll(votes, vote => second.Address.Equals(vote.Result.Second?.Address));
+        if (all.Length < quorum)
+            return null;
+        Vote[] voters = Prefer(all, result => !result.ForwardsNothing);
+        ImmutableArray<string> doubted = NodeDescription.Canonical([.. voters.SelectMany(vote => vote.Result.Second!.NotServing)]);
+        return new SecondReport(second.Address, [.. doubted.Where(Fails)]);
+
+        bool Fails(string service) => Lead(voters, service) is not 0 and int lead
+            ? lead > 0
+            : node.SecondNotServing.Contains(service) && Lead(all, service) >= 0;
+
+        static int Lead(Vote[] some, string service) => some.Sum(vote => vote.Result.Second!.NotServing.Contains(service) ? 1 : -1);
+    }
+
+    /// <summary>Half of the voters are enough for another attempt, as in a tie.</summary>
+    private static ImmutableArray<string> PassedTrialsOf(Vote[] votes)
+    {
+        if (Array.TrueForAll(votes, vote => vote.Result.PassedTrials is not { IsEmpty: false }))
+            return [];
+        Vote[] voters = Prefer(votes, result => !result.ForwardsNothing);
+        IEnumerable<KeyValuePair<string, int>> passes =
+            voters.SelectMany(vote => vote.Result.PassedTrials ?? []).CountBy(service => service);
+        return [.. passes.Where(passed => 2 * passed.Value >= voters.Length).Select(passed => passed.Key)];
+    }
+
+    /// <summary>Whether a node stays routable although it passes the check of none of its services.</summary>
+    private static bool StaysRoutable(NodeRecord node, ServiceRecord[] services, bool isAwaited, bool hasAnswered)
+    {
+        if (node.Phase != NodePhase.Routable)
+            return false;
+        return isAwaited || (hasAnswered && IsSpare(node, services));
+    }
+
+    /// <summary>
+    /// Whether all services of a node list it by name, and none relies on it. The server of such a service starts and stops when the list
+    /// changes, a little earlier or later. That is no failure of the machine, which may still have connections of other lists.
+    /// </summary>
+    private static bool IsSpare(NodeRecord node, ServiceRecord[] services) => node.InRing && services.All(
+        service => service.Definition.ListsByName(node.Name) && !service.HasAsRegular(node) && !service.HasAsBackup(node));
+
+    /// <summary>
+    /// A replica that reaches no node of the service has no vote, unless no replica does. Of the others, one that forwards nothing has none
+    /// either, unless none forwards: no client depends on what it sees.
+    /// </summary>
+    private static Vote[] Voters(Vote[] votes, string service) =>
+        Prefer(Prefer(votes, result => !result.Unreached.Contains(service)), result => !result.ForwardsNothing);
+
+    private static Vote[] Prefer(Vote[] votes, Func<Heartbeat, bool> isPreferred) =>
+        Array.FindAll(votes, vote => isPreferred(vote.Result)) is { Length: > 0 } preferred ? preferred : votes;
+
+    private static bool IsOut(Vote[] voters, Vote[] all, NodeRecord node, string service)
+    {
+        int failures = voters.Count(vote => vote.Fails(service));
+        if (2 * failures != voters.Length)
+            return 2 * failures > voters.Length;
+        // A tie changes nothing, except that a node returns if most of all replicas find it healthy. Otherwise a firewall that rejects one
+        // of two balancers would keep all nodes out.
+        return !IsIn(node, service) && 2 * all.Count(vote => !vote.Fails(service)) <= all.Length;
+    }
+
+    private static bool IsIn(NodeRecord node, string service) => node.Phase == NodePhase.Routable && node.Passes(service);
+
+    private void NoteDifferences(
+        Vote[] votes, NodeRecord node, ServiceRecord service, bool isOut, List<(CheckDisagreement Difference, TimeSpan LastingAt)> before,
+        TimeSpan now)
+    {
+        // The replicas take turns, so each change of a server makes them differ for up to an interval and a timeout.
+        ServiceCheck check = service.Checked.EffectiveCheck!;
+        TimeSpan lastingAt = now + TimeSpan.FromMilliseconds(Math.Max(DisagreementMsMin, (2 * check.IntervalMs) + check.TimeoutMs));
+        foreach (Vote vote in votes.Where(vote => vote.Fails(service.Name) != isOut))
+        {
+            Vote failing = isOut ? votes.First(other => other.Fails(service.Name)) : vote;
+            CheckDisagreement difference = new(vote.Replica, service.Name, node.Name, Fails: !isOut, failing.Result.Detail);
+            int known = before.FindIndex(earlier => earlier.Difference with { Detail = difference.Detail } == difference);
+            _differences.Add((difference, known >= 0 ? before[known].LastingAt : lastingAt));
+        }
+    }
+
+    private readonly record struct Vote(string Replica, Heartbeat Result)
+    {
+        public ulong ChecksIndex => Result.ChecksIndex ?? 0;
+
+        public bool Fails(string service) => Result.NotServing.BinarySearch(service, StringComparer.Ordinal) >= 0;
+    }
+}

@@ -1,0 +1,127 @@
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.Decisions.Health;
+
+public sealed partial class NodeHealthEvaluator
+{
+    /// <summary>Registers the first process that uses a name without a record, and rejects the others.</summary>
+    private Command? DecideUnregistered(NodeHealthTracker tracker, TimeSpan now)
+    {
+        Command? command = null;
+        NodeInstance? first = null;
+        foreach (NodeInstance process in tracker.Processes)
+        {
+            if (process.Last is null or { IsCombined: true } || process.IsLeaving)
+                continue;
+            if (first is null)
+            {
+                first = process;
+                command = Claim(tracker, process, LogIndex.Zero, now);
+                continue;
+            }
+
+            RefuseName(tracker, process, first, now);
+        }
+
+        return command;
+    }
+
+    /// <summary>
+    /// Handles further processes that use a registered name. A defined node keeps its name. Otherwise, the registered process keeps the
+    /// name until it leaves or is silent for checks_timeout. A process at the same address is its restart and waits only until one
+    /// heartbeat is missing. Without that wait, two processes that run at the same time would take the name from each other in turns.
+    /// </summary>
+    private Command? DecideRivals(NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, TimeSpan now)
+    {
+        holder.Refusal = null;
+        if (tracker.Processes.Count == 1)
+            return null;
+        foreach (NodeInstance rival in tracker.Processes)
+        {
+            if (rival == holder || rival.Description is not { } description || rival.IsLeaving)
+                continue;
+            bool samePlace = record.Place is not null && description.Address.Equals(record.Place.Address);
+            TimeSpan silence = now - holder.HeardAt;
+            bool hasRestarted = samePlace && HasMissedHeartbeat(holder, now);
+            bool isHolderGone = holder.IsLeaving || silence >= Timeout || hasRestarted;
+            if (record.IsDefined || !isHolderGone)
+                RefuseName(tracker, rival, holder, now);
+            else if (rival.HeardAt < holder.HeardAt)
+                continue; // An earlier process that has been silent for longer. It would only lose the name again.
+            else if (!IsBanned(record))
+                return Claim(tracker, rival, record.LastChange, now);
+            else
+                rival.Refusal = null; // It takes the name when the ban ends. Until then, the answers state the time left.
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Registers a process with its own description, unless another node has the same address and is defined or not silent. The silence of
+    /// a defined node only means that results of the replicas are missing.
+    /// </summary>
+    private Command? Claim(NodeHealthTracker tracker, NodeInstance process, LogIndex seen, TimeSpan now)
+    {
+        NodeDescription description = Supported(process.Description!);
+        process.Refusal = description.Check() is { } wrong
+            ? $"{wrong.Field}: {wrong.Message}"
+            : StateSize.FindExcess(_state, tracker.Name, description);
+        if (process.Refusal is not null)
+            return null;
+        if (seen == LogIndex.Zero && _state.Nodes.Count >= ForwardingTable.NodesMax - 1)
+        {
+            process.Refusal = $"{ForwardingTable.NodesMax - 1} nodes are registered, which is the maximum";
+            return null;
+        }
+
+        NodeRecord? holder =
+            _state.NodesAt(description.Address).FirstOrDefault(n => n.Name != tracker.Name && !n.Yields(description.Address));
+        if (holder is null)
+            return new NodeRegister(tracker.Name, seen, description, process.IsServing);
+
+        NodeHealthTracker holderTracker = _trackers[holder.Name];
+        TimeSpan silence = now - (holderTracker.Find(holder.Instance)?.HeardAt ?? now);
+        if (holder.IsDefined || silence < Timeout)
+        {
+            process.Refusal = $"address {description.Address} is held by node '{holder.Name}'";
+            Notify(holderTracker, process, $"node '{tracker.Name}' claims this node's address {description.Address} and is refused", now);
+            return null;
+        }
+
+        if (holder.Phase == NodePhase.Down)
+            return new NodeRegister(tracker.Name, seen, description, process.IsServing);
+
+        // The silent node must lose the address first. The next heartbeat repeats this request.
+        if (holderTracker.InFlight is { } inFlight && inFlight.Seen == holder.LastChange && now < inFlight.RetryAt)
+            return null;
+        holderTracker.InFlight = InFlight.After(holderTracker.InFlight, holder.LastChange, now);
+        return new NodeDown(holder.Name, holder.LastChange, DownReason.AddressLost);
+    }
+
+    // The text contains no times: a node logs each new text, which would be every heartbeat.
+    private void RefuseName(NodeHealthTracker tracker, NodeInstance rival, NodeInstance holder, TimeSpan now)
+    {
+        rival.Refusal =
+            $"the name '{tracker.Name}' is held by another process at "
+            + $"{holder.Description?.Address.ToString() ?? "an address not heard yet"}";
+        // After a restart, the rival is the process that has ended.
+        if (HasMissedHeartbeat(rival, now))
+            return;
+        Notify(tracker, rival, $"another process, at {rival.Description?.Address}, claims the name '{tracker.Name}' and is refused", now);
+    }
+
+    private bool HasMissedHeartbeat(NodeInstance process, TimeSpan now) =>
+        now - process.HeardAt >= Interval + TimeSpan.FromTicks(Interval.Ticks / 2);
+
+    private static void Notify(NodeHealthTracker tracker, NodeInstance rival, string notice, TimeSpan now)
+    {
+        tracker.Notice = notice;
+        tracker.NoticeAt = now;
+        tracker.NoticeAbout = rival;
+    }
+}

@@ -1,0 +1,275 @@
+using System.Collections.Immutable;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.Decisions.Health;
+
+public sealed partial class NodeHealthEvaluator
+{
+    /// <summary>Decides about one node and sets its next deadline.</summary>
+    private Command? DecideNode(NodeHealthTracker tracker, LogTime logTimeNow, TimeSpan now)
+    {
+        if (!ReferenceEquals(_trackers.GetValueOrDefault(tracker.Name), tracker))
+            return null;
+        NodeRecord? record = _state.FindNode(tracker.Name);
+        tracker.Record = record;
+        tracker.RemoveRivalsSilentSince(now - Timeout, record?.Instance);
+        if (record is null && tracker.Processes.Count == 0)
+        {
+            _trackers.Remove(tracker.Name);
+            return null;
+        }
+
+        LogIndex seen = record?.LastChange ?? LogIndex.Zero;
+        if (tracker.InFlight is { } inFlight && inFlight.Seen != seen)
+            tracker.InFlight = null;
+        if (tracker.InFlight is { } waiting && now < waiting.RetryAt)
+        {
+            tracker.IsSteady = false;
+            _wheel.Schedule(tracker, waiting.RetryAt);
+            return null;
+        }
+
+        Command? command = record is null ? DecideUnregistered(tracker, now) : DecideRegistered(tracker, record, logTimeNow, now);
+        if (command is NodeDecision decision && decision.Node == tracker.Name)
+            tracker.InFlight = InFlight.After(tracker.InFlight, seen, now);
+        bool isHealthy = record is { Phase: NodePhase.Routable, IsSuspect: false, DrainRequests.IsEmpty: true };
+        bool hasOneStableProcess =
+            tracker.Processes is [{ Refusal: null } only] && only.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
+        tracker.IsSteady = command is null && isHealthy && hasOneStableProcess;
+        _wheel.Schedule(tracker, NextDeadline(tracker, record, logTimeNow, now));
+        return command;
+    }
+
+    private Command? DecideRegistered(NodeHealthTracker tracker, NodeRecord record, LogTime logTimeNow, TimeSpan now)
+    {
+        NodeInstance holder = tracker.Holder(record.Instance, now);
+        if (holder.IsLeaving && record.Phase is (NodePhase.Routable or NodePhase.Probing))
+            return new NodeDown(record.Name, record.LastChange, DownReason.Leaving);
+        if (DecideRivals(tracker, record, holder, now) is { } takeover)
+            return takeover;
+        if (tracker.IsReached)
+            holder.NoteAnswered();
+        bool silent = holder.IsUnanswered || IsSilent(holder, now);
+        return record.Phase switch
+        {
+            NodePhase.Routable or NodePhase.Probing => DecideUp(tracker, record, holder, silent, logTimeNow, now),
+            NodePhase.Down => DecideDown(tracker, record, holder, silent, logTimeNow, now),
+            _ => (silent ? null : DecideBlacklisted(tracker, record, holder, now)) ?? DecideFlows(record, logTimeNow),
+        };
+    }
+
+    /// <summary>
+    /// Keeps the record of a node that is blacklisted for failures up to date. Its address and services determine whether a service needs
+    /// it and the blacklisting must end early.
+    /// </summary>
+    private Command? DecideBlacklisted(NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, TimeSpan now)
+    {
+        if (!holder.IsServing || IsBanned(record))
+            return null;
+        return Describes(holder, record) is false ? Claim(tracker, holder, record.LastChange, now) : DecideServices(record, holder);
+    }
+
+    /// <summary>Whether an operator has banned the node.</summary>
+    private bool IsBanned(NodeRecord record) => _state.Blacklist.GetValueOrDefault(record.Name) is { Ordered: true };
+
+    private Command? DecideUp(
+        NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
+    {
+        if (silent || Counted(holder, record) is { Status: not ServingStatus.Serving })
+        {
+            // A node that was put on probation without a heartbeat has not failed again.
+            bool neverHeard = record.Phase == NodePhase.Probing && (holder.Last is null || holder.HeardAt <= tracker.ProbationAt);
+            if (silent && neverHeard && record.IsDefined)
+                return null; // The replicas have not finished its first checks.
+            bool hasTimedOut = silent && !holder.IsUnanswered;
+            if (hasTimedOut && IsWriter(record) && AreOthersTimingOut(record, now))
+                return null;
+            DownReason reason = silent ? ReasonOfSilence(holder, neverHeard) : ReasonOfFailedCheck(record, holder);
+            return DecideFailure(record, reason, EvidenceOf(tracker, holder, reason), logTimeNow);
+        }
+
+        if (holder.Last is null)
+            return null;
+        if (record.IsSuspect)
+            return AwaitsWriter(record, holder, now) ? null : new NodeSuspectCleared(record.Name, record.LastChange);
+        if (Describes(holder, record) is false)
+            return Claim(tracker, holder, record.LastChange, now);
+        if (DecideBothAddresses(record, holder, holder.Last) is { } health)
+            return health;
+        if (record.Phase == NodePhase.Probing)
+            return holder.Passes >= Settings.ChecksBeforeRouting ? new NodeRoutable(record.Name, record.LastChange) : null;
+        return record.Fails > 0 && logTimeNow.Since(record.PhaseSince) >= Settings.BlackListExpiryMs
+            ? new NodeFailsReset(record.Name, record.LastChange)
+            : null;
+    }
+
+    private NodeDecision? DecideFailure(NodeRecord record, DownReason reason, FailureEvidence evidence, LogTime logTimeNow)
+    {
+        if (record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow, evidence) is not null)
+            return null;
+        return evidence switch
+        {
+            FailureEvidence.Answer => new NodeFailureConfirmed(record.Name, record.LastChange),
+            FailureEvidence.Unreachable => new NodeUnreachable(record.Name, record.LastChange, reason),
+            _ => new NodeDown(record.Name, record.LastChange, reason),
+        };
+    }
+
+    private FailureEvidence EvidenceOf(NodeHealthTracker tracker, NodeInstance holder, DownReason reason)
+    {
+        bool hasAnswered = reason == DownReason.NotServing && holder.Last is { Silent.IsEmpty: true };
+        if (hasAnswered && _state.StateVersion >= StateVersions.ConfirmedFailures)
+            return FailureEvidence.Answer;
+        bool isUnreachable = tracker.IsUnreachable && _state.StateVersion >= StateVersions.UnreachableSuspects;
+        return isUnreachable ? FailureEvidence.Unreachable : FailureEvidence.Silence;
+    }
+
+    private DownReason ReasonOfSilence(NodeInstance holder, bool neverHeard)
+    {
+        if (neverHeard)
+            return DownReason.Silent;
+        return holder.IsUnanswered && _state.StateVersion >= StateVersions.UnansweredNodes ? DownReason.Unanswered : DownReason.Timeout;
+    }
+
+    /// <summary>A drained node may close its ports. If it does not even refuse connections, those that are open are lost too.</summary>
+    private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance holder)
+    {
+        bool asksForDrain = !record.DrainRequests.IsEmpty;
+        bool isDrained = record.Draining || record.EffectiveWeight == 0 || asksForDrain;
+        bool stillAnswers = holder.Last is { Silent.IsEmpty: true };
+        if (isDrained && stillAnswers && _state.StateVersion >= StateVersions.ServicePolicy)
+            return DownReason.Drained;
+        return asksForDrain ? DownReason.Leaving : DownReason.NotServing;
+    }
+
+    private Command? DecideDown(
+        NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
+    {
+        if (!silent && holder.IsServing && !MayBeOutdated(tracker, record, holder))
+        {
+            return record.Place is null || Describes(holder, record) is false
+                ? Claim(tracker, holder, record.LastChange, now)
+                : new NodeReturned(record.Name, record.LastChange);
+        }
+
+        bool isFinishing = record.DownReason == DownReason.Drained && !silent && holder.Last is null or { Silent.IsEmpty: true };
+        if (!isFinishing && DecideFlows(record, logTimeNow) is { } refused)
+            return refused;
+        if (!silent || record.IsDefined)
+            return null;
+        bool isDownForLong = logTimeNow.Since(record.PhaseSince) >= Settings.ForgetAfterMs;
+        return isDownForLong && IsSilentForLong(record, holder, now) ? new NodeForget(record.Name, record.LastChange) : null;
+    }
+
+    /// <summary>
+    /// Whether a passed check may be from before the clients failed. The node would then return, and its next check would count as a second
+    /// failure.
+    /// </summary>
+    private bool MayBeOutdated(NodeHealthTracker tracker, NodeRecord record, NodeInstance holder)
+    {
+        if (record.DownReason != DownReason.Unanswered)
+            return false;
+        return record.IsDefined ? holder.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, holder, holder.Last!);
+    }
+
+    /// <summary>
+    /// A node whose service is down still sends heartbeats, perhaps for days. Its record, for example with a drain request, must then
+    /// survive a restart of its machine. If this leader has not received a heartbeat, the reason why the node is down tells whether it was
+    /// sending.
+    /// </summary>
+    private bool IsSilentForLong(NodeRecord record, NodeInstance holder, TimeSpan now) =>
+        (holder.Last is null && record.DownReason is not (DownReason.NotServing or DownReason.Drained))
+        || now - holder.HeardAt >= TimeSpan.FromMilliseconds(Settings.ForgetAfterMs);
+
+    private NodeFlowsRefused? DecideFlows(NodeRecord record, LogTime logTimeNow) =>
+        !record.FlowsRefused && logTimeNow.Since(record.PhaseSince) >= Settings.FlowGraceMs
+            ? new NodeFlowsRefused(record.Name, record.LastChange)
+            : null;
+
+    /// <summary>
+    /// Removes a service as soon as its check fails or asks for a drain, and restores it after checks_before_routing passes.
+    /// </summary>
+    private NodeDecision? DecideServices(NodeRecord record, NodeInstance holder)
+    {
+        Heartbeat last = Counted(holder, record)!;
+        // gale-node also checks services whose lists leave it out.
+        ImmutableArray<string> reported =
+            last.NotServing.RemoveAll(name => _state.FindService(name)?.Definition.Lists(record.Name) == false);
+        ImmutableArray<string> asking = _state.StateVersion >= StateVersions.DrainRequests ? last.Draining : [];
+        if (asking.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
+            return null;
+        bool calm = holder.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
+        ImmutableArray<string> next = calm ? reported : NodeDescription.Canonical(reported.AddRange(record.NotServing));
+        ImmutableArray<string> draining = [.. next.Where(s => (reported.Contains(s) ? asking : record.DrainRequests).Contains(s))];
+        bool isSame = next.AsSpan().SequenceEqual(record.NotServing.AsSpan())
+            && draining.AsSpan().SequenceEqual(record.DrainRequests.AsSpan())
+            && record.IsDrainRequested == _state.AsksForDrain(record);
+        if (isSame)
+            return null;
+        return draining.IsEmpty && record.DrainRequests.IsEmpty
+            ? new NodeServiceHealth(record.Name, record.LastChange, next)
+            : new NodeDrainRequests(record.Name, record.LastChange, next, draining);
+    }
+
+    /// <summary>
+    /// Whether the record is as the last heartbeat says; null without one. Results of checks do not change a defined node.
+    /// </summary>
+    private bool? Describes(NodeInstance holder, NodeRecord record)
+    {
+        if (holder.Description is not { } description)
+            return null;
+        if (record.IsDefined)
+            return true;
+        bool hasSameEndpoint =
+            record.Place is not null && description.Address.Equals(record.Place.Address) && description.Port == record.Port;
+        if (!hasSameEndpoint)
+            return false;
+        bool hasSameCapacity = description.Weight == record.Weight && Supported(description).MaxConnections == record.MaxConnections;
+        return hasSameCapacity && description.Services.AsSpan().SequenceEqual(record.Services.AsSpan());
+    }
+
+    /// <summary>Returns what the log can contain of a description while some replicas run an earlier release.</summary>
+    private NodeDescription Supported(NodeDescription description) =>
+        _state.StateVersion >= StateVersions.MaxConnections ? description : description with { MaxConnections = 0 };
+
+    private bool IsSilent(NodeInstance process, TimeSpan now) => now - process.HeardAt >= Timeout;
+
+    private TimeSpan NextDeadline(NodeHealthTracker tracker, NodeRecord? record, LogTime logTimeNow, TimeSpan now)
+    {
+        TimeSpan next = TimeSpan.MaxValue;
+        if (tracker.InFlight is { } inFlight)
+            next = inFlight.RetryAt;
+        foreach (NodeInstance process in tracker.Processes)
+        {
+            if (!IsSilent(process, now))
+                Earlier(process.HeardAt + Timeout);
+            else if (record is { InRing: true, IsSuspect: false })
+                Earlier(now); // Writers that wait for other nodes to time out must follow them with one entry.
+        }
+
+        if (record is not null)
+        {
+            if (record.SuspectSince is { } suspect)
+                EarlierInLog(suspect.Plus(Settings.ChecksTimeoutMs), orAfter: Settings.ChecksTimeoutMs);
+            if (record.Phase is NodePhase.Down or NodePhase.Blacklisted && !record.FlowsRefused)
+                EarlierInLog(record.PhaseSince.Plus(Settings.FlowGraceMs), orAfter: Settings.ChecksTimeoutMs);
+            if (record.Phase == NodePhase.Down)
+                EarlierInLog(record.PhaseSince.Plus(Settings.ForgetAfterMs), orAfter: Settings.ChecksTimeoutMs);
+            if (record is { Phase: NodePhase.Routable, Fails: > 0 })
+                EarlierInLog(record.PhaseSince.Plus(Settings.BlackListExpiryMs), orAfter: Settings.ChecksTimeoutMs);
+        }
+
+        return next == TimeSpan.MaxValue ? now + Timeout : next;
+
+        void Earlier(TimeSpan deadline) => next = deadline < next ? deadline : next;
+
+        void EarlierInLog(LogTime due, long orAfter)
+        {
+            long ms = due.Since(logTimeNow);
+            Earlier(now + TimeSpan.FromMilliseconds(ms > 0 ? ms : orAfter));
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Nodes;
+using GaleLb.State.Rules;
+using GaleLb.State.Services;
+
+namespace GaleLb.Decisions.Health;
+
+public sealed partial class NodeHealthEvaluator
+{
+    /// <summary>A service returns at the second address first. Otherwise a new writer would refuse those clients for a moment.</summary>
+    private NodeDecision? DecideBothAddresses(NodeRecord record, NodeInstance holder, Heartbeat last)
+    {
+        NodeSecondAddress? second = DecideSecond(record, last);
+        bool isReturning = second is not null && record.SecondNotServing.Except(second.NotServing).Any(record.NotServing.Contains);
+        return isReturning ? second : DecideServices(record, holder) ?? second;
+    }
+
+    /// <summary>Follows the second address of a node and the results there. A node that cannot have it goes on with its first.</summary>
+    private NodeSecondAddress? DecideSecond(NodeRecord record, Heartbeat last)
+    {
+        if (_state.StateVersion < StateVersions.SecondAddresses)
+            return null;
+        bool isSame = Equals(last.Second?.Address, record.SecondPlace?.Address);
+        if (record.IsDefined && !isSame)
+            return null;
+        if (last.Second is not { } second || !SecondAddressRules.CanClaim(_state, record, second.Address))
+            return record.SecondPlace is null ? null : new NodeSecondAddress(record.Name, record.LastChange, Address: null, []);
+        ImmutableArray<string> failing = NodeDescription.Canonical([.. second.NotServing.Union(record.SecondNotServing).Where(Fails)]);
+        return isSame && failing.SequenceEqual(record.SecondNotServing)
+            ? null
+            : new NodeSecondAddress(record.Name, record.LastChange, second.Address, failing);
+
+        bool Fails(string name)
+        {
+            if (_state.FindService(name) is not { } service || !service.Includes(record) || !service.UsesSecond(second.Address))
+                return false;
+            return (!isSame || CountsForSecond(last, service) ? second.NotServing : record.SecondNotServing).Contains(name);
+        }
+    }
+
+    /// <summary>A result says nothing if the first address fails too, or if it may be for a port that clients do not use.</summary>
+    private static bool CountsForSecond(Heartbeat last, ServiceRecord service)
+    {
+        bool isChanging = service is { Pending.IsNew: false, IsHeld: false } || last.ChecksIndex < service.CheckChange.Value;
+        return !isChanging && (!last.NotServing.Contains(service.Name) || last.Draining.Contains(service.Name));
+    }
+}

@@ -1,0 +1,349 @@
+using System.Collections.Immutable;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+using GaleLb.State.Settings;
+
+namespace GaleLb.Decisions.Health;
+
+/// <summary>
+/// Decides on the leader which nodes are healthy, from the heartbeats that all replicas received. Times of heartbeats and counts of passes
+/// stay in memory here; changes of a node's state are returned as commands for the replicated log. A new leader starts with
+/// <see cref="BecomeLeader"/>.
+/// </summary>
+/// <remarks>
+/// Not thread-safe. <c>now</c> is the caller's monotonic clock; <c>logTimeNow</c> is the state's log time plus the time since the last
+/// entry was applied. Call <see cref="Observe"/> for each heartbeat and <see cref="Decide"/> about ten times a second, and propose the
+/// commands that it returns. Lost commands are proposed again, and a command that is committed twice takes effect once.
+/// </remarks>
+public sealed partial class NodeHealthEvaluator
+{
+    private const int TrackersMax = 2 * ForwardingTable.NodesMax;
+
+    // Never enumerated, since it has no defined order: loops use the state's nodes or the queue.
+    private readonly Dictionary<string, NodeHealthTracker> _trackers = new(StringComparer.Ordinal);
+    private readonly EffectiveChecksTimeout _timeout = new();
+    private readonly LoadShares _loadShares = new();
+
+    /// <summary>The defined nodes whose checks may have different results on different replicas.</summary>
+    private readonly SortedSet<string> _disputed = new(StringComparer.Ordinal);
+    private List<NodeHealthTracker> _queue = [];
+    private DeadlineWheel _wheel = new(TimeSpan.Zero);
+    private ClusterState _state = ClusterState.Empty;
+
+    /// <summary>The number of replicas whose checks are needed to decide about a defined node.</summary>
+    public int Quorum { get; set; } = 1;
+
+    private NodeHealthSettings Settings => _state.NodeHealth;
+    private TimeSpan Timeout => _timeout.Timeout;
+    private TimeSpan Interval => _timeout.Interval;
+
+    /// <summary>Follows the settings while another replica leads: a new leader must know when checks_timeout became shorter.</summary>
+    public void Follow(ClusterState state, TimeSpan now) => _timeout.Note(state, now);
+
+    /// <summary>Forgets everything and grants every node a full checks_timeout from <paramref name="now"/>.</summary>
+    public void BecomeLeader(ClusterState state, TimeSpan now)
+    {
+        _trackers.Clear();
+        _disputed.Clear();
+        _standing.Clear();
+        _awaited = [];
+        _queue = [];
+        _wheel = new DeadlineWheel(now);
+        _state = ClusterState.Empty;
+        ForgetExpirations();
+        _loadShares.BecomeLeader(state, now);
+        NoteChanges(state, now);
+    }
+
+    /// <summary>
+    /// Applies the ages of the last heartbeats that the other replicas reported to a new leader. Ages shorten the grace period only if
+    /// every member answered (<paramref name="complete"/>): a node may have been connected to a member that did not. At least half of
+    /// checks_timeout remains, since a node may be reconnecting to another replica.
+    /// </summary>
+    public void ConsiderAges(IEnumerable<HeardAge> ages, bool complete, TimeSpan now)
+    {
+        SortedDictionary<string, (ulong Instance, TimeSpan Age)> youngest = new(StringComparer.Ordinal);
+        foreach (HeardAge age in ages)
+        {
+            if (!youngest.TryGetValue(age.Node, out (ulong Instance, TimeSpan Age) known) || age.Age < known.Age)
+                youngest[age.Node] = (age.Instance, age.Age);
+        }
+
+        if (!complete)
+            return;
+        foreach ((string node, (ulong instance, TimeSpan age)) in youngest)
+        {
+            // A heartbeat that has arrived since is more accurate.
+            if (_trackers.GetValueOrDefault(node) is not { } tracker || tracker.Find(instance) is not { Last: null } process)
+                continue;
+            TimeSpan ageMax = TimeSpan.FromTicks(Timeout.Ticks / 2);
+            process.HeardAt = now - (age < ageMax ? age : ageMax);
+            Enqueue(tracker);
+        }
+    }
+
+    /// <param name="at">When a replica received it, by the clock of <c>now</c>.</param>
+    /// <param name="order">
+    /// The same by a clock that never pauses. It orders the heartbeats of a process and separates intervals. Default:
+    /// <paramref name="at"/>.
+    /// </param>
+    /// <param name="via">The address of the replica that received it, for display.</param>
+    public void Observe(Heartbeat heartbeat, TimeSpan at, TimeSpan? order = null, string? via = null)
+    {
+        if (NameRules.CheckNode(heartbeat.Node) is not null)
+            return;
+        if (heartbeat.IsCheck)
+            KeepStanding(heartbeat, via ?? "");
+        Evaluate(heartbeat, at, order, via);
+    }
+
+    private void Evaluate(Heartbeat heartbeat, TimeSpan at, TimeSpan? order, string? via)
+    {
+        NodeHealthTracker? tracker = _trackers.GetValueOrDefault(heartbeat.Node);
+        NodeRecord? defined = heartbeat.IsCheck ? tracker?.Record : null;
+        if (heartbeat.IsCheck && (defined is not { IsDefined: true } || defined.Instance != heartbeat.Description.Instance))
+            return; // The node was removed or changed after the check.
+        if (tracker is null)
+        {
+            if (_trackers.Count >= TrackersMax)
+                return;
+            tracker = Watch(heartbeat.Node);
+        }
+
+        NodeInstance? process = tracker.FindOrAdd(heartbeat.Description.Instance, at);
+        if (process is null)
+            return;
+        if (!heartbeat.Logins.IsEmpty)
+            heartbeat = heartbeat with { Logins = ImmutableArray.CreateRange(heartbeat.Logins, (l, t) => l.Shift(t), order ?? at) };
+        if (defined is not null)
+        {
+            order = process.Votes.Take(via ?? "", heartbeat, at, order ?? at);
+            TimeSpan since = at - TimeSpan.FromTicks(3 * Interval.Ticks);
+            Heartbeat? combined = process.Votes.Combine(_state, _checksIndex, defined, Quorum, since, at);
+            if (process.Votes.HasDifferences)
+                _disputed.Add(defined.Name);
+            if (combined is null)
+                return;
+            heartbeat = combined;
+        }
+
+        if (!heartbeat.Logins.IsEmpty && tracker.Record is { } known)
+            heartbeat = WithKeptVerdicts(heartbeat, known, at);
+        if (tracker.Record is { InRing: true } record && record.Instance == heartbeat.Description.Instance)
+            _loadShares.Observe(heartbeat);
+        bool isNew = process.Hear(heartbeat, at, order ?? at, via, Interval, Timeout, StaysUnanswered(tracker.Record, process, heartbeat));
+        if (isNew || !tracker.IsSteady)
+            Enqueue(tracker);
+    }
+
+    /// <summary>
+    /// Records that no replica can connect to these nodes, although clients have tried. They leave the rings as if they had been silent for
+    /// checks_timeout, with the same guards. A node stays if one of its services would have no other node left, or if it has left all rings
+    /// meanwhile.
+    /// </summary>
+    /// <returns>The nodes that are to leave.</returns>
+    public ImmutableArray<string> Unanswered(IEnumerable<string> nodes)
+    {
+        ImmutableArray<string>.Builder leaving = ImmutableArray.CreateBuilder<string>();
+        foreach (string name in nodes)
+        {
+            if (_trackers.GetValueOrDefault(name) is not { Record: { InRing: true } record } tracker)
+                continue;
+            if (tracker.Find(record.Instance) is not { } process)
+                continue;
+            bool getsConnections = _state.Services.Values.Any(service => service.HasInRing(record));
+            if (!getsConnections || IsIndispensable(record))
+                continue;
+
+            process.NoteUnanswered();
+            Enqueue(tracker);
+            leaving.Add(name);
+        }
+
+        return leaving.DrainToImmutable();
+    }
+
+    /// <summary>Returns the commands to propose now, mostly none.</summary>
+    public ImmutableArray<Command> Decide(ClusterState state, LogTime logTimeNow, TimeSpan now)
+    {
+        NoteChanges(state, now);
+        _wheel.Advance(now, Enqueue);
+        if (!state.IsBootstrapped)
+            return [];
+        ImmutableArray<Command>.Builder commands = ImmutableArray.CreateBuilder<Command>();
+        List<NodeHealthTracker> queue = _queue;
+        _queue = [];
+        foreach (NodeHealthTracker tracker in queue)
+        {
+            tracker.IsQueued = false;
+            if (DecideNode(tracker, logTimeNow, now) is { } command)
+                commands.Add(command);
+            tracker.Probe = null;
+        }
+
+        ProposeCheckResults(commands, now);
+        ProposeExpirations(commands, logTimeNow, now);
+        _loadShares.Decide(state, commands, now);
+        return commands.DrainToImmutable();
+    }
+
+    /// <summary>Reports commands that were not committed. They are decided again at once instead of after the retry delay.</summary>
+    public void Lost(IEnumerable<Command> commands)
+    {
+        foreach (Command command in commands)
+        {
+            if (command is ServiceChecked results && _awaited.Find(awaited => awaited.Service == results.Service) is { } lost)
+                lost.InFlight = null;
+            if (command is not NodeDecision decision || _trackers.GetValueOrDefault(decision.Node) is not { } tracker)
+                continue;
+            tracker.InFlight = null;
+            Enqueue(tracker);
+        }
+    }
+
+    /// <summary>The leader's answer to a node's process.</summary>
+    public HeartbeatVerdict Verdict(string node, ulong instance, TimeSpan now)
+    {
+        if (NameRules.CheckNode(node) is { } badName)
+            return new HeartbeatVerdict(0, badName);
+        NodeHealthTracker? tracker = _trackers.GetValueOrDefault(node);
+        NodeInstance? process = tracker?.Find(instance);
+        string? refusal = process?.Refusal;
+        if (tracker is null && _trackers.Count >= TrackersMax)
+            refusal = $"heartbeats arrive from {TrackersMax} node names, which is the maximum";
+        else if (tracker is not null && process is null && tracker.IsFull)
+            refusal = "too many processes claim this name";
+        string? notice = tracker is not null && tracker.NoticeAbout != process && now - tracker.NoticeAt < Timeout ? tracker.Notice : null;
+        int passes = refusal is null ? Math.Min(process?.Passes ?? 0, Settings.ChecksBeforeRouting) : 0;
+        return new HeartbeatVerdict(passes, refusal, notice);
+    }
+
+    /// <summary>The time since any replica received a heartbeat of this node; null if this leader knows of none.</summary>
+    public TimeSpan? SinceHeard(string node, TimeSpan now) => now - LastHeard(node)?.HeardAt;
+
+    /// <summary>The replica that received this node's last heartbeat; null if this leader knows of none.</summary>
+    public string? HeardVia(string node) => LastHeard(node)?.Via;
+
+    /// <summary>What the last failed health check found; empty while all pass.</summary>
+    public string CheckFailure(string node) => LastHeard(node)?.Last?.Detail ?? "";
+
+    /// <summary>The lasting disagreements of the replicas' checks, in the order of the nodes.</summary>
+    public ImmutableArray<CheckDisagreement> Disagreements(TimeSpan now)
+    {
+        _disputed.RemoveWhere(node => VotesOf(node) is not { HasDifferences: true });
+        return [.. _disputed.SelectMany(node => VotesOf(node)!.Disagreements(now))];
+
+        CheckVotes? VotesOf(string node) =>
+            _state.FindNode(node) is { } record ? _trackers.GetValueOrDefault(node)?.Find(record.Instance)?.Votes : null;
+    }
+
+    /// <summary>Consecutive passes of the node's registered process.</summary>
+    public int Passes(string node) =>
+        _trackers.GetValueOrDefault(node) is { Record: { } record } tracker && tracker.Find(record.Instance) is { } holder
+            ? Math.Min(holder.Passes, Settings.ChecksBeforeRouting)
+            : 0;
+
+    /// <summary>Whether a service has only this node and others to which no replica can connect.</summary>
+    private bool IsIndispensable(NodeRecord record) =>
+        _state.Services.Values.Any(service => service.HasInRing(record) && !HasOtherNode(service, record));
+
+    private bool HasOtherNode(ServiceRecord service, NodeRecord record) =>
+        _state.Nodes.Values.Any(other => other.Name != record.Name && service.CanServe(other)
+            && _trackers.GetValueOrDefault(other.Name)?.Find(other.Instance) is not { IsUnanswered: true });
+
+    /// <summary>Makes the leader evaluate further heartbeats by a newer state. <see cref="Decide"/> does that too.</summary>
+    public void NoteChanges(ClusterState state, TimeSpan now)
+    {
+        ImmutableSortedDictionary<string, NodeRecord> before = _state.Nodes;
+        bool sameNodes = ReferenceEquals(before, state.Nodes);
+        bool sameSettings = !_timeout.Note(state, now) && ReferenceEquals(_state.NodeHealth, state.NodeHealth);
+        sameSettings &= !NoteChecks(state, now);
+        _state = state;
+        if (sameNodes && sameSettings)
+            return;
+        int stillThere = 0;
+        foreach (NodeRecord record in state.Nodes.Values)
+        {
+            stillThere += before.ContainsKey(record.Name) ? 1 : 0;
+            NodeHealthTracker tracker = _trackers.GetValueOrDefault(record.Name) ?? Watch(record.Name);
+            if (ReferenceEquals(tracker.Record, record) && sameSettings)
+                continue;
+            NodeInstance holder = tracker.Holder(record.Instance, now);
+            if (tracker.Record is null && record is { IsUnansweredSuspect: true, IsDefined: false })
+                holder.NoteUnanswered();
+            if (tracker.Record is { } former && IsProbedFromTheStart(former, record))
+                holder.RestartPasses();
+            if (record.Phase != NodePhase.Probing)
+                tracker.ProbationAt = null;
+            else if (tracker.Record?.Phase == NodePhase.Blacklisted)
+                tracker.ProbationAt = now;
+            tracker.Record = record;
+            if (!record.InRing)
+                _loadShares.Forget(record.Name);
+            Enqueue(tracker);
+        }
+
+        if (stillThere == before.Count)
+            return;
+        foreach (string name in before.Keys)
+        {
+            if (!state.Nodes.ContainsKey(name) && _trackers.TryGetValue(name, out NodeHealthTracker? tracker))
+                StartOver(tracker);
+        }
+    }
+
+    /// <summary>
+    /// Whether the checks that a node has passed do not count any more. They do after a blacklisting that ended early, which leaves the
+    /// node down: the service that has no other node gets it at once.
+    /// </summary>
+    private static bool IsProbedFromTheStart(NodeRecord former, NodeRecord record) => former.Phase switch
+    {
+        NodePhase.Routable or NodePhase.Blacklisted when record.Phase == NodePhase.Probing => true,
+        NodePhase.Probing or NodePhase.Blacklisted => former.Port != record.Port || former.Place != record.Place,
+        _ => false,
+    };
+
+    /// <summary>Forgets the heartbeats of a removed node, so that only a further one registers it again.</summary>
+    private void StartOver(NodeHealthTracker tracker)
+    {
+        tracker.Record = null;
+        foreach (SortedDictionary<string, Heartbeat> results in _standing.Values)
+            results.Remove(tracker.Name);
+        _loadShares.Forget(tracker.Name);
+        tracker.RemoveProcesses();
+        Enqueue(tracker);
+    }
+
+    private NodeInstance? LastHeard(string node)
+    {
+        NodeInstance? last = null;
+        if (_trackers.GetValueOrDefault(node) is { } tracker)
+        {
+            foreach (NodeInstance process in tracker.Processes)
+            {
+                if (process.Last is not null && (last is null || process.HeardAt > last.HeardAt))
+                    last = process;
+            }
+        }
+
+        return last;
+    }
+
+    private NodeHealthTracker Watch(string name)
+    {
+        NodeHealthTracker tracker = new(name);
+        _trackers.Add(name, tracker);
+        return tracker;
+    }
+
+    private void Enqueue(NodeHealthTracker tracker)
+    {
+        if (tracker.IsQueued)
+            return;
+        tracker.IsQueued = true;
+        _queue.Add(tracker);
+    }
+}

@@ -1,0 +1,128 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.State.Addresses;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.Decisions.Leases;
+
+/// <summary>How many nodes of a service a replica reaches.</summary>
+/// <param name="Probed">The number of nodes to which it connects periodically.</param>
+/// <param name="Answering">The number of those that have answered each of the last attempts.</param>
+/// <param name="IsUnreached">No node has answered any of the last attempts.</param>
+public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnreached)
+{
+    /// <summary>No node has answered on the clients' path for some time, although they may answer the replica's own address.</summary>
+    public bool IsBlocked { get; init; }
+
+    /// <summary>When probes have shown this; null for 0.2.0, which probes all the time.</summary>
+    public ProbeSpan? Span { get; init; }
+
+    public ProbeSpan Shown => Span ?? ProbeSpan.ThreeRounds;
+
+    public bool IsLost => IsUnreached || IsBlocked;
+
+    /// <summary>Whether probes of this replica have passed while those of another one were failing.</summary>
+    public bool Outdoes(ServiceReach other)
+    {
+        // 0.2.0 does not probe the clients' path for this.
+        bool isLost = Span is null ? other.IsUnreached : other.IsLost;
+        return isLost && Answering > 0 && Shown.Overlaps(other.Shown);
+    }
+}
+
+/// <summary>How long ago the first and the last of some probes with the same result were sent.</summary>
+public readonly record struct ProbeSpan(TimeSpan Since, TimeSpan Last)
+{
+    /// <summary>The ages in the report of another replica can be too small by this time.</summary>
+    public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(2);
+
+    public static readonly ProbeSpan Empty = new(TimeSpan.Zero, TimeSpan.Zero), ThreeRounds = new(TimeSpan.FromSeconds(6), TimeSpan.Zero);
+
+    public bool Overlaps(ProbeSpan other) => Last + ReportDelay <= other.Since && other.Last + ReportDelay <= Since;
+}
+
+/// <summary>How well a replica serves clients. An address leaves its holder only for a replica that serves its services better.</summary>
+/// <remarks>
+/// A fault counts against a holder only once it has lasted for several reports, but against a candidate at once. So nothing moves when all
+/// replicas get the same fault or recover from it, whichever of them notices that first.
+/// </remarks>
+/// <param name="TakesAddresses">It is ready to hold service addresses, or announces them.</param>
+/// <param name="IsCurrent">Its disk takes writes, and it follows a leader.</param>
+/// <param name="IsOutdated">Its disk has refused writes for some seconds, and it has not caught up since.</param>
+/// <param name="Services">The services that have nodes in its table.</param>
+/// <param name="TableIndex">The log index of the table in its kernel.</param>
+public sealed record ReplicaFitness(
+    bool TakesAddresses, bool IsCurrent, bool IsOutdated, ImmutableSortedDictionary<string, ServiceReach> Services, LogIndex TableIndex)
+{
+    public static ReplicaFitness Unknown { get; } = new(
+        TakesAddresses: false, IsCurrent: false, IsOutdated: false, ImmutableSortedDictionary<string, ServiceReach>.Empty, LogIndex.Zero);
+
+    /// <inheritdoc cref="LeaseRequest.Networks"/>
+    public PublicNetworks? Networks { get; init; }
+
+    public ImmutableSortedDictionary<string, FloatingOffer> Floating { get; init; } = FloatingOffer.None;
+
+    /// <summary>The service addresses about which it has something to say.</summary>
+    public ImmutableSortedDictionary<IPAddress, AddressAccess> Addresses { get; init; } =
+        ImmutableSortedDictionary.Create<IPAddress, AddressAccess>(IpKey.Order);
+
+    /// <summary>Whether it has a fault for which an address may leave it.</summary>
+    public bool IsImpaired => IsOutdated || Services.Values.Any(s => s.IsLost) || Addresses.Values.Any(address => address.IsImpaired);
+
+    /// <summary>Whether it reaches no node of any service.</summary>
+    public bool ReachesNothing => !Services.IsEmpty && Services.Values.All(s => s.IsUnreached);
+
+    /// <summary>Whether this replica is free of one of the holder's faults, and serves each of these services at least as well.</summary>
+    /// <param name="address">Null for all addresses.</param>
+    public bool Replaces(ReplicaFitness holder, IEnumerable<string> services, IPAddress? address = null)
+    {
+        if (!TakesAddresses || holder.HasBetterAccess(this, address))
+            return false;
+        bool isMoreCurrent = holder.IsOutdated && IsCurrent && TableIndex >= holder.TableIndex;
+        bool hasAdvantage = isMoreCurrent || HasBetterAccess(holder, address) || services.Any(s => Of(s).Outdoes(holder.Of(s)));
+        return hasAdvantage && services.All(s => HasNoNodes(s) || ReachesAsLargeAShare(Of(s), holder.Of(s)));
+    }
+
+    /// <summary>
+    /// Whether a replica that has withdrawn an address for this one should leave it withdrawn. Less is required than by
+    /// <see cref="Replaces"/>, so that routes do not flap. Two replicas never meet this condition for each other.
+    /// </summary>
+    public bool StillReplaces(ReplicaFitness holder, IEnumerable<string> services, IPAddress? address = null)
+    {
+        if (!TakesAddresses || holder.HasBetterAccess(this, address))
+            return false;
+        bool isBetterItself = (holder.IsOutdated && !IsOutdated) || HasBetterAccess(holder, address);
+        bool hasAdvantage = isBetterItself || services.Any(s => holder.Services.ContainsKey(s) && !holder.Reaches(s) && Reaches(s));
+        return hasAdvantage && services.All(s => HasNoNodes(s) || Reaches(s) || !holder.Reaches(s));
+    }
+
+    /// <summary>Whether this replica can continue connections from a NAT source address, and its holder can continue none.</summary>
+    /// <param name="hasReplaced">This replica has the address. The other one gets it back only when it reaches a node reliably.</param>
+    public bool ReplacesSourceOf(ReplicaFitness holder, bool hasReplaced = false)
+    {
+        if (!TakesAddresses || !Services.Keys.Any(Reaches))
+            return false;
+        if (hasReplaced)
+            return !holder.Services.IsEmpty && !holder.Services.Keys.Any(holder.Reaches);
+        return holder.ReachesNothing && Services.Any(s => !holder.Services.ContainsKey(s.Key) || s.Value.Outdoes(holder.Of(s.Key)));
+    }
+
+    public bool Reaches(string service) => Of(service).Answering > 0;
+
+    /// <summary>Whether clients of an address, or of any if it is null, can reach this replica and not the other one.</summary>
+    public bool HasBetterAccess(ReplicaFitness other, IPAddress? address) => address is null
+        ? other.Addresses.Keys.Any(each => HasBetterAccess(other, each))
+        : Addresses.GetValueOrDefault(address).Relieves(other.Addresses.GetValueOrDefault(address));
+
+    public ServiceReach Of(string service) => Services.GetValueOrDefault(service);
+
+    /// <summary>A holder that still has nodes for such a service has an old table.</summary>
+    private bool HasNoNodes(string service) => !IsOutdated && !Services.ContainsKey(service);
+
+    /// <summary>Compares the shares of answering nodes. Without probed nodes, the share is zero.</summary>
+    private static bool ReachesAsLargeAShare(ServiceReach one, ServiceReach other) =>
+        one.Probed == 0
+            ? other.Probed == 0 || other.Answering == 0
+            : other.Probed == 0 || (long)one.Answering * other.Probed >= (long)other.Answering * one.Probed;
+}
