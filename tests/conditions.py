@@ -47,10 +47,9 @@ def assembly_of(project: pathlib.Path) -> str:
 def find_assemblies(names: list[str], changed: set[Line] | None) -> list[str]:
     """Returns those of the named projects, or of all, without those that have no changed line."""
     directories = {line.file.split("/")[1] for line in changed or []}
-    is_everything = changed is None or "Executable" in directories  # its files are compiled into several projects
     return [
         assembly_of(project) for project in sorted(ROOT.glob("src/*/*.csproj"))
-        if (is_everything or project.stem in directories) and any(name.lower() in project.stem.lower() for name in names or [""])
+        if (changed is None or project.stem in directories) and any(name.lower() in project.stem.lower() for name in names or [""])
     ]
 
 

@@ -74,7 +74,7 @@ def build(mutants: list[Mutant]) -> list[str]:
 
     def uses_mutant(project: pathlib.Path) -> bool:
         parts = project.read_text().split('<ProjectReference Include="')[1:]
-        has_own = project.stem in directories or "Executable" in directories  # its files are compiled into several projects
+        has_own = project.stem in directories
         return has_own or any(uses_mutant((project.parent / part.partition('"')[0]).resolve()) for part in parts)
 
     projects = [path for path in sorted(TREE.glob("tests/*.Tests/*.csproj")) if path.stem not in UNUSED_TESTS and uses_mutant(path)]

@@ -48,7 +48,7 @@ write_solution_filter() {
 program_digest() { # KIND PROGRAM
 	local inputs
 	mapfile -t inputs < <(closure "${project_of[$2]}")
-	digest "$2 $1${CLANG:-}" "${inputs[@]}" "${shared_inputs[@]}" src/*.props src/Executable proto bpf
+	digest "$2 $1${CLANG:-}" "${inputs[@]}" "${shared_inputs[@]}" src/*.props proto bpf
 }
 program_stamp() { echo "$1${sysroot:+-$architecture}"; } # PROGRAM
 

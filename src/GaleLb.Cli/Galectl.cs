@@ -3,7 +3,7 @@ using System.CommandLine.Parsing;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Commands;
 using GaleLb.Cli.Output;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli;
 

@@ -3,7 +3,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
 using GaleLb.Configuration.Toml;
 using GaleLb.Configuration.Writing;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.Configuration;
 

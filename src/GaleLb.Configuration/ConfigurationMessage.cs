@@ -1,4 +1,5 @@
 using GaleLb.Configuration.Toml;
+using GaleLb.Platform;
 
 namespace GaleLb.Configuration;
 

@@ -1,7 +1,7 @@
-using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.Node.Hosting;
+using GaleLb.Platform;
+using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Security;
 using Grpc.Core;
 

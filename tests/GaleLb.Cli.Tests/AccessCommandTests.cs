@@ -1,5 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using GaleLb.Executable;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Cli.Tests;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
+using GaleLb.Platform.Credentials;
 using GaleLb.State;
 using GaleLb.State.Backups;
 

@@ -1,3 +1,5 @@
+using GaleLb.Platform;
+
 namespace GaleLb.Configuration.Tests;
 
 public sealed class PrintableTextTests

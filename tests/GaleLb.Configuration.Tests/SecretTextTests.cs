@@ -1,4 +1,5 @@
 using System.Text;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Configuration.Tests;
 

@@ -2,8 +2,8 @@ using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.Node.Hosting;
+using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Security;
 
 namespace GaleLb.Node.Tests;

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using GaleLb.Executable;
+using GaleLb.Platform.Credentials;
 using GaleLb.State.Services;
 
 namespace GaleLb.Checks.Protocols;

@@ -7,7 +7,8 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
 using GaleLb.Configuration;
-using GaleLb.Executable;
+using GaleLb.Platform;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Cli.Api;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using GaleLb.Executable;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Cli.Certificates;
 

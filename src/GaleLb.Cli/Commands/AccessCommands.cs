@@ -2,7 +2,7 @@ using System.CommandLine;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
-using GaleLb.Executable;
+using GaleLb.Platform.Credentials;
 using GaleLb.State;
 
 namespace GaleLb.Cli.Commands;

@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using GaleLb.Configuration;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli.Commands;
 

@@ -5,7 +5,7 @@ using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
 using GaleLb.Configuration;
-using GaleLb.Executable;
+using GaleLb.Platform;
 using GaleLb.State.Addresses;
 
 namespace GaleLb.Cli.Commands;

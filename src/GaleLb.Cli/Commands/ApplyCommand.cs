@@ -1,7 +1,7 @@
 using System.CommandLine;
 using GaleLb.Cli.Api;
 using GaleLb.Configuration;
-using GaleLb.Executable;
+using GaleLb.Platform;
 using GaleLb.State.Commands;
 using Command = System.CommandLine.Command;
 

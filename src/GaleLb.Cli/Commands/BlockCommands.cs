@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
+using GaleLb.Configuration;
 
 namespace GaleLb.Cli.Commands;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using GaleLb.Cli.Certificates;
+using GaleLb.Configuration;
 
 namespace GaleLb.Cli.Commands;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using GaleLb.Cli.Output;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli.Commands;
 
@@ -23,8 +23,8 @@ internal static class CommandTree
         AddAll(services, [ServiceShowCommand.Create(globals, completions), .. ServiceWriteCommands.Create(globals, completions)]);
         Command version = new("version", "Show the version of galectl; cluster shows those of the replicas");
         version.SetAction(parsed => environment.Output.WriteLine(globals.DisplayOf(parsed).Format == OutputFormat.Json
-            ? $$"""{"version":"{{ProgramCommandLine.Version}}"}"""
-            : $"galectl {ProgramCommandLine.Version}"));
+            ? $$"""{"version":"{{ProgramInfo.Of(typeof(CommandTree)).Version}}"}"""
+            : $"galectl {ProgramInfo.Of(typeof(CommandTree)).Version}"));
         CommandGroup[] groups =
         [
             new("Watch the cluster", HealthCommand.Create(globals), StatusCommand.Create(globals), TopCommand.Create(globals),

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
-using GaleLb.Executable;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Cli.Commands;
 

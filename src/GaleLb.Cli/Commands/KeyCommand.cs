@@ -1,6 +1,6 @@
 using System.CommandLine;
 using GaleLb.Cli.Certificates;
-using GaleLb.Executable;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Cli.Commands;
 

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text.Json;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
+using GaleLb.Configuration;
 using GaleLb.State.Keys;
 using GaleLb.State.Services;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
-using GaleLb.Cli.Commands;
+using GaleLb.Configuration;
 using GaleLb.State.Blocks;
 using GaleLb.State.Services;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using GaleLb.Configuration;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli.Output;
 

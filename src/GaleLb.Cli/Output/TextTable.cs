@@ -1,5 +1,5 @@
 using System.Globalization;
-using GaleLb.Configuration;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli.Output;
 

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Cli.Api;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli.Report;
 
@@ -60,7 +60,7 @@ internal sealed class ReportCollector(ApiClient api, CancellationToken cancellat
         JsonObject report = new()
         {
             ["time"] = now,
-            ["galectl"] = ProgramCommandLine.Version,
+            ["galectl"] = ProgramInfo.Of(typeof(ReportCollector)).Version,
             ["replicas"] = new JsonArray([.. replicas.Select(replica => replica.Documents)]),
         };
         await AddAsync(report, first, OfTheCluster);

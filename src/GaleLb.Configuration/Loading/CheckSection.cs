@@ -1,4 +1,5 @@
 using GaleLb.Configuration.Schema;
+using GaleLb.Platform.Credentials;
 using GaleLb.State.Keys;
 using GaleLb.State.Services;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Toml;
+using GaleLb.Platform.Credentials;
 using GaleLb.State.Keys;
 using GaleLb.State.Pools;
 using GaleLb.State.Services;

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Numerics;
 using GaleLb.Configuration.Toml;
+using GaleLb.Platform.Credentials;
 using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Schema;

@@ -1,3 +1,4 @@
+using GaleLb.Platform.Credentials;
 using Tomlyn.Syntax;
 
 namespace GaleLb.Configuration.Toml;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Configuration.Toml;
 

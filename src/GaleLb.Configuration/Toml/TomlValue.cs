@@ -1,4 +1,5 @@
 using System.Globalization;
+using GaleLb.Platform.Credentials;
 using Tomlyn;
 
 namespace GaleLb.Configuration.Toml;

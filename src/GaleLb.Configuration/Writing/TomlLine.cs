@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using GaleLb.Platform;
 
 namespace GaleLb.Configuration.Writing;
 

@@ -6,7 +6,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Configuration;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Connecting;
 

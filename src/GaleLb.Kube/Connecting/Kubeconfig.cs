@@ -2,7 +2,8 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using GaleLb.Executable;
+using GaleLb.Platform;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Kube.Connecting;
 

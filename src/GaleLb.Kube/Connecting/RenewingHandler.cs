@@ -1,5 +1,5 @@
 using System.Net;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Connecting;
 

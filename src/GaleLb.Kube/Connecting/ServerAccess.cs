@@ -5,7 +5,8 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
+using GaleLb.Platform;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Kube.Connecting;
 
@@ -65,7 +66,7 @@ internal sealed record ServerAccess(Uri Address, SslClientAuthenticationOptions 
     {
         HttpMessageHandler handler = Reload is null || Files.Count == 0 ? CreateHandler() : new RenewingHandler(this, Reload);
         HttpClient client = new(handler) { BaseAddress = Address, Timeout = Timeout.InfiniteTimeSpan };
-        client.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue("gale-kube", ProgramCommandLine.Version));
+        client.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue("gale-kube", ProgramInfo.Of(typeof(ServerAccess)).Version));
         // .NET takes the name for TLS from this header.
         if (TlsName is not null)
             client.DefaultRequestHeaders.Host = TlsName.Contains(':', StringComparison.Ordinal) ? $"[{TlsName}]" : TlsName;

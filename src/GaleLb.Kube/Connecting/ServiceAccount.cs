@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using GaleLb.Executable;
+using GaleLb.Platform;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Kube.Connecting;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using GaleLb.Executable;
 using GaleLb.Kube.Connecting;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Hosting;
 

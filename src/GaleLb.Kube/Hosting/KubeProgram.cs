@@ -2,11 +2,11 @@ using System.CommandLine;
 using System.Runtime.InteropServices;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.Kube.Connecting;
 using GaleLb.Kube.Mirroring;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Reconciling;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Hosting;
 
@@ -25,7 +25,7 @@ internal static class KubeProgram
         Option<bool> check = new("--check") { Description = "Like --check-config, and also check the files that the file names" };
         Option<bool> plan = PlanCommand.CreateOption();
         Option<string[]> prepare = ReplicaFile.CreateOption(), follow = ConfigMapFollower.CreateOption();
-        return new ServiceCommand<KubeOptions>("gale-kube", Description, ConfigurationFile.LoadKube, check, plan, prepare, follow).RunAsync(
+        return new ServiceCommand<KubeOptions>(ProgramInfo.Of(typeof(KubeProgram)), Description, ConfigurationFile.LoadKube, check, plan, prepare, follow).RunAsync(
             arguments, output, errors, async (parsed, file, options) =>
             {
                 if (parsed.GetValue(prepare) is [var template, var written])
@@ -83,7 +83,7 @@ internal static class KubeProgram
         Reporter reporter = reconciler.CreateReporter(() => mirror.Problem ?? follower?.Problem);
 
         string purpose = $"group {options.Group}, API server {cluster.Address.Authority}";
-        log.Write($"gale-kube {ProgramCommandLine.Version} starting; {purpose}, replica {replica.Address.Authority}");
+        log.Write($"gale-kube {ProgramInfo.Of(typeof(KubeProgram)).Version} starting; {purpose}, replica {replica.Address.Authority}");
         // Ready at once: the API server may itself be a service of GaleLB, or be away for long.
         if (systemd?.Ready(purpose) is { } unheard)
             log.Warn(unheard);

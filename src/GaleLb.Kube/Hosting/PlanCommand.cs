@@ -1,14 +1,13 @@
 using System.CommandLine;
 using System.Net;
 using GaleLb.Api;
-using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.Kube.Connecting;
 using GaleLb.Kube.Mirroring;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
 using GaleLb.Kube.Reconciling;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Hosting;
 

@@ -4,7 +4,7 @@ using System.Net.NetworkInformation;
 using System.Text;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Hosting;
 

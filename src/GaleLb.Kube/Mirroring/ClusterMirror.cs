@@ -1,6 +1,6 @@
-using GaleLb.Executable;
 using GaleLb.Kube.Connecting;
 using GaleLb.Kube.Model;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Mirroring;
 

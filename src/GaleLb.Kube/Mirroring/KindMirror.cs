@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json;
-using GaleLb.Executable;
 using GaleLb.Kube.Connecting;
 using GaleLb.Kube.Model;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Mirroring;
 

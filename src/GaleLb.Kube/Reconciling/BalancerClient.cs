@@ -3,7 +3,7 @@ using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
-using GaleLb.Executable;
+using GaleLb.Platform;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.Kube.Reconciling;

@@ -1,10 +1,10 @@
 using System.Net;
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.Kube.Mirroring;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Reconciling;
 

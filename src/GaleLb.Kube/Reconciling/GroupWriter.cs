@@ -3,9 +3,9 @@ using System.Net.Sockets;
 using System.Text.Json;
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Reconciling;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Reconciling;
 

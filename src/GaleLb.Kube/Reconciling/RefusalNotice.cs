@@ -1,7 +1,7 @@
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Reconciling;
 

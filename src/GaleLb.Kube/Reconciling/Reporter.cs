@@ -1,7 +1,7 @@
 using System.Net;
 using GaleLb.Api;
-using GaleLb.Executable;
 using GaleLb.Kube.Model;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Reconciling;
 

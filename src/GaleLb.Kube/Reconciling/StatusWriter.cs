@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
-using GaleLb.Executable;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Reconciling;
 

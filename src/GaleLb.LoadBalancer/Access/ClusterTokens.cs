@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using GaleLb.Executable;
+using GaleLb.Platform.Credentials;
 using GaleLb.State.Access;
 
 namespace GaleLb.LoadBalancer.Access;

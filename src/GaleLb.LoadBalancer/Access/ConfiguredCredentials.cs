@@ -1,5 +1,6 @@
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
+using GaleLb.Platform;
+using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Security;
 
 namespace GaleLb.LoadBalancer.Access;

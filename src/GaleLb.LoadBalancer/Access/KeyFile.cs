@@ -1,7 +1,7 @@
 using System.Net;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Security;
 using Grpc.Health.V1;

@@ -1,5 +1,5 @@
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.LoadBalancer.Access;
 

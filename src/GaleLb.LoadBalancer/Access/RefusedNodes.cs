@@ -1,6 +1,6 @@
 using System.Net;
-using GaleLb.Configuration;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Access;
 

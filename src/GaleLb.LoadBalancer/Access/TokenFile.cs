@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using GaleLb.Configuration;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
+using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Security;
 
 namespace GaleLb.LoadBalancer.Access;

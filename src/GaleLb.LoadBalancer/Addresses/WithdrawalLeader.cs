@@ -1,8 +1,8 @@
 using GaleLb.Consensus;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;

@@ -1,7 +1,7 @@
 using GaleLb.Consensus;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;
 

@@ -1,7 +1,7 @@
 using GaleLb.Consensus;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;

@@ -1,9 +1,9 @@
 using GaleLb.Consensus;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.DataPlane;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.State.Addresses;
 using GaleLb.State.Services;
 

@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using GaleLb.Checks;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Floating;
 

@@ -1,5 +1,4 @@
-using GaleLb.Configuration;
-using GaleLb.Executable;
+using GaleLb.Platform;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 using Microsoft.Extensions.Options;

@@ -2,8 +2,8 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using System.Threading.Channels;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Hosting;
 

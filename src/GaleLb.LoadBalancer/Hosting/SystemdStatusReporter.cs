@@ -1,8 +1,8 @@
 using GaleLb.Consensus;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Hosting;

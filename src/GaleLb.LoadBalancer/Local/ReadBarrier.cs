@@ -1,5 +1,5 @@
 using GaleLb.Consensus;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Local;
 

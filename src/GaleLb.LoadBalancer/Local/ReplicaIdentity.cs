@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Local;
@@ -51,7 +51,7 @@ internal sealed record ReplicaIdentity(IPEndPoint Endpoint, ImmutableArray<strin
         IPEndPoint endpoint = own[0].ToEndPoint();
         return new ReplicaIdentity(
             endpoint, [.. list.Select(a => a.ToString())], new IPEndPoint(endpoint.Address, options.PrivateInterface.ApiPort).ToString(),
-            ProgramCommandLine.Version.Split('+')[0])
+            ProgramInfo.Of(typeof(ReplicaIdentity)).Release)
         {
             IsWitness = own[0].IsWitness ?? options.Quorum.IsWitness,
             JoinsOnly = options.Quorum.JoinsOnly,

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Health;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Rpc;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Nodes;

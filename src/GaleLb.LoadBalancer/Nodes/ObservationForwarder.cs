@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Health;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Rpc;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;

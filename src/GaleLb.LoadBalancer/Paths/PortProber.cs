@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Probes;
-using GaleLb.Executable;
+using GaleLb.Platform;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 

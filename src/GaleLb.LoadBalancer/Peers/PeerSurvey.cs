@@ -1,5 +1,5 @@
 using GaleLb.Consensus;
-using GaleLb.Executable;
+using GaleLb.Platform;
 using GaleLb.Rpc.Client;
 using GaleLb.State.Log;
 using Grpc.Core;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Peers;
 

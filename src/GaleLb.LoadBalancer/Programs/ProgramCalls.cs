@@ -5,7 +5,7 @@ using System.Security.Cryptography;
 using System.Text;
 using GaleLb.Checks;
 using GaleLb.Configuration;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Programs;
 

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Records;
 

@@ -1,6 +1,6 @@
 using System.Net;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
+using GaleLb.Platform.Credentials;
 using GaleLb.State.Access;
 using Microsoft.Net.Http.Headers;
 

@@ -1,10 +1,11 @@
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
+using GaleLb.Configuration;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Preview;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.Platform;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;

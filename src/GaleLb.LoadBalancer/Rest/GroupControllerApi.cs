@@ -1,6 +1,6 @@
 using GaleLb.Api;
-using GaleLb.Configuration;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.Platform;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Rest;

@@ -1,4 +1,4 @@
-using GaleLb.Executable;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Node.Checks;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
+using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 using Grpc.Core;
 

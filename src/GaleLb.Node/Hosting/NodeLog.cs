@@ -1,6 +1,6 @@
 using GaleLb.Configuration;
-using GaleLb.Executable;
 using GaleLb.Node.Heartbeats;
+using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 
 namespace GaleLb.Node.Hosting;

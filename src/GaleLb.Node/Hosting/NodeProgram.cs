@@ -2,9 +2,9 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.Node.Forwarding;
 using GaleLb.Node.Keeping;
+using GaleLb.Platform;
 using GaleLb.Rpc.Security;
 
 namespace GaleLb.Node.Hosting;
@@ -24,7 +24,7 @@ internal static class NodeProgram
     public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time) =>
         arguments is [KeeperProcess.Argument, ..]
             ? KeeperProcess.RunAsync(arguments, output, errors, time)
-            : new ServiceCommand<NodeOptions>("gale-node", Description, ConfigurationFile.LoadNode).RunAsync(
+            : new ServiceCommand<NodeOptions>(ProgramInfo.Of(typeof(NodeProgram)), Description, ConfigurationFile.LoadNode).RunAsync(
                 arguments, output, errors, (_, _, options) => ServeAsync(options, output, errors, time));
 
     private static async Task<int> ServeAsync(NodeOptions options, TextWriter output, TextWriter errors, TimeProvider time)

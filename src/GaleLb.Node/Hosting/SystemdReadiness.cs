@@ -1,5 +1,5 @@
 using GaleLb.Configuration;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
 namespace GaleLb.Node.Hosting;
 

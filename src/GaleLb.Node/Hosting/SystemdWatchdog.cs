@@ -1,6 +1,6 @@
 using GaleLb.Configuration;
-using GaleLb.Executable;
 using GaleLb.Node.Heartbeats;
+using GaleLb.Platform;
 
 namespace GaleLb.Node.Hosting;
 

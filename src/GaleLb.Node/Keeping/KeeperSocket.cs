@@ -1,9 +1,9 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
-using GaleLb.Executable;
 using GaleLb.Node.Forwarding;
 using GaleLb.Node.Hosting;
+using GaleLb.Platform;
 
 namespace GaleLb.Node.Keeping;
 

@@ -2,7 +2,8 @@ using System.Net.Security;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using GaleLb.Executable;
+using GaleLb.Platform;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Rpc.Security;
 

@@ -6,7 +6,7 @@ namespace GaleLb.Architecture.Tests.Projects;
 internal static class ReferenceRules
 {
     private static readonly string[] Pure = ["GaleLb.State", "GaleLb.Decisions"];
-    private static readonly string[] Basic = ["GaleLb.State"];
+    private static readonly string[] Basic = ["GaleLb.State", "GaleLb.Platform"];
     private static readonly string[] PurePackages = ["System.IO.Hashing"];
     private static readonly string[] Edges = ["GaleLb.Api", "GaleLb.Rpc", "GaleLb.DataPlane", "GaleLb.Configuration", "GaleLb.Checks"];
     private static readonly string[] Libraries = [.. Basic, .. Edges, "GaleLb.Storage"];
@@ -16,6 +16,7 @@ internal static class ReferenceRules
     {
         ["GaleLb.Api"] = [],
         ["GaleLb.OpenApi"] = ["GaleLb.Api"],
+        ["GaleLb.Platform"] = [],
         ["GaleLb.State"] = [],
         ["GaleLb.Decisions"] = ["GaleLb.State"],
         ["GaleLb.Storage"] = Basic,

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using GaleLb.Executable;
 using GaleLb.Kube.Connecting;
 using GaleLb.Kube.Tests.Support;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Kube.Tests.Connecting;
 

@@ -228,7 +228,7 @@ public sealed class KubeconfigTests : IDisposable
         await using ScriptedApiServer server = await ScriptedApiServer.StartAsync(hasTls: false);
         ServerAccess access = ServerAccess.OfReplica(new() { Api = server.Address });
         access.LocalTokens.Should().NotBeNull();
-        await File.WriteAllTextAsync(GaleLb.Executable.LocalToken.PathOf(_folder, server.Address.Port), "local");
+        await File.WriteAllTextAsync(GaleLb.Platform.Credentials.LocalToken.PathOf(_folder, server.Address.Port), "local");
 
         (await RequestAsync(server, access with { LocalTokens = _folder })).Authorization.Should().Be("Bearer local");
     }
@@ -237,7 +237,7 @@ public sealed class KubeconfigTests : IDisposable
     public void OfReplica_TokenOfAClusterKey_NeedsTlsBeyondLoopback()
     {
         KubeOptions options = new() { TokenFile = Path.Combine(_folder, "token") };
-        File.WriteAllText(options.TokenFile, GaleLb.Executable.ClusterToken.Create("a", TestAuthority.Root));
+        File.WriteAllText(options.TokenFile, GaleLb.Platform.Credentials.ClusterToken.Create("a", TestAuthority.Root));
 
         ServerAccess.OfReplica(options).Token.Should().NotBeNull();
         options.Invoking(o => ServerAccess.OfReplica(o with { Api = new("http://192.0.2.1:5555") }))

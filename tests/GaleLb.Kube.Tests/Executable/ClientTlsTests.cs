@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
-using GaleLb.Executable;
 using GaleLb.Kube.Tests.Support;
+using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Kube.Tests.Executable;
 

@@ -1,5 +1,5 @@
 using System.IO.Pipes;
-using GaleLb.Executable;
+using GaleLb.Platform;
 using Microsoft.Win32.SafeHandles;
 
 namespace GaleLb.Kube.Tests.Executable;

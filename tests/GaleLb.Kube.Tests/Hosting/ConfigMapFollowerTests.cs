@@ -1,7 +1,7 @@
 using System.Net;
-using GaleLb.Executable;
 using GaleLb.Kube.Connecting;
 using GaleLb.Kube.Hosting;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Tests.Hosting;
 

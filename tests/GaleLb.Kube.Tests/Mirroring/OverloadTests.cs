@@ -1,8 +1,8 @@
-using GaleLb.Executable;
 using GaleLb.Kube.Connecting;
 using GaleLb.Kube.Mirroring;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Tests.Support;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Tests.Mirroring;
 

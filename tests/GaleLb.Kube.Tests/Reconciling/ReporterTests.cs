@@ -1,6 +1,6 @@
 using System.Net;
-using GaleLb.Executable;
 using GaleLb.Kube.Reconciling;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Tests.Reconciling;
 

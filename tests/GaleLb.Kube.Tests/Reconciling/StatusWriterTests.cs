@@ -1,8 +1,8 @@
-using GaleLb.Executable;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
 using GaleLb.Kube.Reconciling;
 using GaleLb.Kube.Tests.Planning;
+using GaleLb.Platform;
 
 namespace GaleLb.Kube.Tests.Reconciling;
 

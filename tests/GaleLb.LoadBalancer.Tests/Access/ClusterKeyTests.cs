@@ -1,7 +1,7 @@
 using System.Net;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Security;
 using Grpc.Core;
 

@@ -1,8 +1,8 @@
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;

@@ -1,5 +1,5 @@
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Platform.Credentials;
 using GaleLb.State.Commands;
 using GaleLb.State.Snapshots;
 using Grpc.Core;

@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using System.Net.Sockets;
 using System.Text;
 using GaleLb.Consensus;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Platform;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 

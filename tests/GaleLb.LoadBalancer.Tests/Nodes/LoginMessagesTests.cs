@@ -1,5 +1,5 @@
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Services;
 

@@ -21,7 +21,7 @@ namespace GaleLb.LoadBalancer.Tests.Rest;
 /// <summary>Tests GET /metrics with the format that Prometheus expects.</summary>
 public sealed partial class MetricsTests : IAsyncLifetime
 {
-    private static readonly string Release = GaleLb.Executable.ProgramCommandLine.Version.Split('+')[0];
+    private static readonly string Release = GaleLb.Platform.ProgramInfo.Of(typeof(GaleLb.LoadBalancer.Local.ReplicaIdentity)).Release;
 
     /// <summary>
     /// Names, types and labels that dashboards and alerts may depend on. Metrics may be added here, but never changed or removed.

@@ -1,8 +1,8 @@
 using System.Net;
 using GaleLb.Configuration.Options;
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
-using GaleLb.Executable;
 using GaleLb.Node.Hosting;
+using GaleLb.Platform;
 
 namespace GaleLb.Node.Tests.Hosting;
 

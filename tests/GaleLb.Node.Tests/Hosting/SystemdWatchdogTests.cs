@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using System.Text;
-using GaleLb.Executable;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Node.Hosting;
+using GaleLb.Platform;
 
 namespace GaleLb.Node.Tests.Hosting;
 

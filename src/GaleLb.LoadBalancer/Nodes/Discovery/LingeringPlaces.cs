@@ -1,6 +1,6 @@
-using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;

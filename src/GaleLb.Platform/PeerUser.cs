@@ -1,10 +1,10 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Platform;
 
 /// <summary>The user at the other end of a Unix socket.</summary>
-internal static class PeerUser
+public static class PeerUser
 {
     private const int SolSocket = 1, SoPeerCred = 17;
 

@@ -1,7 +1,7 @@
-namespace GaleLb.Executable;
+namespace GaleLb.Platform;
 
 /// <summary>journald takes the priority of a line from a prefix (sd-daemon(3)). Lines without one are informational.</summary>
-internal static class Journal
+public static class Journal
 {
     public const int Output = 1, Errors = 2;
     public const string Warning = "<4>", Error = "<3>", Critical = "<2>";

@@ -3,10 +3,10 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Platform.Credentials;
 
 /// <summary>The TLS settings with which galectl and gale-kube connect to HTTP servers. A failed handshake explains its cause.</summary>
-internal static class ClientTls
+public static class ClientTls
 {
     private static readonly Oid ServerUsage = new("1.3.6.1.5.5.7.3.1");
 

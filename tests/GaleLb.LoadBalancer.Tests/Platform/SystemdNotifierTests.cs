@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using System.Text;
-using GaleLb.Executable;
+using GaleLb.Platform;
 
-namespace GaleLb.LoadBalancer.Tests.Executable;
+namespace GaleLb.LoadBalancer.Tests.Platform;
 
 /// <summary>Tests with a real datagram socket like that of systemd.</summary>
 public sealed class SystemdNotifierTests : IDisposable

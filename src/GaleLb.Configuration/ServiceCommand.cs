@@ -1,7 +1,7 @@
 using System.CommandLine;
-using GaleLb.Configuration;
+using GaleLb.Platform;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Configuration;
 
 /// <summary>
 /// The command line of a service, such as gale-lb: <c>--config FILE [--check-config]</c>. Exit codes: 0 success, 1 failure, 2 wrong usage
@@ -9,8 +9,8 @@ namespace GaleLb.Executable;
 /// </summary>
 /// <param name="load">Reads and checks the configuration file.</param>
 /// <param name="options">Additional options.</param>
-internal sealed class ServiceCommand<T>(
-    string program, string description, Func<string, ConfigurationResult<T>> load, params Option[] options)
+public sealed class ServiceCommand<T>(
+    ProgramInfo program, string description, Func<string, ConfigurationResult<T>> load, params Option[] options)
     where T : class
 {
     private readonly Option<string[]> _config = new("--config")
@@ -40,7 +40,7 @@ internal sealed class ServiceCommand<T>(
         // File names can begin with "@".
         ParseResult parsed = root.Parse(
             arguments, new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = false });
-        if (ProgramCommandLine.ReportErrors(parsed, program, errors.WriteLine))
+        if (ProgramCommandLine.ReportErrors(parsed, program.Name, errors.WriteLine))
             return ProgramCommandLine.BadUsage;
         if (parsed.Action is not null)
             return await parsed.InvokeAsync(new InvocationConfiguration { Output = output, Error = errors });

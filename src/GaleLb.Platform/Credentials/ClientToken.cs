@@ -1,9 +1,7 @@
-using GaleLb.Configuration;
-
-namespace GaleLb.Executable;
+namespace GaleLb.Platform.Credentials;
 
 /// <summary>The bearer token that galectl or gale-kube sends.</summary>
-internal static class ClientToken
+public static class ClientToken
 {
     /// <summary>Reads the first token of a file.</summary>
     /// <exception cref="InvalidDataException">The file cannot be used. The message contains its name, but not its content.</exception>

@@ -2,10 +2,10 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Platform.Credentials;
 
 /// <summary>A token of galectl tokens: galelb1.NAME.SECRET.AUTHORITY. With the authority, its holder verifies the replicas.</summary>
-internal static class ClusterToken
+public static class ClusterToken
 {
     private const string Prefix = "galelb1.";
     private const int SecretLength = 48;

@@ -3,10 +3,10 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Platform.Credentials;
 
 /// <summary>The one secret of a cluster: a certificate authority with its private key, as PEM (docs/internals/cluster-key.md).</summary>
-internal sealed class ClusterKey
+public sealed class ClusterKey
 {
     // No clock of a machine is outside this period. Firefox and rustls cannot read an earlier date.
     private static readonly DateTimeOffset Begin = DateTimeOffset.UnixEpoch, End = new(9999, 1, 1, 0, 0, 0, TimeSpan.Zero);

@@ -2,13 +2,13 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Platform;
 
 /// <summary>
 /// Reports the state of this service to systemd (sd_notify(3)): one datagram of "NAME=VALUE" lines to $NOTIFY_SOCKET. Thread-safe.
 /// </summary>
 /// <remarks>Compiled into each service by src/Executable.props, because a library for a single class would be visible everywhere.</remarks>
-internal sealed class SystemdNotifier : IDisposable
+public sealed class SystemdNotifier : IDisposable
 {
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
     private readonly UnixDomainSocketEndPoint _to;

@@ -1,11 +1,7 @@
-using GaleLb.Configuration;
-
-namespace GaleLb.Executable;
+namespace GaleLb.Platform;
 
 /// <summary>The log of gale-node and gale-kube: one line with a timestamp for each message. Thread-safe.</summary>
-#pragma warning disable MA0053 // Only gale-node derives from it.
-internal class LineLog(TextWriter output, TimeProvider time)
-#pragma warning restore MA0053
+public class LineLog(TextWriter output, TimeProvider time)
 {
     private readonly TextWriter _output = TextWriter.Synchronized(output);
 

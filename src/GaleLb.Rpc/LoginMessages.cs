@@ -3,10 +3,10 @@ using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Services;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Rpc;
 
 /// <summary>The results of database checks as a part of heartbeats.</summary>
-internal static class LoginMessages
+public static class LoginMessages
 {
     /// <summary>Older events count as this old.</summary>
     private const ulong AgeMsMax = uint.MaxValue;

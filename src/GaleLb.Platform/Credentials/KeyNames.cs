@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Platform.Credentials;
 
 /// <summary>Names a cluster key, in messages and in TLS.</summary>
-internal static class KeyNames
+public static class KeyNames
 {
     /// <summary>The id with which a replica tells the others that it cannot read its key.</summary>
     public const string Unreadable = "unreadable";

@@ -1,13 +1,13 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Platform.Credentials;
 
 /// <summary>
 /// The policy for every TLS handshake and certificate chain. By default, .NET downloads missing issuers from the URLs in a certificate,
 /// before any validation callback. The peer would choose where this process connects to, and block a thread for up to 15 s.
 /// </summary>
 /// <remarks>Compiled into each project that uses TLS, because they have no library in common.</remarks>
-internal static class OfflineChainPolicy
+public static class OfflineChainPolicy
 {
     /// <summary>Trusts the authorities of this machine.</summary>
     public static X509ChainPolicy TrustingTheSystem() =>

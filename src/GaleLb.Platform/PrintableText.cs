@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace GaleLb.Configuration;
+namespace GaleLb.Platform;
 
 /// <summary>
 /// Makes text of users, nodes and files safe for terminals and logs: it stays on one line, contains no control sequences, and

@@ -1,7 +1,7 @@
-namespace GaleLb.Executable;
+namespace GaleLb.Platform;
 
 /// <summary>A token that is cancelled together with another one, or when a time has passed on the given clock.</summary>
-internal sealed class TimeLimit : IDisposable
+public sealed class TimeLimit : IDisposable
 {
     private readonly CancellationTokenSource _source;
     private readonly CancellationTokenRegistration _link;

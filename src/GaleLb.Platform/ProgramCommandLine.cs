@@ -1,24 +1,18 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
-using System.Reflection;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Platform;
 
 /// <summary>What the command lines of all programs have in common.</summary>
-/// <remarks>Compiled into each program, like all files here.</remarks>
-internal static class ProgramCommandLine
+public static class ProgramCommandLine
 {
     /// <summary>The exit code if the command line or a configuration file is wrong.</summary>
     public const int BadUsage = 2;
 
-    /// <summary>The version of this build with its revision, for example "0.2.0+587cd7c".</summary>
-    public static string Version { get; } =
-        Assembly.GetExecutingAssembly().GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
-
     /// <summary>
     /// Creates the root of a command line. Its option --version prints the name and version of the program, whatever else is given.
     /// </summary>
-    public static RootCommand Root(string program, string description)
+    public static RootCommand Root(ProgramInfo program, string description)
     {
         RootCommand root = new(description);
         VersionOption version = root.Options.OfType<VersionOption>().Single();
@@ -39,13 +33,13 @@ internal static class ProgramCommandLine
         return true;
     }
 
-    private sealed class PrintVersion(string program) : SynchronousCommandLineAction
+    private sealed class PrintVersion(ProgramInfo program) : SynchronousCommandLineAction
     {
         public override bool ClearsParseErrors => true;
 
         public override int Invoke(ParseResult parseResult)
         {
-            parseResult.InvocationConfiguration.Output.WriteLine($"{program} {Version}");
+            parseResult.InvocationConfiguration.Output.WriteLine($"{program.Name} {program.Version}");
             return 0;
         }
     }

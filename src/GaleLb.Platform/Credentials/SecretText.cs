@@ -1,12 +1,12 @@
 using System.Text.RegularExpressions;
 
-namespace GaleLb.Configuration;
+namespace GaleLb.Platform.Credentials;
 
 /// <summary>Recognizes what a message about a mistake must not quote, because such messages reach logs.</summary>
 public static partial class SecretText
 {
     /// <summary>Stands for a value that is not quoted.</summary>
-    internal const string Hidden = "the value";
+    public const string Hidden = "the value";
 
     /// <summary>A value such as 0, "" or 5s is no secret.</summary>
     private const int LengthMin = 3;
@@ -31,16 +31,16 @@ public static partial class SecretText
     }
 
     /// <summary>Whether a text contains a token of GaleLB, a JSON web token, or PEM, which may itself be in base64.</summary>
-    internal static bool IsCredential(string text) => Credential().IsMatch(text);
+    public static bool IsCredential(string text) => Credential().IsMatch(text);
 
     /// <summary>Whether a value may be secret, by its form or by its dotted key.</summary>
-    internal static bool MayBeIn(string value, string key) =>
+    public static bool MayBeIn(string value, string key) =>
         value.Length >= LengthMin && (HasSecretForm(value) || SecretKey().IsMatch(key));
 
-    internal static bool HasSecretForm(string value) => IsCredential(value) || Login().IsMatch(value);
+    public static bool HasSecretForm(string value) => IsCredential(value) || Login().IsMatch(value);
 
     /// <summary>Whether the first line is only a word in base64, whose padding TOML takes for the = after a key.</summary>
-    internal static bool StartsWithPaddedWord(ReadOnlySpan<char> text) => PaddedWord().IsMatch(text);
+    public static bool StartsWithPaddedWord(ReadOnlySpan<char> text) => PaddedWord().IsMatch(text);
 
     [GeneratedRegex(@"\A\s*[\w.-]{6,}=+[ \t]*(?:[\r\n#]|\z)", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex PaddedWord();

@@ -1,7 +1,7 @@
-namespace GaleLb.Executable;
+namespace GaleLb.Platform;
 
 /// <summary>Reads files that users name. By mistake, such a name can be that of a huge file, or of a device that never ends.</summary>
-internal static class LimitedFile
+public static class LimitedFile
 {
     /// <summary>Far more than any file with tokens, certificates or credentials has.</summary>
     private const int TextBytesMax = 16 << 20;

@@ -2,10 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 
-namespace GaleLb.Cli.Commands;
+namespace GaleLb.Configuration;
 
 /// <summary>Parses IP addresses from user input.</summary>
-internal static class AddressText
+public static class AddressText
 {
     /// <summary>Parses an address in its usual notation. .NET would accept the incomplete "203.0.113" as 203.0.0.113.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out IPAddress? address) =>

@@ -1,13 +1,13 @@
 using System.Net.Http.Headers;
 using System.Security.Cryptography;
 
-namespace GaleLb.Executable;
+namespace GaleLb.Platform.Credentials;
 
 /// <summary>
 /// The token that a replica with a cluster key leaves for the administrators of its machine. It works only on loopback, and only until
 /// that process ends. So another program that takes the port meanwhile gains nothing from it.
 /// </summary>
-internal static class LocalToken
+public static class LocalToken
 {
     public const string Prefix = "galelb-local.";
 

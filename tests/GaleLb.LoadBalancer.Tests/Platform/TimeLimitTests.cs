@@ -1,6 +1,6 @@
-using GaleLb.Executable;
+using GaleLb.Platform;
 
-namespace GaleLb.LoadBalancer.Tests.Executable;
+namespace GaleLb.LoadBalancer.Tests.Platform;
 
 public sealed class TimeLimitTests
 {
