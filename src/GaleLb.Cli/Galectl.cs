@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Commands;
 using GaleLb.Cli.Output;
+using GaleLb.Import;
 using GaleLb.Platform;
 
 namespace GaleLb.Cli;
@@ -35,7 +36,7 @@ internal static class Galectl
         {
             return Report(environment, e, isPlugin ? failed : ExitCode.Fine);
         }
-        catch (UsageException e)
+        catch (Exception e) when (e is UsageException or ImportException)
         {
             WriteError(environment, e.Message);
             return badUsage;

@@ -30,7 +30,7 @@ internal static class CommandTree
             new("Watch the cluster", HealthCommand.Create(globals), StatusCommand.Create(globals), TopCommand.Create(globals),
                 EventsCommand.Create(globals, completions)),
             new("Configure services", ApplyCommand.Create(globals), services, ConfigCommand.Create(globals), GroupsCommand.Create(globals),
-                PoolsCommand.Create(globals, completions), Import.ImportCommand.Create(globals)),
+                PoolsCommand.Create(globals, completions), ImportCommand.Create(globals)),
             new("Manage nodes", [NodesCommand.Create(globals, completions), NodeCommand.Create(globals, completions),
                 BlacklistCommand.Create(globals), .. BanCommands.Create(globals, completions)]),
             new("Manage clients", [ConnectionLogCommand.Create(globals, completions), ConntrackCommand.Create(globals, completions),

@@ -28,7 +28,8 @@ internal static class ReferenceRules
         ["GaleLb.LoadBalancer"] = [.. Libraries, "GaleLb.Consensus", "GaleLb.Decisions", "GaleLb.OpenApi"],
         ["GaleLb.Node"] = Libraries,
         ["GaleLb.Kube"] = ["GaleLb.Api", "GaleLb.Configuration"],
-        ["GaleLb.Cli"] = Libraries,
+        ["GaleLb.Import"] = ["GaleLb.Configuration"],
+        ["GaleLb.Cli"] = [.. Libraries, "GaleLb.Import"],
     };
 
     /// <summary>Packages that only one project may use, so that each can be replaced in one place.</summary>
