@@ -1,7 +1,9 @@
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.State;
 using static GaleLb.LoadBalancer.Problems.Finding;
 

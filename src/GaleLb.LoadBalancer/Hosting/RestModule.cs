@@ -1,8 +1,14 @@
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Rest.Guards;
+using GaleLb.LoadBalancer.Rest.Requests;
+using GaleLb.LoadBalancer.Rest.Resources;
+using GaleLb.LoadBalancer.Rest.Responses;
+using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.State.Settings;

@@ -6,7 +6,7 @@ using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Problems;
-using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.Rpc.Security;
 using GaleLb.State.Access;
 

@@ -5,6 +5,8 @@ using GaleLb.Consensus;
 using GaleLb.Decisions.Preview;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Rest.Requests;
+using GaleLb.LoadBalancer.Rest.Responses;
 using GaleLb.Platform;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;

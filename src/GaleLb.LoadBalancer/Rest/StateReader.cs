@@ -2,6 +2,7 @@ using GaleLb.Api;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 

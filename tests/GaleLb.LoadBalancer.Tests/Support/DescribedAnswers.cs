@@ -1,5 +1,5 @@
 using System.Text.Json;
-using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Rest.Server;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 

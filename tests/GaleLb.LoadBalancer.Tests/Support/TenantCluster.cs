@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.Rpc.V1;
 using GaleLb.State;

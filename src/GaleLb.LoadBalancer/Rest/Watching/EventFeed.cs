@@ -1,5 +1,6 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Rest.Responses;
 using GaleLb.State;
 using GaleLb.State.Events;
 using GaleLb.State.Log;

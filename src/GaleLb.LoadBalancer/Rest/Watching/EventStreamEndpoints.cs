@@ -1,5 +1,6 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Rest.Watching;

@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using System.Net;
 using System.Text.RegularExpressions;
-using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Tests.Support;
 

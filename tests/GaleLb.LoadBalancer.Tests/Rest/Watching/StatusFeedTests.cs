@@ -1,5 +1,4 @@
 using GaleLb.Api;
-using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.State.Log;
 

@@ -1,0 +1,180 @@
+using System.Net;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.Platform.Credentials;
+using GaleLb.State.Access;
+using Microsoft.Net.Http.Headers;
+
+namespace GaleLb.LoadBalancer.Rest.Server;
+
+/// <summary>
+/// Decides who may call the REST API. With a token file, the token's role counts, and a certificate allows reading. Without a
+/// token file, loopback may read and write; others may read, with a certificate if mutual TLS is on. With a cluster key, each
+/// write needs a token. docs/operations/security.md has the table.
+/// </summary>
+/// <remarks>
+/// A certificate does not permit write requests, because each node has one (docs/decisions/0010). If a caller is identified only by its
+/// address, a web page in its browser could send requests too. Such requests are recognized by their headers.
+/// </remarks>
+internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refusals)
+{
+    /// <summary>The dashboard sends its token in this header, because a proxy may need Authorization for its password.</summary>
+    private const string TokenHeader = "Gale-Token";
+    private const string BearerChallenge = "Bearer realm=\"GaleLB\"";
+
+    /// <summary>A response 401 must name a scheme (RFC 9110, section 15.5.2), but none is registered for certificates.</summary>
+    private const string CertificateChallenge = "ClientCertificate realm=\"GaleLB\"";
+
+    private static readonly object GroupKey = new();
+
+    /// <summary>Null without a cluster key.</summary>
+    public ClusterTokens? Tokens { get; init; }
+
+    /// <summary>Null without TLS.</summary>
+    public OpenCallers? Callers { get; init; }
+
+    private bool KnowsTokens => tokens is not null || Tokens is not null;
+
+    /// <summary>The group of the caller's token, which limits its changes and the records that it sees; null for none.</summary>
+    public static GroupScope? GroupOf(HttpRequest request) => request.HttpContext.Items[GroupKey] as GroupScope;
+
+    /// <summary>Returns null if the request is allowed. Otherwise it counts the refusal and returns the response.</summary>
+    public Problem? Refuse(HttpRequest request)
+    {
+        if (IsProbe(request.Path))
+            return null;
+        IPAddress? caller = CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress);
+        bool reads = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
+        if (Callers?.IsOutdated(request.HttpContext, ListenerKind.Api) == true)
+            return Refuse(caller, RefusalReason.Certificate, StatusCodes.Status403Forbidden, ("Connect again", OpenCallers.Outdated));
+        bool isUnauthenticated = !KnowsTokens && !request.IsHttps;
+        if (isUnauthenticated && !reads && OfAPage(request) is { } message)
+            return Refuse(caller, RefusalReason.Page, StatusCodes.Status403Forbidden, message);
+        string? token = TokenOf(request);
+        // The snapshot with which a replica starts may have a token that was revoked long ago.
+        if (Tokens is { HasCaughtUp: false } && ClusterToken.NameOf(token ?? "") is not null)
+            return Problem.NoLeader("This replica cannot check the token until it has caught up with a leader; sudo galectl works on it.");
+        TokenRecord? record = Tokens?.Find(token);
+        ApiRole? role = record is null ? RoleOf(request, caller, token) : TokenRoles.OfApi(record.Role);
+        GroupScope? group = record is null ? tokens?.GroupOf(token ?? "") : TokenRoles.GroupOf(record.Role);
+        if (role is not null)
+            Callers?.Admit(request.HttpContext, ListenerKind.Api, record);
+        if (group is not null)
+            request.HttpContext.Items[GroupKey] = group;
+        if (!reads && group is not null)
+        {
+            string own = $"/api/v1/groups/{group.Name}";
+            string[] allowed = [own, $"{own}/addresses", $"{own}/controller", $"{own}/binding"];
+            return allowed.Contains(request.Path.Value) ? null : Refuse(
+                caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
+                ("This caller may change only a group",
+                    $"{request.Method} {request.Path}: the token is limited to the group {group.Name}."),
+                $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\"");
+        }
+
+        return role switch
+        {
+            null => Refuse(
+                caller, KnowsTokens ? RefusalReason.Token : RefusalReason.Certificate, StatusCodes.Status401Unauthorized, Expected(),
+                Challenge(token)),
+            ApiRole.Read when !reads && Tokens is not null => Refuse(
+                caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
+                ("This caller may only read",
+                    "Changes need galectl on a replica, as root or in the group gale-admin, or the token of an operator. For curl and the "
+                    + "dashboard on loopback, this prints one: sudo galectl tokens local"),
+                $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\""),
+            ApiRole.Read when !reads => tokens is null
+                ? Refuse(
+                    caller, RefusalReason.Address, StatusCodes.Status403Forbidden,
+                    ("Changes from loopback only",
+                     $"{request.Method} from {caller}: without [security] api_token_file, write requests are accepted only from loopback."))
+                : Refuse(
+                    caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
+                    ("This caller may only read",
+                        $"{request.Method} requires a token with the role order in {tokens.Path}; the caller has the role read."),
+                    $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\""),
+            _ => null,
+        };
+    }
+
+    /// <summary>Detects write requests without credentials that a web page may have sent. Returns null for other requests.</summary>
+    private static (string Title, string Detail)? OfAPage(HttpRequest request)
+    {
+        // A web page can point its own host name at this replica (DNS rebinding). Requests without a host name do not come from a browser.
+        string host = request.Host.Host;
+        if (host.Length > 0 && !host.Equals("localhost", StringComparison.OrdinalIgnoreCase) && !IPAddress.TryParse(host, out _))
+        {
+            return ("Address expected", "Without [security] api_token_file, write requests must address this replica as localhost or by "
+                + $"an IP address, not as \"{host}\".");
+        }
+
+        string origin = request.Headers.Origin.ToString();
+        bool foreign = origin.Length > 0 && !origin.Equals($"{request.Scheme}://{request.Host}", StringComparison.OrdinalIgnoreCase);
+        return foreign || request.Headers["Sec-Fetch-Site"] == "cross-site"
+            ? ("No write requests from web pages", "Without [security] api_token_file, write requests from pages of other sites are "
+            + "rejected.")
+            : null;
+    }
+
+    private string Challenge(string? token)
+    {
+        if (!KnowsTokens)
+            return CertificateChallenge;
+        return token is null ? BearerChallenge : $"{BearerChallenge}, error=\"invalid_token\"";
+    }
+
+    /// <summary>Returns the role of a caller without a valid token of the log.</summary>
+    private ApiRole? RoleOf(HttpRequest request, IPAddress? caller, string? token)
+    {
+        bool certified = request.HttpContext.Connection.ClientCertificate is not null;
+        // On loopback the API has no TLS. So a caller with TLS is not local, whatever its address.
+        bool isLocal = !request.IsHttps && CallerAddress.IsLoopback(caller);
+        if (isLocal && Tokens?.IsLocal(token) == true)
+            return ApiRole.Write;
+        // A wrong token is an error, even if the caller also has a valid certificate. That of an earlier process is as good as none.
+        bool isOutdated = token?.StartsWith(LocalToken.Prefix, StringComparison.Ordinal) == true;
+        if (KnowsTokens && !isOutdated && token is not null)
+            return tokens?.RoleOf(token);
+        if (tokens is not null)
+            return certified ? ApiRole.Read : null;
+        if (isLocal)
+            return Tokens is null ? ApiRole.Write : ApiRole.Read;
+        return certified || !mutualTls || Callers?.IsStillPlain(request.HttpContext) == true ? ApiRole.Read : null;
+    }
+
+    private (string Title, string Detail) Expected() => (tokens, mutualTls) switch
+    {
+        _ when Tokens is not null => ("Token expected",
+            "This API expects the header \"Authorization: Bearer TOKEN\" with a token of a reader, an operator or a group that was not "
+            + "revoked. On a replica, galectl tokens create makes one."),
+        (null, _) => ("Certificate expected", "This API expects a client certificate that is signed by the authority in [security] ca."),
+        (_, true) => ("Token expected",
+            $"This API expects the header \"Authorization: Bearer TOKEN\" with a token from {tokens.Path}; for reading, a client "
+            + "certificate is sufficient."),
+        _ => ("Token expected", $"This API expects the header \"Authorization: Bearer TOKEN\" with a token from {tokens.Path}."),
+    };
+
+    /// <param name="challenge">The expected credentials for WWW-Authenticate (RFC 6750, section 3); null if credentials would not
+    /// help.</param>
+    private Problem Refuse(
+        IPAddress? caller, RefusalReason reason, int status, (string Title, string Detail) message, string? challenge = null)
+    {
+        refusals.Add(ListenerKind.Api, reason, caller, message.Detail);
+        return new Problem(status, message.Title, message.Detail)
+        {
+            Header = challenge is null ? null : (HeaderNames.WWWAuthenticate, challenge),
+        };
+    }
+
+    // Health probes need no token, since their responses contain no data.
+    private static bool IsProbe(PathString path) => path.Value?.TrimEnd('/').ToLowerInvariant() is "/healthz" or "/readyz";
+
+    /// <summary>Returns null without a token. Other schemes than Bearer are meant for a proxy, which has passed them on.</summary>
+    private static string? TokenOf(HttpRequest request)
+    {
+        // A bearer token comes first, because a proxy may have set it to limit its clients.
+        string[] words = request.Headers.Authorization.ToString().Split(' ', 2, StringSplitOptions.TrimEntries);
+        if (words[0].Equals("Bearer", StringComparison.OrdinalIgnoreCase))
+            return words.ElementAtOrDefault(1) ?? "";
+        return request.Headers[TokenHeader].ToString() is [_, ..] token ? token : null;
+    }
+}

@@ -1,0 +1,34 @@
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
+
+namespace GaleLb.LoadBalancer.Tests.Rest.Guards;
+
+public sealed class GroupHostTests
+{
+    private const string Host = "[[nodes]]\nname = 'db'\nhost = 'db1'\n";
+
+    [Fact]
+    public async Task Put_Host_IsOnlyForTheOperator()
+    {
+        await using TenantCluster cluster = await TenantCluster.StartAsync();
+
+        (await cluster.SendAsync("local", "PUT", "groups/shop", Host)).Being(422)["field"].Should().Be("nodes.db.host");
+
+        cluster.State.Sources.Should().BeEmpty();
+        (await cluster.PutAsync("operator", Host)).Should().BeEmpty();
+        cluster.State.Sources.Should().ContainSingle(source => source.IsHost);
+    }
+
+    [Theory]
+    [InlineData("groups/shop")]
+    [InlineData("config")]
+    public async Task Put_HostBeforeItsStateVersion_IsRefused(string path)
+    {
+        await using TenantCluster cluster = await TenantCluster.StartAsync(StateVersions.HostNames - 1);
+
+        ApiAnswer answer = await cluster.SendAsync("operator", "PUT", $"{path}?force=true", TenantCluster.Service("web", 80) + Host);
+
+        cluster.State.Sources.Should().BeEmpty();
+        answer.Json.ToString().Should().Contain("version");
+    }
+}
