@@ -1,4 +1,4 @@
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Checks;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Services;
 

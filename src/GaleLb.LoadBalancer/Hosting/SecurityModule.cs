@@ -4,7 +4,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Native;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.Rpc.Security;

@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;

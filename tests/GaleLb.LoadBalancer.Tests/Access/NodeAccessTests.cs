@@ -1,6 +1,6 @@
 using System.Net;
 using GaleLb.LoadBalancer.Access;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Tests.Support;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;

@@ -3,7 +3,7 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.Client;

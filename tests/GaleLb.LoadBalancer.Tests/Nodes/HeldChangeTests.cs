@@ -1,6 +1,6 @@
 using System.Net;
 using GaleLb.Checks;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;

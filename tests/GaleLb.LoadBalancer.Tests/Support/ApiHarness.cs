@@ -14,6 +14,7 @@ using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Nodes.Discovery;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Rest;

@@ -1,6 +1,6 @@
 using System.Net;
 using GaleLb.Checks;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Checks;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;

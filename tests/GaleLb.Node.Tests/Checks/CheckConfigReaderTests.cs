@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.Node.Checks;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Keys;

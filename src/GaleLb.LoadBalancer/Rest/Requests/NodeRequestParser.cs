@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.State;
 using GaleLb.State.Keys;
 using GaleLb.State.Nodes;

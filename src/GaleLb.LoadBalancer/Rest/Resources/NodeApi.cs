@@ -1,7 +1,7 @@
 using GaleLb.Api;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Rest.Watching;

@@ -1,7 +1,8 @@
 using System.Net;
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Checks;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Responses;

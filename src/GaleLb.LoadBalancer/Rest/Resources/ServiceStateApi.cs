@@ -1,6 +1,6 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.State;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;

@@ -1,0 +1,165 @@
+using System.Net;
+using GaleLb.Checks;
+using GaleLb.DataPlane.Probes;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Nodes.Checks;
+
+/// <summary>One service of a defined node as this replica sees it. It changes after some equal results in a row.</summary>
+/// <param name="state">Null if nobody has checked it yet. It may never have worked, so one failure decides then.</param>
+internal sealed class CheckedService(string service, ServiceCheck check, IPEndPoint target, CheckOutcome? state)
+{
+    /// <summary>The number of results in a row like the last one.</summary>
+    private int _inRow;
+    private CheckOutcome? _lastCounted;
+
+    /// <summary>Whether results have decided <see cref="State"/>. Until then, it is that of the log.</summary>
+    private bool _isDecided;
+
+    private readonly ServiceCheck _asked = check.WithoutFallback() with { IntervalMs = 0, Rise = 0, Fall = 0 };
+
+    public string Service { get; } = service;
+
+    public ServiceCheck Check { get; } = check;
+
+    public IPEndPoint Target { get; } = target;
+
+    /// <summary>Null if each refusal is a failure.</summary>
+    public CheckFallback? Fallback { get; } = check.HasFallback ? new(check) : null;
+
+    /// <summary>Passed, failed or draining; null without enough results.</summary>
+    public CheckOutcome? State { get; private set; } = state;
+
+    /// <summary>The index of the change of the service that waits for this check; 0 if none did when the check began.</summary>
+    public ulong AwaitedBy { get; init; }
+
+    /// <summary>Whether the service had another check, whose results count until this one has some.</summary>
+    public bool ReplacesCheck { get; init; }
+
+    /// <summary>Whether a new or changed service waits for the result.</summary>
+    public bool IsAwaited => AwaitedBy > 0 && State is null;
+
+    /// <summary>See <see cref="PlannedCheck.IsTrial"/>.</summary>
+    public bool IsTrial { get; set; }
+
+    /// <summary>See <see cref="PlannedCheck.NewPort"/>.</summary>
+    public IPEndPoint? NewPort { get; init; }
+
+    /// <summary>The connection that tries it; null once one was not refused, since some servers block clients that say nothing.</summary>
+    public ProbeTarget? NewPortProbe { get; set; }
+
+    /// <summary>Set if that connection tries a port at which clients have failed. From then on, the check alone decides again.</summary>
+    public TimeSpan? PortProbeEndsAt { get; set; }
+
+    /// <summary>Whether a failure may be that of the clients' port, which says nothing about the port of the check.</summary>
+    public bool AwaitsClientPort => PortProbeEndsAt is not null && NewPortProbe is not null;
+
+    /// <summary>Whether the server expects a PROXY protocol header.</summary>
+    public bool ExpectsHeader { get; init; }
+
+    /// <summary>Whether the clients of the service use TCP.</summary>
+    public bool IsTcp { get; set; }
+
+    /// <summary>What runs for this service. It is equal for services that differ only in what they make of the results.</summary>
+    public ProbeTarget Probe => new(_asked, Target) { ExpectsHeader = ExpectsHeader, AsksByTcp = IsTcp && Check.Type == CheckType.Dns };
+
+    /// <summary>The last result; null before the first one.</summary>
+    public CheckResult? Last { get; private set; }
+
+    /// <summary>Null unless the check asks a database.</summary>
+    public LoginHistory? Logins { get; private set; } = check.MayLogIn ? new(check.Fall, TimeSpan.FromMilliseconds(check.TimeoutMs)) : null;
+
+    /// <summary>Whether failures were discarded, and the node has not answered since.</summary>
+    public bool IsInDoubt { get; private set; }
+
+    /// <summary>For a check that passes on silence: the signs of life that the machine gave when it last gave any.</summary>
+    public LifeSigns Signs { get; set; }
+
+    /// <summary>Whether it gave none of them in the last check.</summary>
+    public bool LacksSigns { get; set; }
+
+    /// <summary>When the next check begins.</summary>
+    public TimeSpan NextAt { get; set; }
+
+    public bool IsRunning { get; set; }
+
+    /// <summary>Whether its timeout is longer, because the last check timed out while this process was late.</summary>
+    public bool HasExtraTime { get; set; }
+
+    /// <summary>The weight of the node in the service; 0 for a backup node.</summary>
+    public ushort Weight { get; set; }
+
+    /// <summary>Until when the server may still be starting, because the service has just given the node weight.</summary>
+    public TimeSpan StartsUntil { get; set; }
+
+    /// <summary>Whether it does not pass yet, but will if the next check does.</summary>
+    public bool NeedsOnePass => State != CheckOutcome.Passed && (_lastCounted == CheckOutcome.Passed ? _inRow + 1 : 1) >= Check.Rise;
+
+    /// <summary>The results of checks that have begun until then do not count, because a later check has passed.</summary>
+    public TimeSpan? OutdatedUntil { get; private set; }
+
+    /// <summary>Takes the verdict of the log while it has none of its own. It may have begun with a partly applied log.</summary>
+    public void Follow(CheckOutcome? agreed)
+    {
+        if (!_isDecided && !IsAwaited)
+            State = agreed;
+    }
+
+    /// <summary>Continues with the results of an equal check.</summary>
+    public void Join(CheckedService equal)
+    {
+        (State, Last, NextAt, _inRow, _lastCounted) = (equal.State, equal.Last, equal.NextAt, equal._inRow, equal._lastCounted);
+        _isDecided = equal._isDecided;
+        Logins = equal.Logins is { } logins ? logins with { } : null;
+    }
+
+    /// <param name="isStarting">See <see cref="StartsUntil"/>. An earlier failure then says nothing about the server.</param>
+    public void Take(CheckResult result, bool isStarting = false, TimeSpan now = default)
+    {
+        bool isKept = Logins?.Take(result, State == CheckOutcome.Passed, now) == true;
+        CheckOutcome outcome = isKept ? CheckOutcome.Passed : Counted(result);
+        _inRow = _lastCounted == outcome ? _inRow + 1 : 1;
+        (Last, _lastCounted) = (result, outcome);
+        IsInDoubt &= result.Outcome == CheckOutcome.Unreached && _inRow < Check.Fall;
+        int needed = outcome switch
+        {
+            CheckOutcome.Passed => Check.Rise,
+            // The node has not asked for this drain: its fallback port has failed.
+            CheckOutcome.Draining when result.IsRefusal && State == CheckOutcome.Passed => Check.Fall,
+            // A node that has failed may answer so while it starts.
+            CheckOutcome.Draining => State == CheckOutcome.Failed && !isStarting ? int.MaxValue : 1,
+            // The port of the new check may open later. Until then, the service forwards as before.
+            _ when State is null => isStarting && ReplacesCheck && result.Outcome == CheckOutcome.Failed ? int.MaxValue : 1,
+            _ => Check.Fall,
+        };
+        if (_inRow >= needed)
+            (State, _isDecided) = (outcome, true);
+        if (!result.IsRefusal && !AwaitsClientPort)
+            Fallback?.Note(result, State);
+    }
+
+    /// <summary>Forgets the failures so far, because this replica was cut off. An answer with the wrong role stays valid.</summary>
+    /// <param name="agreed">The state in the log; null if the service does not work there, and its failures stay.</param>
+    public void Discard(CheckOutcome? agreed)
+    {
+        bool hasFailures = State == CheckOutcome.Failed || _lastCounted == CheckOutcome.Failed;
+        if (agreed is not null && hasFailures && Logins is not { HasWrongRole: true })
+            (State, _inRow, _lastCounted, IsInDoubt, _isDecided) = (agreed, 0, null, true, false);
+    }
+
+    /// <summary>The same for a new or changed check, which then has no result.</summary>
+    public void Restart()
+    {
+        if (State == CheckOutcome.Failed)
+            (State, _inRow, _lastCounted, _isDecided) = (null, 0, null, false);
+    }
+
+    private static CheckOutcome Counted(CheckResult result) =>
+        result.Outcome == CheckOutcome.Unreached ? CheckOutcome.Failed : result.Outcome;
+
+    /// <summary>Lets a single check decide, which has run out of turn.</summary>
+    public void Pass(TimeSpan begun) => (State, _inRow, _isDecided, OutdatedUntil) = (CheckOutcome.Passed, 0, true, begun);
+
+    /// <summary>Clients cannot connect: the checks have to pass from the start.</summary>
+    public void Fail() => (State, _inRow, _isDecided) = (CheckOutcome.Failed, 0, true);
+}

@@ -1,0 +1,63 @@
+using System.Collections.Immutable;
+using GaleLb.Checks;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Nodes.Checks;
+
+/// <content>Discards the failures that this replica sees while it is cut off from the cluster. Their cause is likely the same.</content>
+internal sealed partial class NodeChecker
+{
+    /// <summary>Since when this replica reaches a quorum; null while it does not.</summary>
+    private TimeSpan? _connectedAt = TimeSpan.Zero;
+
+    /// <summary>Whether this replica reaches a quorum of the members. It does during an election.</summary>
+    public Func<bool> ReachesQuorum { get; set; } = static () => true;
+
+    /// <summary>The services for which this replica has no vote: it has discarded failures, or lacks the files of the check.</summary>
+    private static IEnumerable<string> InDoubt(ImmutableArray<CheckedService> services) =>
+        services.Where(s => s.IsInDoubt || s.Last is { Outcome: CheckOutcome.Unreached, Login: LoginOutcome.Refused })
+            .Select(s => s.Service);
+
+    private bool WasCutOffSince(TimeSpan begun) => !(_connectedAt <= begun);
+
+    private void FollowContact()
+    {
+        if (ReachesQuorum())
+        {
+            _connectedAt ??= Now;
+            return;
+        }
+
+        if (_connectedAt is null)
+            return;
+        _connectedAt = null;
+        // The outage began before this replica noticed it. A new report replaces the one that waits for the leader.
+        foreach (CheckedNode node in _nodes.Values)
+        {
+            foreach (CheckedService service in node.Services)
+                Discard(node, service);
+            foreach (CheckedService service in node.AtSecond)
+                DiscardAtSecond(node, service);
+            ReportBy(node, TimeSpan.Zero);
+        }
+    }
+
+    /// <summary>The log has no verdict for a new or changed check, so that begins again.</summary>
+    private void Discard(CheckedNode node, CheckedService service)
+    {
+        if (IsPending(service))
+            service.Restart();
+        else
+            service.Discard(StateOf(node.Record, service.Service));
+    }
+
+    /// <summary>A guard has kept the node in all its services. A slower check must not take it out now that it answers again.</summary>
+    private void DiscardSilence(CheckedNode node)
+    {
+        foreach (CheckedService service in node.Services.Where(s => s.Last is { Outcome: CheckOutcome.Unreached or CheckOutcome.Passed }))
+            Discard(node, service);
+    }
+
+    private static void DiscardAtSecond(CheckedNode node, CheckedService service) =>
+        service.Discard(node.Record.SecondNotServing.Contains(service.Service) ? null : CheckOutcome.Passed);
+}

@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using GaleLb.Checks;
+using GaleLb.LoadBalancer.Paths;
+using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Nodes.Checks;
+
+// Checks a node that is down because clients could not connect.
+internal sealed partial class NodeChecker
+{
+    private const long PortProbeMsMax = 60_000;
+
+    /// <summary>The time from passed checks to the node's return in the log.</summary>
+    private const long ReturnMs = 3_000;
+
+    /// <summary>
+    /// Lets the checks pass from the start. One at another port also needs the clients' port to be open. Otherwise the node would return
+    /// and fail again at once, and be blacklisted within seconds.
+    /// </summary>
+    private void FailUnanswered(NodeRecord node, List<CheckedService> services, ServiceRecord[] own)
+    {
+        List<CheckedService> used =
+            services.FindAll(service => service is { Last.Outcome: CheckOutcome.Passed, IsTrial: false, Weight: > 0 });
+        services.ForEach(service => service.Fail());
+        if (used.Count > LifeDiagnosis.EndpointsMax)
+            return;
+        foreach (CheckedService service in used.Where(service => service.NewPort is null))
+        {
+            ServiceDefinition defined = own.First(record => record.Name == service.Service).Forwarded;
+            service.NewPortProbe = PlannedCheck.FindClientProbe(defined, node, service.Target);
+            service.PortProbeEndsAt = Now + PortProbeTime(service.Check, defined);
+        }
+    }
+
+    /// <summary>A firewall may refuse only the replicas' own addresses. Such a node must be back before its connections end.</summary>
+    private TimeSpan PortProbeTime(ServiceCheck check, ServiceDefinition defined)
+    {
+        long clusterMs = machine.State.NodeHealth.FlowGraceMs;
+        long waitMs = Math.Min(clusterMs / 2, PortProbeMsMax);
+        long graceMs = defined.FlowGraceMs ?? clusterMs;
+        bool fitsSlowChecks = graceMs > check.Rise * check.PeriodMsMax;
+        long spareMs = graceMs - (check.Rise * (fitsSlowChecks ? check.PeriodMsMax : check.IntervalMs));
+        // A shorter wait saves no connections that end before the checks can pass.
+        if (spareMs > 0 && defined.Scheduler != Scheduler.First)
+            waitMs = Math.Clamp(spareMs - ReturnMs, 0, waitMs);
+        return TimeSpan.FromMilliseconds(waitMs);
+    }
+
+    private static void EndPortProbes(ImmutableArray<CheckedService> services, TimeSpan now)
+    {
+        foreach (CheckedService service in services)
+        {
+            if (now >= service.PortProbeEndsAt)
+                (service.NewPortProbe, service.PortProbeEndsAt) = (null, null);
+        }
+    }
+}

@@ -1,0 +1,259 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Nodes.Checks;
+using GaleLb.LoadBalancer.Nodes.Leader;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.Rpc;
+using GaleLb.Rpc.V1;
+using GaleLb.State;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+using Grpc.Core;
+using HeartbeatResponse = GaleLb.Rpc.V1.HeartbeatResponse;
+
+namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
+
+/// <summary>
+/// Keeps the last heartbeat of each node process that is connected to this replica. The leader evaluates heartbeats at once, also those
+/// that followers send in batches. On a follower they wait for <see cref="ObservationForwarder"/>.
+/// </summary>
+internal sealed partial class HeartbeatRegistry(
+    ClusterMachine machine, SynchronizedHealthEvaluator health, ReplicaIdentity identity, IReplica replica, PeerDirectory directory,
+    TimeProvider time)
+{
+    private readonly ConcurrentDictionary<(string Node, ulong Instance), ReceivedHeartbeat> _heard = new();
+
+    /// <summary>The process that sent the last heartbeat, by node name.</summary>
+    private readonly ConcurrentDictionary<string, ulong> _latest = new(StringComparer.Ordinal);
+
+    /// <summary>The processes with an unsent heartbeat, in turn: a replica that falls behind must not always skip the same.</summary>
+    private readonly ConcurrentQueue<(string Node, ulong Instance)> _unsent = new();
+
+    public BlockedLogins BlockedLogins { get; } = new(machine, time);
+
+    /// <summary>Records a valid heartbeat.</summary>
+    /// <exception cref="RpcException">There are too many nodes already.</exception>
+    public void Hear(Heartbeat heartbeat)
+    {
+        (string Node, ulong Instance) key = ReceivedHeartbeat.KeyOf(heartbeat);
+        // Count takes all locks of the dictionary, so only a new process asks for it. The state limits standing results.
+        bool isNew = heartbeat.Serial == 0 && !_heard.ContainsKey(key);
+        if (isNew && _heard.Count >= ForwardingTable.NodesMax && !ForgetSilent())
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"a cluster has at most {ForwardingTable.NodesMax} nodes"));
+        bool leads = replica.IsLeading;
+        ReceivedHeartbeat heard = new(heartbeat, time.GetTimestamp(), Unsent: !leads, default);
+        ReceivedHeartbeat? before;
+        do
+        {
+            before = _heard.GetValueOrDefault(key);
+        }
+        while (!(before is null ? _heard.TryAdd(key, heard) : _heard.TryUpdate(key, heard with { Verdict = before.Verdict }, before)));
+        if (!leads && before is not { Unsent: true })
+            _unsent.Enqueue(key);
+        _latest[key.Node] = key.Instance;
+        BlockedLogins.Take(heartbeat);
+        if (leads)
+            Note(key, health.Observe(heartbeat, TimeSpan.Zero, identity.Address));
+    }
+
+    public HeartbeatResponse Answer(Heartbeat heartbeat, ulong sequence)
+    {
+        HeartbeatResponse response = health.Answer(
+            heartbeat.Node, _heard.GetValueOrDefault(ReceivedHeartbeat.KeyOf(heartbeat))?.Verdict ?? default);
+        response.Sequence = sequence;
+        return response;
+    }
+
+    /// <summary>Evaluates a follower's batch and returns the leader's verdicts.</summary>
+    /// <exception cref="RpcException">This replica does not lead.</exception>
+    public ObservationAnswers Receive(MemberId from, ObservationBatch batch)
+    {
+        if (!replica.IsLeading)
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica is not the leader"));
+        string via = directory.Find(from)?.Address ?? from.ToString();
+        ObservationAnswers answers = new() { Sequence = batch.Sequence, Disagreements = { health.Disagreements.Warnings } };
+        // A witness of an earlier release says so only in its introduction.
+        bool isWitness = directory.IsWitness(from);
+        foreach (HeartbeatObservation observation in batch.Heartbeats)
+        {
+            HeartbeatVerdict verdict = Read(observation, isWitness, out Heartbeat? heartbeat) is { } wrong
+                ? new HeartbeatVerdict(0, wrong)
+                : health.Observe(heartbeat!, TimeSpan.FromMilliseconds(observation.AgeMs), via);
+            answers.Answers.Add(new ObservationAnswer
+            {
+                Node = observation.Node,
+                Instance = observation.Instance,
+                Passes = (uint)verdict.Passes,
+                Refusal = verdict.Refusal ?? "",
+                Notice = verdict.Notice ?? "",
+            });
+        }
+        answers.HasChecks = batch.UnchangedChecks != 0 && health.ObserveUnchanged(via, batch.UnchangedChecks);
+        Delivered(from, batch);
+        return answers;
+    }
+
+    /// <summary>Records that a follower has sent a batch, which may be empty. Has no effect if this replica does not lead.</summary>
+    public void Delivered(MemberId from, ObservationBatch batch)
+    {
+        if (replica.IsLeading)
+            health.Delivered(from, batch.NextWithinMs > 0 ? TimeSpan.FromMilliseconds(batch.NextWithinMs) : null, batch.Behind);
+    }
+
+    /// <summary>
+    /// Reads a heartbeat that a follower received. Returns the error if it is not valid here, although the follower accepted it; otherwise
+    /// null.
+    /// </summary>
+    private string? Read(HeartbeatObservation observation, bool isWitness, out Heartbeat? heartbeat)
+    {
+        heartbeat = null;
+        if (NameRules.CheckNode(observation.Node) is { } wrongName)
+            return wrongName;
+        if (!IPAddress.TryParse(observation.Address, out IPAddress? address))
+            return $"an IP address expected, not \"{observation.Address}\"";
+        NodeDescription description = new(
+            observation.Instance, address, (ushort)observation.Port, (ushort)observation.Weight,
+            NodeDescription.Canonical([.. observation.Services]))
+        {
+            MaxConnections = observation.MaxConnections,
+        };
+        ImmutableArray<string> notServing = NodeDescription.Canonical([.. observation.NotServing]);
+        if ((description.Check() ?? NodeDescription.CheckServices("not_serving", notServing)) is { } wrong)
+            return wrong.Message;
+        heartbeat = new Heartbeat(
+            observation.Node, description, (Decisions.Health.ServingStatus)observation.Status, notServing, observation.Detail)
+        {
+            Load = observation.HasLoad ? observation.Load : null,
+            ChecksIndex = observation.HasChecksIndex ? observation.ChecksIndex : null,
+            PassedTrials = observation.RunsTrials ? [.. observation.PassedTrials] : null,
+            Second = SecondAddresses.Read(observation.SecondAddress, observation.SecondNotServing),
+            Logins = LoginMessages.Read(observation.Logins, machine.State),
+            IsCheck = observation.Check,
+            Serial = observation.Serial,
+            Unreached = [.. observation.Unreached],
+            Silent = [.. observation.Silent],
+            ForwardsNothing = observation.ForwardsNothing || isWitness,
+            Draining = [.. notServing.Intersect(observation.Draining)],
+        };
+        return null;
+    }
+
+    /// <summary>
+    /// Returns heartbeats that were not sent to the leader yet, and marks them as sent. <see cref="RequeueUnsent"/> reverts that.
+    /// </summary>
+    public List<ReceivedHeartbeat> TakeUnsent(int most)
+    {
+        List<ReceivedHeartbeat> unsent = [];
+        while (unsent.Count < most && _unsent.TryDequeue(out (string Node, ulong Instance) key))
+        {
+            while (_heard.TryGetValue(key, out ReceivedHeartbeat? heard) && heard.Unsent)
+            {
+                if (!_heard.TryUpdate(key, heard with { Unsent = false }, heard))
+                    continue;
+                unsent.Add(heard);
+                break;
+            }
+        }
+        return unsent;
+    }
+
+    /// <summary>Marks the heartbeats of a lost batch as unsent, except where a newer one has arrived.</summary>
+    public void RequeueUnsent(IEnumerable<ReceivedHeartbeat> unsent)
+    {
+        foreach (ReceivedHeartbeat heard in unsent)
+        {
+            if (!_heard.TryGetValue(heard.Key, out ReceivedHeartbeat? latest) || latest.HeardAt != heard.HeardAt)
+                continue;
+            if (!latest.Unsent && _heard.TryUpdate(heard.Key, latest with { Unsent = true }, latest))
+                _unsent.Enqueue(heard.Key);
+        }
+    }
+
+    /// <summary>Stores the leader's verdict on a process that is connected to this replica.</summary>
+    public void Note((string Node, ulong Instance) process, HeartbeatVerdict verdict)
+    {
+        if (_heard.TryGetValue(process, out ReceivedHeartbeat? heard) && heard.Verdict != verdict)
+            _heard.TryUpdate(process, heard with { Verdict = verdict }, heard);
+    }
+
+    /// <summary>The time since the last heartbeat of each process, minus the time that its next one may have waited here unread.</summary>
+    public LastHeardResponse LastHeardHere()
+    {
+        ForgetSilent();
+        TimeSpan behind = health.Lag;
+        LastHeardResponse response = new();
+        foreach ((_, ReceivedHeartbeat heard) in _heard)
+        {
+            response.Ages.Add(new NodeAge
+            {
+                Node = heard.Key.Node,
+                Instance = heard.Key.Instance,
+                AgeMs = (ulong)Math.Max(0, (AgeOf(heard) - behind).TotalMilliseconds),
+                Status = (uint)heard.Heartbeat.Status,
+            });
+        }
+        return response;
+    }
+
+    /// <summary>Removes processes that have been silent for long, replaced ones earlier. Returns false if there are none.</summary>
+    private bool ForgetSilent()
+    {
+        TimeSpan old = TimeSpan.FromMilliseconds(2 * machine.State.NodeHealth.ForgetAfterMs);
+        TimeSpan gone = TimeSpan.FromMilliseconds(machine.State.NodeHealth.ChecksTimeoutMs);
+        bool any = false;
+        foreach (KeyValuePair<(string Node, ulong Instance), ReceivedHeartbeat> heard in _heard)
+        {
+            bool isLatest = _latest.TryGetValue(heard.Key.Node, out ulong latest) && latest == heard.Key.Instance;
+            if (AgeOf(heard.Value) <= (isLatest ? old : gone) || !_heard.TryRemove(heard))
+                continue;
+            any = true;
+            _latest.TryRemove(new KeyValuePair<string, ulong>(heard.Key.Node, heard.Key.Instance));
+        }
+        return any;
+    }
+
+    /// <summary>The heartbeats of all nodes, for the other replicas.</summary>
+    /// <exception cref="RpcException">This replica does not lead.</exception>
+    public HeartbeatList List()
+    {
+        if (!replica.IsLeading)
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica is not the leader"));
+        HeartbeatList list = new();
+        foreach (string node in machine.State.Nodes.Keys)
+        {
+            NodeLiveness liveness = Liveness(node);
+            NodeHeartbeats heartbeats = new()
+            {
+                Node = node,
+                Passes = liveness.Passes,
+                Replica = liveness.Replica ?? "",
+                CheckFailure = liveness.CheckFailure ?? "",
+            };
+            if (liveness.AgeMs is { } age)
+                heartbeats.AgeMs = (ulong)Math.Max(0, age);
+            list.Nodes.Add(heartbeats);
+        }
+        return list;
+    }
+
+    /// <summary>
+    /// What this replica itself knows of a node. A leader knows the heartbeats since its election, a follower only those that it receives.
+    /// A node that has been silent here for long may send them to another replica, so nothing is known of it.
+    /// </summary>
+    public NodeLiveness Liveness(string node)
+    {
+        if (replica.IsLeading && health.Liveness(node) is { AgeMs: not null } evaluated)
+            return evaluated;
+        if (!_latest.TryGetValue(node, out ulong instance) || !_heard.TryGetValue((node, instance), out ReceivedHeartbeat? heard))
+            return default;
+        long age = (long)AgeOf(heard).TotalMilliseconds;
+        return age <= machine.State.NodeHealth.ChecksTimeoutMs
+            ? new NodeLiveness((uint)heard.Verdict.Passes, age, identity.Address, heard.Heartbeat.Detail)
+            : default;
+    }
+}

@@ -1,0 +1,194 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.Decisions.Health;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Paths;
+using GaleLb.LoadBalancer.Problems;
+using GaleLb.Rpc;
+using GaleLb.Rpc.V1;
+using GaleLb.State;
+using GaleLb.State.Nodes;
+using Grpc.Core;
+using ServingStatus = GaleLb.Rpc.V1.ServingStatus;
+
+namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
+
+/// <summary>The gRPC service for nodes. It receives heartbeats and answers each of them.</summary>
+internal sealed class NodeService(
+    ClusterMachine machine, HeartbeatRegistry observations, LocalNodes localNodes, NodeDeparture departure, LeaderContact contact,
+    EarlierNodeWarnings earlier, NodeAccess access, SecondAddresses seconds, RefusedNodes refused) : Rpc.V1.NodeService.NodeServiceBase
+{
+    private readonly NodeConfig _config = new(machine, () => seconds.Allowed);
+    private readonly ReportedFaults _faults = new(machine);
+
+    public IEnumerable<Finding> Findings => earlier.Findings;
+
+    /// <summary>What the nodes with a stream to this replica report about their hosts. Thread-safe.</summary>
+    public IEnumerable<NodeFault> Faults => _faults.Current;
+
+    public override Task<GetConfigResponse> GetConfig(GetConfigRequest request, ServerCallContext context)
+    {
+        if (contact.Lost.IsCancellationRequested || !machine.State.IsBootstrapped)
+            throw NoLeader();
+        return Task.FromResult(_config.Current);
+    }
+
+    /// <summary>One node's stream. Ends with UNAVAILABLE when this replica cannot serve nodes any more.</summary>
+    public override async Task Heartbeat(
+        IAsyncStreamReader<HeartbeatRequest> requests, IServerStreamWriter<HeartbeatResponse> responses, ServerCallContext context)
+    {
+        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, contact.Lost);
+        IPAddress source = CallerAddress.Normalize(context.GetHttpContext().Connection.RemoteIpAddress)!;
+        string? name = null;
+        GetConfigResponse? config = null;
+        using ReportedFaults.Reporter faults = _faults.Open();
+        SecondAddressFilter filter = new(seconds);
+        try
+        {
+            await foreach (HeartbeatRequest request in requests.ReadAllAsync(ended.Token))
+            {
+                Heartbeat heard = Hear(request, source, filter, ref name);
+                HeartbeatResponse answer = observations.Answer(heard, request.Sequence);
+                if (answer.State == Rpc.V1.NodeState.Refused)
+                    ReportRefusal(heard, answer.Reason);
+                faults.Take(request, answer);
+                if (_config.Current is var current && !ReferenceEquals(current, config))
+                    earlier.Take(request, config = current);
+                answer.ConfigVersion = current.ConfigVersion;
+                departure.Complete(answer, heard);
+                filter.Complete(answer, heard, machine.State);
+                // A write that is cancelled resets the stream, and its status is lost.
+                ended.Token.ThrowIfCancellationRequested();
+                await responses.WriteAsync(answer, ended.Token);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            throw context.CancellationToken.IsCancellationRequested ? Unavailable("this replica is stopping") : NoLeader();
+        }
+        finally
+        {
+            if (config is not null)
+                earlier.Forget(name!);
+        }
+    }
+
+    private static RpcException NoLeader() => Unavailable("this replica has no contact with the leader; use another replica");
+
+    private static RpcException Unavailable(string reason) => new(new Status(StatusCode.Unavailable, reason));
+
+    private Heartbeat Hear(HeartbeatRequest request, IPAddress source, SecondAddressFilter filter, ref string? name)
+    {
+        try
+        {
+            Heartbeat heard = filter.Filter(Validate(request, source, ref name), request.SecondIsAutomatic, machine.State);
+            observations.Hear(heard);
+            return heard;
+        }
+        catch (RpcException error)
+        {
+            refused.Add(new NodeRefusal(FindingCode.NodeRefused, source, error.Status.Detail) { Node = name ?? "" });
+            throw;
+        }
+    }
+
+    private void ReportRefusal(Heartbeat heard, string cause) => refused.Add(new(FindingCode.NodeRefused, heard.Description.Address, cause)
+    {
+        Node = heard.Node,
+        Instance = heard.Description.Instance,
+        // A successor waits until its predecessor has been silent for checks_timeout. An election can start that time again.
+        Grace = TimeSpan.FromMilliseconds(2.0 * machine.State.NodeHealth.ChecksTimeoutMs),
+        Interval = TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs),
+    });
+
+    private Heartbeat Validate(HeartbeatRequest request, IPAddress source, ref string? name)
+    {
+        if (NameRules.CheckNode(request.Node) is { } wrongName)
+            throw Invalid("node", wrongName);
+        if (name is not null && name != request.Node)
+            throw Invalid("node", $"this stream belongs to node {name}; each node needs its own stream");
+        name = request.Node;
+        if (request.Instance == 0)
+            throw Invalid("instance", "a random number drawn when the process starts is expected, not 0");
+        IPAddress address = source;
+        if (request.Address.Length > 0 && !IPAddress.TryParse(request.Address, out address!))
+            throw Invalid("address", $"an IPv4 or IPv6 address expected, not \"{request.Address}\"");
+        if (request.Port > ushort.MaxValue)
+            throw Invalid("port", $"0 to 65535 expected, not {request.Port}");
+        uint weight = request.HasWeight ? request.Weight : NodeDescription.WeightDefault;
+        if (weight > NodeDescription.WeightMax)
+            throw Invalid("weight", $"0 to {NodeDescription.WeightMax} expected, not {weight}");
+        if (request.Status is not (ServingStatus.Serving or ServingStatus.NotServing or ServingStatus.Leaving))
+            throw Invalid("status", $"SERVING, NOT_SERVING or LEAVING expected, not {request.Status}");
+        NodeDescription description = new(
+            request.Instance, CallerAddress.Normalize(address)!, (ushort)request.Port, (ushort)weight,
+            NodeDescription.Canonical([.. request.Services]))
+        {
+            MaxConnections = request.MaxConnections,
+        };
+        ImmutableArray<string> notServing = NodeDescription.Canonical([.. request.NotServing]);
+        if ((description.Check() ?? NodeDescription.CheckServices("not_serving", notServing)) is { } wrong)
+            throw Invalid(wrong.Field, wrong.Message);
+        if (NameRules.CheckServicesAt(machine.State.StateVersion, description.Services) is { } tooLong)
+            throw Invalid("services", tooLong);
+        if (description.Address.IsIPv6LinkLocal)
+        {
+            throw Invalid(
+                "address", $"{description.Address} is a link-local address, which is not unique; expected another address of the node");
+        }
+
+        if (localNodes.FindObstacle(machine.State, request.Node, description) is { } obstacle)
+            throw Invalid("address", obstacle);
+        string warning = Admit(request.Node, description.Address, source);
+        string detail = Cut(request.Detail.Length > 0 ? request.Detail : warning);
+        return new Heartbeat(request.Node, description, (Decisions.Health.ServingStatus)request.Status, notServing, detail)
+        {
+            Second = ReadSecond(request),
+            Logins = LoginMessages.Read(request.Logins, machine.State),
+            Load = request.HasLoad ? request.Load : null,
+            ChecksIndex = request.HasChecksIndex ? request.ChecksIndex : null,
+            PassedTrials = request.Trials is { } trials ? [.. trials.Passed.Where(machine.State.Services.ContainsKey).Distinct()] : null,
+            Draining = notServing.IsEmpty ? [] : [.. notServing.Intersect(request.Draining)],
+        };
+    }
+
+    /// <summary>
+    /// Refuses an address outside the allowed networks, unless the node is registered there: another replica or an earlier release has then
+    /// admitted it. Returns the warning about such a node; empty for none.
+    /// </summary>
+    private string Admit(string node, IPAddress address, IPAddress source)
+    {
+        // The access to the port has covered the source.
+        if (address.Equals(source) || access.Allows(address))
+            return "";
+        if (!address.Equals(machine.State.FindNode(node)?.Place?.Address))
+            throw Invalid("address", access.Refusal(address));
+        // This replica may be a witness without that IP version.
+        bool lacksVersion = access.FollowsInterface && access.Allowed!.All(net => net.BaseAddress.AddressFamily != address.AddressFamily);
+        return lacksVersion ? "" : $"warning: the node could not register again: {access.Refusal(address)}";
+    }
+
+    private static SecondReport? ReadSecond(HeartbeatRequest request)
+    {
+        if (request.SecondAddress.Length == 0)
+            return null;
+        SecondReport second = SecondAddresses.Read(request.SecondAddress, request.SecondNotServing)
+            ?? throw Invalid(SecondReport.Field, $"an IPv4 or IPv6 address expected, not \"{Cut(request.SecondAddress)}\"");
+        return NodeDescription.CheckServices("second_not_serving", second.NotServing) is { } wrong
+            ? throw Invalid(wrong.Field, wrong.Message)
+            : second;
+    }
+
+    /// <summary>Shortens the text for display. A text that is too long is no reason to reject a node.</summary>
+    private static string Cut(string detail)
+    {
+        if (detail.Length <= NameRules.TextMax)
+            return detail;
+        bool splitsSurrogatePair = char.IsHighSurrogate(detail[NameRules.TextMax - 1]);
+        return detail[..(splitsSurrogatePair ? NameRules.TextMax - 1 : NameRules.TextMax)];
+    }
+
+    private static RpcException Invalid(string field, string message) =>
+        new(new Status(StatusCode.InvalidArgument, $"heartbeat: {field}: {message}"));
+}

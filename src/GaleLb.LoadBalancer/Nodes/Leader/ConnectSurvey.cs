@@ -1,0 +1,56 @@
+using System.Runtime.CompilerServices;
+using GaleLb.LoadBalancer.Paths;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.Rpc.Client;
+using GaleLb.Rpc.V1;
+using Grpc.Core;
+
+namespace GaleLb.LoadBalancer.Nodes.Leader;
+
+/// <summary>Lets all replicas try to reach some nodes at the same time.</summary>
+internal sealed class ConnectSurvey(
+    PeerNetwork network, LifeDiagnosis inUse, FailedNodeDiagnosis failed, TimeProvider time, ILogger<ConnectSurvey> log)
+{
+    /// <summary>The number of nodes in one message.</summary>
+    public const int NodesMax = 64;
+
+    /// <summary>Returns the answers as they arrive: that of this replica, and of each other one that gives one in time.</summary>
+    public async IAsyncEnumerable<ConnectResponse> AskAllAsync(
+        ConnectRequest request, TimeSpan timeout, [EnumeratorCancellation] CancellationToken stop)
+    {
+        Task<ConnectResponse?>[] calls = [AskHereAsync(), .. network.Links.Select(link => AskAsync(link, request, timeout, stop))];
+        await foreach (Task<ConnectResponse?> call in Task.WhenEach(calls).WithCancellation(stop))
+        {
+            if (await call is { } answer)
+                yield return answer;
+        }
+
+        async Task<ConnectResponse?> AskHereAsync() => await ConnectHereAsync(request, stop);
+    }
+
+    public async Task<ConnectResponse> ConnectHereAsync(ConnectRequest request, CancellationToken stop)
+    {
+        IReadOnlySet<string> answering = await inUse.FindAnsweringAsync(request.Nodes.Take(NodesMax), stop);
+        ILookup<NodeReach, string> byReach = await failed.RunAsync([.. request.Failed.Take(NodesMax)], stop);
+        return new ConnectResponse
+        {
+            Answering = { answering },
+            Reached = { byReach[NodeReach.Reached] },
+            Unreachable = { byReach[NodeReach.Unreachable] },
+        };
+    }
+
+    private async Task<ConnectResponse?> AskAsync(PeerLink link, ConnectRequest request, TimeSpan timeout, CancellationToken stop)
+    {
+        try
+        {
+            return await time.CallAsync(
+                timeout, ended => link.Client.ConnectAsync(request, network.CallerHeader, cancellationToken: ended), stop);
+        }
+        catch (RpcException error)
+        {
+            log.LogDebug(error, "Replica {Address} did not say which nodes it reaches", link.Address);
+            return null;
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.LoadBalancer.Nodes.Leader;
+
+/// <summary>
+/// Lets all replicas probe the failed nodes about which the leader waits for evidence. An unanswered node returns when one replica reaches
+/// it. A silent suspect leaves when none does, and a majority finds it unreachable.
+/// </summary>
+/// <param name="ofSuspects">
+/// Whether this instance follows the suspects, or the nodes that are down. Suspects take longer, and must not delay a return.
+/// </param>
+internal sealed class FailedNodeMonitor(
+    bool ofSuspects, IReplica replica, SynchronizedHealthEvaluator health, ConnectSurvey survey, TimeProvider time,
+    ILogger<FailedNodeMonitor> log)
+    : PeriodicWork(Interval, time, log, Work.Nodes)
+{
+    /// <summary>Linux sends each replica at most one port unreachable in this time (net.ipv4.icmp_ratelimit).</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    /// <summary>A probe takes up to 1.4 s, and a suspect gets two in a row.</summary>
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.8);
+
+    /// <summary>The next round begins after this name, so that each of many nodes gets its turn.</summary>
+    private string _lastProbed = "";
+
+    protected override async ValueTask RoundAsync(CancellationToken stop)
+    {
+        NodeRecord[] waiting = [.. health.FindNodesToProbe().Where(node => node.IsSuspect == ofSuspects)];
+        if (waiting.Length == 0)
+            return;
+        NodeRecord[] nodes = [.. waiting.OrderBy(node => string.CompareOrdinal(node.Name, _lastProbed) <= 0).Take(ConnectSurvey.NodesMax)];
+        _lastProbed = nodes[^1].Name;
+        ConnectRequest request = new() { Failed = { nodes.Select(node => node.Name) } };
+        List<ConnectResponse> answers = [];
+        await foreach (ConnectResponse answer in survey.AskAllAsync(request, ofSuspects ? 2 * ProbeTimeout : ProbeTimeout, stop))
+        {
+            answers.Add(answer);
+            foreach (NodeRecord node in nodes.Where(node => answer.Reached.Contains(node.Name)))
+                health.Probed(node, isReached: true);
+        }
+
+        foreach (NodeRecord node in nodes.ExceptBy(answers.SelectMany(answer => answer.Reached), node => node.Name))
+        {
+            if (answers.Count(answer => answer.Unreachable.Contains(node.Name)) >= replica.Status.Membership.Quorum)
+                health.Probed(node, isReached: false);
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using System.Collections.Immutable;
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Rpc.Client;
+using GaleLb.Rpc.V1;
+using Grpc.Core;
+
+namespace GaleLb.LoadBalancer.Nodes.Leader;
+
+/// <summary>
+/// Removes dead nodes from the rings before their heartbeats time out. When the packet programs see clients without an answer, this replica
+/// reports the node to the leader. The leader lets all replicas connect to it, and removes it if none can and a majority has tried. So
+/// neither a client nor a replica with a broken network can remove a healthy node.
+/// </summary>
+internal sealed class UnansweredNodeMonitor(
+    IReplica replica, PeerNetwork network, SynchronizedHealthEvaluator health, Func<TimeSpan, ImmutableArray<string>> readUnanswered,
+    ConnectSurvey survey, TimeProvider time, ILogger<UnansweredNodeMonitor> log)
+    : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
+{
+    private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>A replica does not report a node again for this time, however many clients it does not answer.</summary>
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromMilliseconds(1500);
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>When each node was last reported, or checked by this leader.</summary>
+    private readonly Dictionary<string, long> _checkedAt = new(StringComparer.Ordinal);
+
+    /// <summary>Checks nodes that a replica has reported, and removes those that are dead.</summary>
+    /// <exception cref="RpcException">This replica does not lead.</exception>
+    public async Task ConsiderAsync(IEnumerable<string> reported, CancellationToken stop)
+    {
+        if (!replica.IsLeading)
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica is not the leader"));
+        ConnectRequest request = new() { Nodes = { reported.Take(ConnectSurvey.NodesMax) } };
+        ConnectResponse[] answers = await survey.AskAllAsync(request, ConnectTimeout, stop).ToArrayAsync(stop);
+        if (answers.Length < replica.Status.Membership.Quorum)
+            return;
+        foreach (string node in health.Unanswered(request.Nodes.Except(answers.SelectMany(answer => answer.Answering))))
+            Log.LogDebug("Node {Node} does not answer clients, and none of {Replicas} replicas can connect to it", node, answers.Length);
+    }
+
+    /// <summary>Answers the leader's question which nodes this replica reaches.</summary>
+    public Task<ConnectResponse> ConnectAsync(ConnectRequest request, CancellationToken stop) => survey.ConnectHereAsync(request, stop);
+
+    protected override async ValueTask RoundAsync(CancellationToken stop)
+    {
+        ImmutableArray<string> silent = readUnanswered(Silence);
+        if (silent.IsEmpty)
+            return;
+        string[] due = [.. silent.Where(IsDue).Take(ConnectSurvey.NodesMax)];
+        if (due.Length == 0)
+            return;
+        ReplicaStatus status = replica.Status;
+        try
+        {
+            if (status.Role == RaftRole.Leader)
+                await ConsiderAsync(due, stop);
+            else if (network.Link(status.Leader) is { } link)
+                await ReportAsync(link, due, stop);
+            else
+                return;
+        }
+        catch (RpcException error) when (error.StatusCode != StatusCode.Unimplemented)
+        {
+            // The leader may have changed. The next round tries again.
+            Log.LogDebug(error, "The leader did not take the report about {Count} nodes", due.Length);
+            return;
+        }
+        catch (RpcException)
+        {
+            // The leader runs an older release, which removes nodes by their heartbeats alone.
+        }
+        foreach (string node in due)
+            _checkedAt[node] = Time.GetTimestamp();
+    }
+
+    private Task<UnansweredResponse> ReportAsync(PeerLink link, string[] nodes, CancellationToken stop)
+    {
+        UnansweredReport report = new() { Nodes = { nodes } };
+        return Time.CallAsync(
+            ReportTimeout, ended => link.Client.ReportUnansweredAsync(report, network.CallerHeader, cancellationToken: ended), stop);
+    }
+
+    private bool IsDue(string node) => !_checkedAt.TryGetValue(node, out long at) || Time.GetElapsedTime(at) >= CheckInterval;
+}
