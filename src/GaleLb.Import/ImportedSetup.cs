@@ -7,7 +7,7 @@ using GaleLb.State.Services;
 namespace GaleLb.Import;
 
 /// <summary>A line of an imported file. The number 0 stands for the whole file.</summary>
-internal readonly record struct SourceLine(string File, int Number)
+public readonly record struct SourceLine(string File, int Number)
 {
     public override string ToString() => Number == 0 ? File : $"{File}:{Number}";
 }

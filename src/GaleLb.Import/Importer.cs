@@ -14,7 +14,7 @@ public static class Importer
 
     /// <summary>Converts files and directories that work together. The path "-" stands for <paramref name="standardInput"/>.</summary>
     /// <exception cref="ImportException">An input cannot be used.</exception>
-    public static ImportResult Convert(string[] paths, Stream standardInput)
+    public static ImportResult Convert(string[] paths, Func<Stream> standardInput)
     {
         ImportedSetup setup = new();
         new ImportReader(new ImportSource(standardInput, setup), setup).Read(paths);

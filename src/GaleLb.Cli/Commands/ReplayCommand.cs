@@ -3,7 +3,7 @@ using System.Text.Json;
 using GaleLb.Api;
 using GaleLb.Cli.Output;
 using GaleLb.Cli.Replay;
-using GaleLb.LoadBalancer.Rest.Responses;
+using GaleLb.LoadBalancer.Documents;
 using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.Storage;

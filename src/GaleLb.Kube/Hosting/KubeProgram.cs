@@ -20,12 +20,14 @@ internal static class KubeProgram
         Exit codes: 0 success, 1 failure, 2 wrong usage or configuration.
         """;
 
+    private static readonly ProgramInfo Info = ProgramInfo.Of(typeof(KubeProgram));
+
     public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time)
     {
         Option<bool> check = new("--check") { Description = "Like --check-config, and also check the files that the file names" };
         Option<bool> plan = PlanCommand.CreateOption();
         Option<string[]> prepare = ReplicaFile.CreateOption(), follow = ConfigMapFollower.CreateOption();
-        return new ServiceCommand<KubeOptions>(ProgramInfo.Of(typeof(KubeProgram)), Description, ConfigurationFile.LoadKube, check, plan, prepare, follow).RunAsync(
+        return new ServiceCommand<KubeOptions>(Info, Description, ConfigurationFile.LoadKube, check, plan, prepare, follow).RunAsync(
             arguments, output, errors, async (parsed, file, options) =>
             {
                 if (parsed.GetValue(prepare) is [var template, var written])
@@ -83,7 +85,7 @@ internal static class KubeProgram
         Reporter reporter = reconciler.CreateReporter(() => mirror.Problem ?? follower?.Problem);
 
         string purpose = $"group {options.Group}, API server {cluster.Address.Authority}";
-        log.Write($"gale-kube {ProgramInfo.Of(typeof(KubeProgram)).Version} starting; {purpose}, replica {replica.Address.Authority}");
+        log.Write($"gale-kube {Info.Version} starting; {purpose}, replica {replica.Address.Authority}");
         // Ready at once: the API server may itself be a service of GaleLB, or be away for long.
         if (systemd?.Ready(purpose) is { } unheard)
             log.Warn(unheard);

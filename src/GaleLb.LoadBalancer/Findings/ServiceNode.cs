@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using GaleLb.LoadBalancer.Rest.Responses;
+using GaleLb.LoadBalancer.Documents;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;

@@ -19,12 +19,14 @@ internal static class NodeProgram
         Exit codes: 0 success, 1 failure, 2 wrong usage or configuration.
         """;
 
+    private static readonly ProgramInfo Info = ProgramInfo.Of(typeof(NodeProgram));
+
     private const int Failed = 1;
 
     public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time) =>
         arguments is [KeeperProcess.Argument, ..]
             ? KeeperProcess.RunAsync(arguments, output, errors, time)
-            : new ServiceCommand<NodeOptions>(ProgramInfo.Of(typeof(NodeProgram)), Description, ConfigurationFile.LoadNode).RunAsync(
+            : new ServiceCommand<NodeOptions>(Info, Description, ConfigurationFile.LoadNode).RunAsync(
                 arguments, output, errors, (_, _, options) => ServeAsync(options, output, errors, time));
 
     private static async Task<int> ServeAsync(NodeOptions options, TextWriter output, TextWriter errors, TimeProvider time)

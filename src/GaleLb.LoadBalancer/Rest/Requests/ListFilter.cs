@@ -6,7 +6,7 @@ using GaleLb.State.Blocks;
 using GaleLb.State.Events;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
-using static GaleLb.LoadBalancer.Rest.Responses.StateDocuments;
+using static GaleLb.LoadBalancer.Documents.StateDocuments;
 
 namespace GaleLb.LoadBalancer.Rest.Requests;
 

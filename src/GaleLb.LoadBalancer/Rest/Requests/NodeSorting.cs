@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.Api;
+using GaleLb.LoadBalancer.Documents;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Rest.Responses;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 

@@ -13,7 +13,7 @@ using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.State.Settings;
-using static GaleLb.LoadBalancer.Rest.Responses.StateDocuments;
+using static GaleLb.LoadBalancer.Documents.StateDocuments;
 
 namespace GaleLb.LoadBalancer.Rest.Resources;
 

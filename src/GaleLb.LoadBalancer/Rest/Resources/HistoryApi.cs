@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.Api;
 using GaleLb.Decisions.History;
+using GaleLb.LoadBalancer.Documents;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Responses;

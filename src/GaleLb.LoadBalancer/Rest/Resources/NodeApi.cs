@@ -11,7 +11,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Keys;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using static GaleLb.LoadBalancer.Rest.Responses.StateDocuments;
+using static GaleLb.LoadBalancer.Documents.StateDocuments;
 
 namespace GaleLb.LoadBalancer.Rest.Resources;
 

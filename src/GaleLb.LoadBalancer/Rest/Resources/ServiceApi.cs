@@ -1,5 +1,6 @@
 using GaleLb.Api;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Documents;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Nodes;

@@ -12,7 +12,7 @@ using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using static GaleLb.LoadBalancer.Rest.Responses.StateDocuments;
+using static GaleLb.LoadBalancer.Documents.StateDocuments;
 
 namespace GaleLb.LoadBalancer.Rest.Resources;
 

@@ -1,4 +1,5 @@
 using GaleLb.Api;
+using GaleLb.LoadBalancer.Documents;
 using GaleLb.State.Events;
 
 namespace GaleLb.LoadBalancer.Rest.Responses;

@@ -1,4 +1,5 @@
 using GaleLb.Api;
+using GaleLb.LoadBalancer.Documents;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Problems;
 

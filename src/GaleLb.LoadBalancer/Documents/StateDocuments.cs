@@ -9,7 +9,7 @@ using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;
 
-namespace GaleLb.LoadBalancer.Rest.Responses;
+namespace GaleLb.LoadBalancer.Documents;
 
 /// <summary>Converts the whole replicated state to a JSON document.</summary>
 internal static class StateDocuments

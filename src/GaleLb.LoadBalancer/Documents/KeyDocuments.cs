@@ -7,7 +7,7 @@ using GaleLb.State;
 using GaleLb.State.Keys;
 using GaleLb.State.Services;
 
-namespace GaleLb.LoadBalancer.Rest.Responses;
+namespace GaleLb.LoadBalancer.Documents;
 
 /// <summary>Writes the keys of services, checks and nodes into answers.</summary>
 internal static class KeyDocuments
