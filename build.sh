@@ -99,14 +99,14 @@ usage: ./build.sh VERB [arguments]
 USAGE
 }
 
-source configs/build/common.sh
-source configs/build/totals.sh
-source configs/build/install.sh
-source configs/build/compile.sh
-source configs/build/lint.sh
-source configs/build/test.sh
-source configs/build/suites.sh
-source configs/build/package.sh
+source eng/build/common.sh
+source eng/build/totals.sh
+source eng/build/install.sh
+source eng/build/compile.sh
+source eng/build/lint.sh
+source eng/build/test.sh
+source eng/build/suites.sh
+source eng/build/package.sh
 
 select_architecture "$own_architecture"
 use_dotnet

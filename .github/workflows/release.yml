@@ -27,6 +27,6 @@ jobs:
         run: |
           .ci/run native
           GALE_FULL=1 ./build.sh demo --once
-      - run: configs/package/publish.sh .build/dist "$GITHUB_REF_NAME"
+      - run: eng/package/publish.sh .build/dist "$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}

@@ -8,7 +8,7 @@ public sealed class InstallScriptTests() : ScriptTests(nameof(InstallScriptTests
     private const string Parts = """
         set -euo pipefail
         root=$PWD logs=.build verb=demo DOTNET_ROOT=$PWD/home
-        for part in common install; do source configs/build/$part.sh; done
+        for part in common install; do source eng/build/$part.sh; done
         """;
 
     [Theory]
@@ -21,7 +21,7 @@ public sealed class InstallScriptTests() : ScriptTests(nameof(InstallScriptTests
     {
         await WriteScriptAsync("tools/dotnet", $"[ $1 = --list-sdks ] && echo {sdk} || echo Microsoft.AspNetCore.App {runtime}");
 
-        (await RunAsync("source configs/build/install.sh; has_dotnet")).Should().Be(new CommandResult(status, "", ""));
+        (await RunAsync("source eng/build/install.sh; has_dotnet")).Should().Be(new CommandResult(status, "", ""));
     }
 
     [Fact]
@@ -32,7 +32,7 @@ public sealed class InstallScriptTests() : ScriptTests(nameof(InstallScriptTests
         var result = await RunAsync("""
             set -e
             root=$PWD logs=.build rid=linux-x64
-            for part in common install; do source configs/build/$part.sh; done
+            for part in common install; do source eng/build/$part.sh; done
             apt-cache() { :; }
             apt-get() { :; }
             curl() { cp vendor "$5"; }

@@ -9,7 +9,7 @@ public sealed class OtherPackageFixture : PackageFixture;
 [Trait("Category", "Packages")]
 public sealed class OtherPackageTests(OtherPackageFixture packages) : IClassFixture<OtherPackageFixture>
 {
-    private static readonly string Scripts = Path.Combine(Repository.Root, "configs/package");
+    private static readonly string Scripts = Path.Combine(Repository.Root, "eng/package");
 
     [NeedsRpmFact]
     public async Task Rpm_OfEachName_InstallsTheSameProgramsAndUnits()

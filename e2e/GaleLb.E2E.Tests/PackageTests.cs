@@ -17,7 +17,7 @@ public class PackageFixture : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await Command.SucceedAsync(
-            Path.Combine(Repository.Root, "configs/package/build.sh"), "-z", "0", Path.GetDirectoryName(Repository.Binary("gale-lb"))!,
+            Path.Combine(Repository.Root, "eng/package/build.sh"), "-z", "0", Path.GetDirectoryName(Repository.Binary("gale-lb"))!,
             Directory);
         foreach (var name in PackageTests.Names)
         {
@@ -165,7 +165,7 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
     {
         var lines = await Command.SucceedAsync(
             "bash", "-ec",
-            """cd "$0"; grep -rhI docs/ src configs --exclude=*.md --exclude-dir={bin,obj} | grep -v '^ *//' | grep -oE "$1" """,
+            """cd "$0"; grep -rhI docs/ src configs eng --exclude=*.md --exclude-dir={bin,obj} | grep -v '^ *//' | grep -oE "$1" """,
             Repository.Root, @"docs/[a-z/-]+\.md");
         var named = lines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Distinct().ToList();
 

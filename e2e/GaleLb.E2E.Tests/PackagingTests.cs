@@ -5,7 +5,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>
-/// Tests how packages are made. Uses a separate repository with the files that configs/package/build.sh reads, and executables that do
+/// Tests how packages are made. Uses a separate repository with the files that eng/package/build.sh reads, and executables that do
 /// nothing.
 /// </summary>
 public sealed class PackagingTests : IAsyncLifetime
@@ -22,7 +22,7 @@ public sealed class PackagingTests : IAsyncLifetime
             "sh", "-c", """
             set -e
             cd "$0"
-            cp -r --parents .gitignore Directory.Build.props LICENSE configs README.md docs "$1"
+            cp -r --parents .gitignore Directory.Build.props LICENSE configs eng README.md docs "$1"
             cd "$1"
             mkdir bin
             for name in gale-lb gale-node gale-kube galectl; do echo '#!/bin/sh' >bin/$name; done
@@ -104,7 +104,7 @@ public sealed class PackagingTests : IAsyncLifetime
     {
         var fields = await Command.SucceedAsync("env", "-C", _root, "sh", "-ec", """
             rm bin/gale-node
-            configs/package/build.sh -a arm64 bin .build gale-lb galectl
+            eng/package/build.sh -a arm64 bin .build gale-lb galectl
             dpkg-deb -f .build/gale-lb_*_arm64.deb
             """);
 
@@ -148,11 +148,11 @@ public sealed class PackagingTests : IAsyncLifetime
             for tool in gh skopeo; do printf '#!/bin/sh\necho "called $*"\n' >bin/$tool; chmod +x bin/$tool; done
             tag=v$0
             mkdir out
-            configs/package/chart.sh out
+            eng/package/chart.sh out
             tar -xOf out/galelb-$0.tgz galelb/values.yaml | grep repository:
             (cd out && touch gale-lb-$0-oci.tar && sha256sum gale* >SHA256SUMS)
             {change}
-            configs/package/publish.sh out $tag
+            eng/package/publish.sh out $tag
             """, Repository.Version);
 
     private Task<string> CommitAsync(string time) => Command.SucceedAsync(
@@ -160,7 +160,7 @@ public sealed class PackagingTests : IAsyncLifetime
         "commit", "-q", "--allow-empty", "-m", "A change", "-a");
 
     private Task<string> BuildAsync(string umask) => Command.SucceedAsync(
-        "sh", "-c", "umask $0; exec \"$@\"", umask, $"{_root}/configs/package/build.sh", "-z", "1", $"{_root}/bin", $"{_root}/.build");
+        "sh", "-c", "umask $0; exec \"$@\"", umask, $"{_root}/eng/package/build.sh", "-z", "1", $"{_root}/bin", $"{_root}/.build");
 
     private async Task<string> VersionAsync()
     {

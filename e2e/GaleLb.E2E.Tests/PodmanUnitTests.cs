@@ -5,8 +5,8 @@ namespace GaleLb.E2E.Tests;
 /// <summary>Compares the unit for podman with the packaged one, and checks the options that gale-lb needs in a container.</summary>
 public sealed class PodmanUnitTests
 {
-    private readonly ILookup<string, string> _podman = Read("gale-lb-podman");
-    private readonly ILookup<string, string> _packaged = Read("gale-lb");
+    private readonly ILookup<string, string> _podman = Read("configs/package/gale-lb/gale-lb-podman.service");
+    private readonly ILookup<string, string> _packaged = Read("eng/package/gale-lb/gale-lb.service");
 
     private string Run => _podman["ExecStart"].Single();
 
@@ -62,8 +62,8 @@ public sealed class PodmanUnitTests
     }
 
     /// <summary>Returns the settings of a unit file by name, with continued lines joined.</summary>
-    private static ILookup<string, string> Read(string name) =>
-        File.ReadAllText(Path.Combine(Repository.Root, $"configs/package/gale-lb/{name}.service"))
+    private static ILookup<string, string> Read(string path) =>
+        File.ReadAllText(Path.Combine(Repository.Root, path))
             .Replace("\\\n\t", "", StringComparison.Ordinal).Split('\n')
             .Where(line => line.Contains('=', StringComparison.Ordinal) && line[0] != '#')
             .Select(line => line.Split('=', 2))

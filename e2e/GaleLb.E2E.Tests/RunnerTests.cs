@@ -41,8 +41,8 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
 
         var result = await RunAsync($$"""
             mkdir tests/GaleLb.X.Tests
-            printf '%s() { :; }\n' install_all install_deps build_all build_tests may_forward >>configs/build/package.sh
-            echo 'run_tests() { passed=5; }' >>configs/build/package.sh
+            printf '%s() { :; }\n' install_all install_deps build_all build_tests may_forward >>eng/build/package.sh
+            echo 'run_tests() { passed=5; }' >>eng/build/package.sh
             ./build.sh test {{arguments}}
             """);
 
@@ -72,7 +72,7 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
     {
         var result = await RunAsync($"""
             root=$PWD logs=logs stamps=stamps
-            for part in common totals install lint; do source configs/build/$part.sh; done
+            for part in common totals install lint; do source eng/build/$part.sh; done
             passed=1
             check_files {linter} label build.sh {linter} echo build.sh
             totals
@@ -128,7 +128,7 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
     {
         await WriteScriptAsync("tools/readelf", $"echo '  7: 0000000000000000  0 FUNC  GLOBAL DEFAULT  UND hypot@GLIBC_{version} (3)'");
 
-        var result = await RunAsync("for part in common compile; do source configs/build/$part.sh; done; check_portable gale-lb");
+        var result = await RunAsync("for part in common compile; do source eng/build/$part.sh; done; check_portable gale-lb");
 
         result.ExitCode.Should().Be(status, "{0}", result);
     }

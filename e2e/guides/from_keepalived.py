@@ -62,7 +62,7 @@ def main() -> int:
         shutil.rmtree(LOGS)
     LOGS.mkdir(parents=True)
     print("\nkeepalived", flush=True)
-    call(ROOT / "configs/package/build.sh", "-z", 0, ROOT / "bin", ROOT / PACKAGES)
+    call(ROOT / "eng/package/build.sh", "-z", 0, ROOT / "bin", ROOT / PACKAGES)
     report, hosts = Report(), HostReader({"10.0.0.": NET}, LOGS)
     try:
         call(HOSTS, "servers")

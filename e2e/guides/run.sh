@@ -18,7 +18,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/bench/packages.sh"
-source "$root/configs/build/totals.sh"
+source "$root/eng/build/totals.sh"
 
 readonly all=(postgresql pgbouncer redis galera nginx unbound mosquitto consul)
 readonly shared=(postgresql-shared redis-shared galera-shared)

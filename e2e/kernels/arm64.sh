@@ -28,7 +28,7 @@ eventually() { # COMMAND...
 
 make_initramfs() {
 	local stage=$work/stage name file
-	"$root/configs/build/sysroot.sh" arm64 "$root/.build/arm64/guest" busybox-static iproute2 libssl3 libstdc++6 >"$work/packages.log"
+	"$root/eng/build/sysroot.sh" arm64 "$root/.build/arm64/guest" busybox-static iproute2 libssl3 libstdc++6 >"$work/packages.log"
 	cp -a "$root/.build/arm64/guest" "$stage"
 	rm -rf "${stage:?}"/usr/{share,lib/*/gconv} "${stage:?}/var"
 	mkdir -p "$stage"/{proc,sys,dev,run,tmp,var/run}

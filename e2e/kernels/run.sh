@@ -46,8 +46,8 @@ elif [[ ${1:-} == --interfaces || ${1:-} == --interfaces=?* ]]; then
 fi
 readonly seconds=${GALE_KERNELS_SECONDS:-5400}
 export PATH=$PATH:/usr/sbin:/sbin
-source "$root/configs/build/totals.sh"
-source "$root/configs/build/debian.sh"
+source "$root/eng/build/totals.sh"
+source "$root/eng/build/debian.sh"
 
 die() {
 	echo "kernels: $*" >&2

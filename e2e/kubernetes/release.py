@@ -28,7 +28,7 @@ class Release(Replicas):
 
     def import_image(self) -> None:
         """Gives the image a second tag, for an upgrade."""
-        image = self.files / call(ROOT / "configs/package/image.sh", ROOT / "bin", self.files).strip()
+        image = self.files / call(ROOT / "eng/package/image.sh", ROOT / "bin", self.files).strip()
         for worker in self.cluster.workers:
             worker.ctr("images", "import", image)
             worker.ctr("images", "tag", f"{IMAGE}:latest", f"{IMAGE}:next")

@@ -13,7 +13,7 @@ public sealed class ManualTests
     private const string Commit = @"(?<![\w-])(?!ed25519)(?=[a-f]*\d)(?=\d*[a-f])(?:[0-9a-f]{7,12}|[0-9a-f]{40})(?![\w""-])";
 
     private static readonly string[] NotForUsers = ["docs/internals/", "docs/decisions/", "docs/HACKING.md", "docs/ARCHITECTURE.md"];
-    private static readonly string[] Directories = ["docs", "bpf", "src", "bench", "ansible", "configs"];
+    private static readonly string[] Directories = ["docs", "bpf", "src", "bench", "ansible", "configs", "eng"];
 
     [Theory]
     [InlineData(OlderKey)]

@@ -6,8 +6,8 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 cache=$root/.build/debian/herd7
 die() { echo "memory-order: $*" >&2 && exit 1; }
-source "$root/configs/build/debian.sh"
-source "$root/configs/build/totals.sh"
+source "$root/eng/build/debian.sh"
+source "$root/eng/build/totals.sh"
 mkdir -p "$cache"
 
 herd=(herd7)

@@ -120,7 +120,7 @@ public sealed partial class ManualPage(string name, Cluster cluster)
                 Start(replica);
                 return true;
             case "systemctl enable --now gale-lb-backup.timer":
-                var unit = await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "configs/package/gale-lb/gale-lb-backup.service"));
+                var unit = await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "eng/package/gale-lb/gale-lb-backup.service"));
                 var start = unit.Single(line => line.StartsWith("ExecStart=", StringComparison.Ordinal))["ExecStart=".Length..];
                 await RunLineAsync(
                     replica, start.Replace("$$", "$", StringComparison.Ordinal).Replace("%%", "%", StringComparison.Ordinal));

@@ -70,7 +70,7 @@ public sealed class PageMachines(string name) : IAsyncDisposable
     {
         line.Should().NotStartWith("modprobe", "this would change the machine of the test");
         var local = line.Replace("/etc/", $"{Home(host)}/", StringComparison.Ordinal)
-            .Replace("/usr/share/doc/gale-node/examples", $"{Repository.Root}/configs/package/gale-node", StringComparison.Ordinal)
+            .Replace("/usr/share/doc/gale-node/examples", $"{Repository.Root}/eng/package/gale-node", StringComparison.Ordinal)
             .Replace("journalctl -u gale-node", $"cat {Home(host)}/gale-node.log", StringComparison.Ordinal);
         return Command.InAsync(
             Space(host), "env", "GALECTL_TIMEOUT=1m", "no_proxy=*",

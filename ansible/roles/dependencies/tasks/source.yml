@@ -2,7 +2,7 @@
 # The commit that this repository is at, built there once. What follows is the same as with packages: the host then has them itself.
 
 # Whoever owns the repository: its playbooks run already.
-- name: Read the commit, and how its packages are numbered (configs/package/build.sh)  # noqa: command-instead-of-module
+- name: Read the commit, and how its packages are numbered (eng/package/build.sh)  # noqa: command-instead-of-module
   ansible.builtin.command: git -c safe.directory=* -C {{ playbook_dir }}/../.. {{ item }}
   loop: ["log -1 --format=%H", "log -1 --date=format-local:%Y%m%d%H%M%S --format=git%cd.%h"]
   environment: {TZ: UTC}

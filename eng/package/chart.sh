@@ -3,7 +3,7 @@
 set -euo pipefail
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-cp -rL "$(dirname "${BASH_SOURCE[0]}")/../kubernetes/chart" "$work/galelb"
+cp -rL "$(dirname "${BASH_SOURCE[0]}")/../../configs/kubernetes/chart" "$work/galelb"
 version=$(sed -n 's/^version: //p' "$work/galelb/Chart.yaml")
 if [[ -n ${GALE_REGISTRY:-} ]]; then
 	sed -i "s|^  repository: .*|  repository: $GALE_REGISTRY/${GITHUB_REPOSITORY,,}|" "$work/galelb/values.yaml"

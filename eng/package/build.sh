@@ -79,7 +79,7 @@ gale_lb() {
 	put 644 "$here/gale-lb/gale-lb-backup.service" usr/lib/systemd/system/gale-lb-backup.service
 	put 644 "$here/gale-lb/gale-lb-backup.timer" usr/lib/systemd/system/gale-lb-backup.timer
 	put 644 "$here/gale-lb/sysusers.conf" usr/lib/sysusers.d/gale-lb.conf
-	put 644 "$here/gale-lb/sysctl.conf" usr/lib/sysctl.d/50-gale-lb.conf
+	put 644 "$root/configs/package/gale-lb/sysctl.conf" usr/lib/sysctl.d/50-gale-lb.conf
 	put 644 "$root/configs/monitoring/alerts.yml" usr/share/gale-lb/monitoring/alerts.yml
 	put 644 "$root/configs/monitoring/grafana.json" usr/share/gale-lb/monitoring/grafana.json
 	put 644 "$here/completion/services.bash" usr/share/bash-completion/completions/gale-lb

@@ -142,8 +142,8 @@ e2e_hosts() {
 	fi
 	build_all release
 	rm -rf .build/packages .build/packages-next
-	step "packages" package configs/package/build.sh -z 0 bin .build/packages
-	step "packages of a next version" package-next configs/package/build.sh -z 0 -s next bin .build/packages-next
+	step "packages" package eng/package/build.sh -z 0 bin .build/packages
+	step "packages of a next version" package-next eng/package/build.sh -z 0 -s next bin .build/packages-next
 	step "tests" build-hosts dotnet build "$suite" -c Release -v quiet
 	if [[ $where == systemd ]]; then
 		$keep || hosts_up=true

@@ -21,7 +21,7 @@ select_architecture() { # amd64|arm64
 	bin=.build/$1/bin sysroot=$root/.build/$1/sysroot
 	cross_options=("-p:CrossArchitecture=${rid#linux-}" "-p:SysRoot=$sysroot" "-p:ObjCopyName=$triplet-objcopy")
 	command -v "$triplet-objcopy" >/dev/null || die 1 "$verb: building for $1 needs: apt-get install binutils-${triplet/_/-}"
-	step "libraries for $1" sysroot configs/build/sysroot.sh "$1" "$sysroot" libc6-dev libgcc-12-dev libbpf-dev libssl3
+	step "libraries for $1" sysroot eng/build/sysroot.sh "$1" "$sysroot" libc6-dev libgcc-12-dev libbpf-dev libssl3
 }
 
 build_bpf() {

@@ -32,7 +32,7 @@ check_sources() {
 	check_files "$clang_format" "formatting of C" .clang-format check_c source_files '*.c' '*.h'
 	check_files dotnet "formatting of C#" .editorconfig check_cs source_files '*.cs'
 	check_files shellcheck "shell scripts" .shellcheckrc shellcheck shell_scripts
-	check_files mypy "Python" e2e/setup.cfg check_python source_files '*.py'
+	check_files mypy "Python" eng/setup.cfg check_python source_files '*.py'
 	check_files python3 "statistics of benchmarks" bench/release/run.sh check_benchmarks find bench -name '*.py'
 	check_files ansible-playbook "playbooks" ansible/.yamllint check_playbooks playbooks
 }
@@ -62,12 +62,12 @@ check_files() {
 }
 check_python() { # FILE... : the types of each suite as a whole, since its modules import each other
 	local suite
-	flake8 --config e2e/setup.cfg "$@" || return
+	flake8 --config eng/setup.cfg "$@" || return
 	for suite in e2e/guides e2e/kubernetes; do
-		MYPYPATH=$suite:e2e mypy --config-file e2e/setup.cfg --cache-dir ".build/mypy/$suite" "$suite" || return
+		MYPYPATH=$suite:e2e mypy --config-file eng/setup.cfg --cache-dir ".build/mypy/$suite" "$suite" || return
 	done
-	MYPYPATH=bench/overload mypy --config-file e2e/setup.cfg --cache-dir .build/mypy/bench bench/overload || return
-	MYPYPATH=tests mypy --config-file e2e/setup.cfg --cache-dir .build/mypy/tests tests/*.py
+	MYPYPATH=bench/overload mypy --config-file eng/setup.cfg --cache-dir .build/mypy/bench bench/overload || return
+	MYPYPATH=tests mypy --config-file eng/setup.cfg --cache-dir .build/mypy/tests tests/*.py
 }
 check_benchmarks() { PYTHONPATH=bench python3 -B -m unittest discover bench/tests; }
 check_playbooks() { ansible/lint.sh; } # as a whole, since roles include each other

@@ -69,7 +69,7 @@ store_image() { # ARCH BIN SYSROOT : sets descriptor
 		"Env":["PATH=/usr/bin","DOTNET_EnableDiagnostics=0","DOTNET_BUNDLE_EXTRACT_BASE_DIR=/tmp"],"StopSignal":"SIGTERM",
 		"Labels":{"org.opencontainers.image.title":"gale-lb","org.opencontainers.image.version":"$version",
 		"org.opencontainers.image.licenses":"Apache-2.0"}},"rootfs":{"type":"layers","diff_ids":["sha256:$content"]},
-		"history":[{"created":"$created","created_by":"configs/package/image.sh"}]}
+		"history":[{"created":"$created","created_by":"eng/package/image.sh"}]}
 	JSON
 	store config.v1+json "$work/config"
 	cat >"$work/manifest" <<-JSON

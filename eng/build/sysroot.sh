@@ -7,7 +7,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 architecture=$1 suites=(bookworm)
 cache=$root/.build/debian/$architecture tree=$(realpath -m "$2")
 die() { echo "sysroot: $*" >&2 && exit 1; }
-source "$root/configs/build/debian.sh"
+source "$root/eng/build/debian.sh"
 
 update_lists
 if [[ $tree/.packages -nt $cache/fresh && $(<"$tree/.packages") == "${*:3}" ]]; then exit; fi

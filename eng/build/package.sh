@@ -36,17 +36,17 @@ verb_package() {
 	select_architecture "$target"
 	build_all release "${names[@]}"
 	rm -rf "$out"
-	step "packages" package configs/package/build.sh "${options[@]}" -a "$target" "$bin" "$out" "${names[@]}"
+	step "packages" package eng/package/build.sh "${options[@]}" -a "$target" "$bin" "$out" "${names[@]}"
 	sed "s,^,    $out/," "$logs/package.log"
 	if $rpm; then
-		step "RPM packages" package-rpm configs/package/rpm.sh "$out"
+		step "RPM packages" package-rpm eng/package/rpm.sh "$out"
 		sed "s,^,    $out/," "$logs/package-rpm.log"
 	fi
 	if $image; then
-		step "OCI image" package-image configs/package/image.sh bin "$out"
+		step "OCI image" package-image eng/package/image.sh bin "$out"
 		sed "s,^,    $out/," "$logs/package-image.log"
 	fi
-	if $check; then spawn configs/package/check.sh "$out"; fi
+	if $check; then spawn eng/package/check.sh "$out"; fi
 }
 
 verb_release() {
@@ -59,12 +59,12 @@ verb_release() {
 	for target in "$own_architecture" "$other"; do
 		select_architecture "$target"
 		build_all release
-		step "Debian packages and tarball for $target" package configs/package/build.sh -a "$target" "$bin" "$out"
+		step "Debian packages and tarball for $target" package eng/package/build.sh -a "$target" "$bin" "$out"
 	done
-	step "RPM packages" package-rpm configs/package/rpm.sh "$out"
-	step "OCI image" package-image configs/package/image.sh bin "$out" "$other" "$bin" "$sysroot"
-	step "Helm chart" package-chart configs/package/chart.sh "$out"
-	step "bundled components" package-components configs/package/components.py "$out" / "$sysroot"
+	step "RPM packages" package-rpm eng/package/rpm.sh "$out"
+	step "OCI image" package-image eng/package/image.sh bin "$out" "$other" "$bin" "$sysroot"
+	step "Helm chart" package-chart eng/package/chart.sh "$out"
+	step "bundled components" package-components eng/package/components.py "$out" / "$sysroot"
 	(cd "$out" && files=(*) && sha256sum "${files[@]}" >SHA256SUMS)
 	mv "$out" .build/dist
 	printf '    %s\n' .build/dist/*
