@@ -1,4 +1,4 @@
-# GaleLB on three nodes of a cluster, without Helm. manifest.sh writes this file from the chart.
+# GaleLB on three nodes of a cluster, without Helm. eng/package/manifest.sh writes this file from the chart.
 #
 # 1. In a copy, replace the addresses in the ConfigMap: those of the nodes, an unused source address in their subnet for each, and the pool.
 # 2. kubectl label node NODE NODE NODE galelb.io/replica=true

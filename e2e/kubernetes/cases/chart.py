@@ -9,7 +9,7 @@ import clients
 import network
 from checks import Failed, becomes, expect, require
 from cluster import ROLE
-from guides.lab import call
+from guides.lab import ROOT, call
 from lab import CHART
 from network import REPLICAS
 from release import API_PORT, CONFIGS, IMAGE, POOL, Release
@@ -278,7 +278,7 @@ def plain_manifest(run: Run) -> None:
     """galelb.yaml is what the chart gives, and installs and removes GaleLB without Helm."""
     gale = release_of(run)
     manifest = (CONFIGS / "galelb.yaml").read_text()
-    require("galelb.yaml is what manifest.sh prints", manifest == call(CONFIGS / "manifest.sh"))
+    require("galelb.yaml is what manifest.sh prints", manifest == call(ROOT / "eng/package/manifest.sh"))
     for n, address in zip(REPLICAS, gale.addresses()):
         manifest = manifest.replace(f'"192.0.2.{n}"', f'"{address}"')
     manifest = manifest.replace("192.0.2.", "10.98.2.")

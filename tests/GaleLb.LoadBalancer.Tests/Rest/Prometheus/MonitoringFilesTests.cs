@@ -8,6 +8,7 @@ namespace GaleLb.LoadBalancer.Tests.Rest.Prometheus;
 public sealed partial class MonitoringFilesTests
 {
     private static readonly string Folder = Path.Combine(Architecture.Tests.Repository.Root, "configs/monitoring");
+    private static readonly string Cases = Path.Combine(Architecture.Tests.Repository.Root, "tests/alerts");
 
     [Theory]
     [InlineData("alerts.yml")]
@@ -27,7 +28,7 @@ public sealed partial class MonitoringFilesTests
     public async Task Alerts_FireForTheirCausesAlone()
     {
         (int exitCode, string output) = await ToolFactAttribute.RunAsync(
-            "promtool", "test", "rules", Path.Combine(Folder, "alerts.test.yml"), Path.Combine(Folder, "alerts-day.test.yml"));
+            "promtool", "test", "rules", Path.Combine(Cases, "alerts.test.yml"), Path.Combine(Cases, "alerts-day.test.yml"));
 
         exitCode.Should().Be(0, output);
     }

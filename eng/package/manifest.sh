@@ -1,11 +1,12 @@
 #!/bin/sh
-# Prints galelb.yaml from the chart. Run it after each change of the chart: manifest.sh >galelb.yaml
+# Prints galelb.yaml from the chart. Run it after each change of the chart: eng/package/manifest.sh >configs/kubernetes/galelb.yaml
 set -eu
-objects=$(helm template galelb "$(dirname "$0")/chart" --namespace kube-system --set existingSecret=galelb \
+chart=$(dirname "$0")/../../configs/kubernetes/chart
+objects=$(helm template galelb "$chart" --namespace kube-system --set existingSecret=galelb \
 	--set-string 'nodeSelector.galelb\.io/replica=true' --set 'replicas={192.0.2.1,192.0.2.2,192.0.2.3}' \
 	--set 'sourceAddresses={192.0.2.51,192.0.2.52,192.0.2.53}' --set pool=192.0.2.100-192.0.2.150)
 cat <<'HEAD'
-# GaleLB on three nodes of a cluster, without Helm. manifest.sh writes this file from the chart.
+# GaleLB on three nodes of a cluster, without Helm. eng/package/manifest.sh writes this file from the chart.
 #
 # 1. In a copy, replace the addresses in the ConfigMap: those of the nodes, an unused source address in their subnet for each, and the pool.
 # 2. kubectl label node NODE NODE NODE galelb.io/replica=true

@@ -1,7 +1,7 @@
-# promtool test rules configs/monitoring/alerts.test.yml
+# promtool test rules tests/alerts/alerts.test.yml
 #
 # Samples are a minute apart, as with Prometheus' default scrape_interval. The extra second keeps two samples out of [1m].
-rule_files: [alerts.yml]
+rule_files: [../../configs/monitoring/alerts.yml]
 evaluation_interval: 15s
 tests:
   - name: no alert fires in a healthy cluster

@@ -1,7 +1,7 @@
-# promtool test rules configs/monitoring/alerts-day.test.yml
+# promtool test rules tests/alerts/alerts-day.test.yml
 #
 # Alerts that wait for a day. Evaluating all rules every 15 s for so long would take most of the time of these tests.
-rule_files: [alerts.yml]
+rule_files: [../../configs/monitoring/alerts.yml]
 evaluation_interval: 5m
 tests:
   - name: an upgrade that takes longer than a day
