@@ -106,7 +106,7 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
             mkdir -p docs
             echo '## Test suites' >docs/HACKING.md
             printf '%s\n' 'Try `sudo ./build.sh example`.' '| `sudo ./build.sh demo [X]` | `./build.sh other` |' >>docs/HACKING.md
-            GALE_NIGHTLY_MINUTES={minutes} tests/nightly.py
+            GALE_NIGHTLY_MINUTES={minutes} tests/scripts/nightly.py
             """);
 
         result.ExitCode.Should().Be(status, "{0}", result);

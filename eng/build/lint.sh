@@ -67,7 +67,7 @@ check_python() { # FILE... : the types of each suite as a whole, since its modul
 		MYPYPATH=$suite:e2e mypy --config-file eng/setup.cfg --cache-dir ".build/mypy/$suite" "$suite" || return
 	done
 	MYPYPATH=bench/overload mypy --config-file eng/setup.cfg --cache-dir .build/mypy/bench bench/overload || return
-	MYPYPATH=tests mypy --config-file eng/setup.cfg --cache-dir .build/mypy/tests tests/*.py
+	MYPYPATH=tests/scripts mypy --config-file eng/setup.cfg --cache-dir .build/mypy/tests tests/scripts/*.py
 }
 check_benchmarks() { PYTHONPATH=bench python3 -B -m unittest discover bench/tests; }
 check_playbooks() { ansible/lint.sh; } # as a whole, since roles include each other

@@ -16,7 +16,7 @@ use_memory() {
 	mountpoint -q "$1" || mount -t tmpfs -o size=8g,mode=755 galelb "$1" || echo "build.sh: $1 stays on disk; tests may be slower" >&2
 }
 
-# run_tests [OPTION...] PROJECT_DIRECTORY... : as tests/run.py, and adds to the totals
+# run_tests [OPTION...] PROJECT_DIRECTORY... : as tests/scripts/run.py, and adds to the totals
 run_tests() {
 	local counts=$root/.build/test-results/counts good bad ignored start
 	mkdir -p "$(dirname "$counts")"
@@ -27,7 +27,7 @@ run_tests() {
 	fi
 	use_bpftool
 	start=$(clocks)
-	spawn "${runner[@]}" tests/run.py --verb "$verb" --counts "$counts" "$@" || die 1 "test: the run broke off"
+	spawn "${runner[@]}" tests/scripts/run.py --verb "$verb" --counts "$counts" "$@" || die 1 "test: the run broke off"
 	show "these tests" "$(time_since "$start")"
 	read -r good bad ignored <"$counts"
 	passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + ignored))
@@ -172,13 +172,13 @@ verb_coverage() { # [NAME...] [COMMIT]
 	if ((${#names[@]})); then build_tests "${selected[@]}"; else build_tests; fi
 	# An interrupted coverlet leaves changed assemblies behind. The next build replaces them.
 	rm -f "$stamps/tests"
-	spawn tests/conditions.py "${options[@]}" --filter "$no_campaigns" "${selected[@]}"
+	spawn tests/scripts/conditions.py "${options[@]}" --filter "$no_campaigns" "${selected[@]}"
 }
 
 verb_mutants() {
 	build_bpf
 	step "what plants the mutants" build-mutants dotnet build tests/GaleLb.Mutants -c Release -v quiet
-	spawn tests/mutants.py --filter "$no_campaigns" "$@"
+	spawn tests/scripts/mutants.py --filter "$no_campaigns" "$@"
 }
 
 # A test that fails here depends on the real clock.
@@ -195,7 +195,7 @@ verb_paused() { # [NAME...]
 verb_elsewhere() {
 	need_root elsewhere
 	(($#)) || die 2 "elsewhere: needs a command of build.sh, such as demo --once"
-	spawn tests/elsewhere.sh "$@"
+	spawn tests/scripts/elsewhere.sh "$@"
 }
 
-verb_nightly() { spawn tests/nightly.py "$@"; }
+verb_nightly() { spawn tests/scripts/nightly.py "$@"; }

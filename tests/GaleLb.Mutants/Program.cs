@@ -1,4 +1,5 @@
-// Plants a random sample of mutants in files, and prints each as a line of JSON. tests/mutants.py calls it in a copy of the repository.
+// Plants a random sample of mutants in files, and prints each as a line of JSON.
+// tests/scripts/mutants.py calls it in a copy of the repository.
 // Arguments: SEED COUNT FILE[:LINE...]...
 using System.Globalization;
 using System.Text.Json;

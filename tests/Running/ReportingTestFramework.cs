@@ -5,8 +5,8 @@ using Xunit.Sdk;
 namespace GaleLb;
 
 /// <summary>
-/// Runs tests as xunit does, and also reports the start and the result of each one to tests/run.py. Directory.Build.props selects it for
-/// every test project, and links this directory.
+/// Runs tests as xunit does, and also reports the start and the result of each one to tests/scripts/run.py. Directory.Build.props
+/// selects it for every test project, and links this directory.
 /// </summary>
 public class ReportingTestFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {

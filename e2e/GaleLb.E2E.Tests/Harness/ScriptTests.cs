@@ -6,9 +6,8 @@ public abstract class ScriptTests(string directory) : IAsyncLifetime
     private readonly string _root = Repository.Scratch(directory);
 
     public Task InitializeAsync() => Command.SucceedAsync(
-        "env", "-C", Repository.Root, "cp", "-r", "--parents", "build.sh", "eng/build", "tests/run.py", "tests/nightly.py",
-        "ansible/lint.sh", "Directory.Build.props", "Directory.Packages.props", ".editorconfig", "GaleLb.sln", "global.json",
-        "tests/series.sh", ".ci/run", _root);
+        "env", "-C", Repository.Root, "cp", "-r", "--parents", "build.sh", "eng/build", "tests/scripts", ".ci/run",
+        "ansible/lint.sh", "Directory.Build.props", "Directory.Packages.props", ".editorconfig", "GaleLb.sln", "global.json", _root);
 
     public Task DisposeAsync() => Task.CompletedTask;
 

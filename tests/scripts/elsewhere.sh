@@ -2,7 +2,7 @@
 # elsewhere.sh ARGUMENT... - runs build.sh with these arguments in a copy of the last commit as people have it: from a ZIP file, below a
 # directory src, with a blank in a long path, in a closed home directory, and in German. ./build.sh elsewhere calls it.
 set -euo pipefail
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 top=$(mktemp -d)
 trap 'if (($?)); then echo "elsewhere: the copy stays in $top" >&2; else rm -rf --one-file-system "$top"; fi' EXIT
 copy="$top/home/src/my projects/with a name that makes the path of a socket too long/galelb"
@@ -20,7 +20,7 @@ list_outside() { find "$top/home" -path "$copy" -prune -o -print | sort; }
 outside=$(list_outside)
 
 command=(./build.sh "$@")
-[[ $* != test ]] || command=(tests/series.sh test "test --rest")
+[[ $* != test ]] || command=(tests/scripts/series.sh test "test --rest")
 env -u LC_ALL LOCPATH="$top" LANG=de_DE.UTF-8 LANGUAGE=de SUDO_UID="$(id -u nobody)" SUDO_GID="$(id -g nobody)" "${command[@]}"
 
 sha256sum --quiet -c "$top/sums" || fail "build.sh has changed files of the sources"

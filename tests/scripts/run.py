@@ -21,7 +21,7 @@ import threading
 import time
 from collections.abc import Sequence
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 RESULTS = ROOT / ".build/test-results"
 REPORTS = RESULTS / f"reports-{os.getpid()}"  # of this run alone
 LOGS = ROOT / ".build/logs"
@@ -287,7 +287,7 @@ def main() -> None:
 
     for project in projects:
         if not project.ended:
-            project.fail(project.name, "tests/run.py has failed before this project ended; see its error above")
+            project.fail(project.name, "tests/scripts/run.py has failed before this project ended; see its error above")
     show_skips()
     if failures:
         say("\n".join(["Failed:", *(f"    {name}: {again}" for name, again in failures)]))

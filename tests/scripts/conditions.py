@@ -61,8 +61,8 @@ def run_tests(projects: list[str], assemblies: list[str], test_filter: str) -> i
     settings, counts = RESULTS / "coverlet.runsettings", RESULTS / "counts"
     settings.write_text(SETTINGS.format(collector=collector, assemblies=",".join(f"[{name}]*" for name in assemblies)))
     subprocess.run(
-        [ROOT / "tests/run.py", "--partial", "--filter", test_filter, "--settings", settings, "--results", RESULTS, "--counts", counts,
-         *projects], cwd=ROOT, check=True, stdout=sys.stderr)
+        [ROOT / "tests/scripts/run.py", "--partial", "--filter", test_filter, "--settings", settings, "--results", RESULTS,
+         "--counts", counts, *projects], cwd=ROOT, check=True, stdout=sys.stderr)
     return int(counts.read_text().split()[1])
 
 

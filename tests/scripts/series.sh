@@ -2,7 +2,7 @@
 # series.sh COMMAND... - runs these commands of build.sh, such as lint or "test --rest", also after one of them has failed.
 # The last line adds up their totals.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 output=$(mktemp)
 trap 'rm -f "$output"' EXIT
 passed=0 failed=0 skipped=0

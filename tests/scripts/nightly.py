@@ -17,7 +17,7 @@ import subprocess
 import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 KEPT = ROOT / ".build/nightly"
 ROW = re.compile(r"^\| `([^`]+)` \|", re.MULTILINE)
 DEMO_WAITS = "Left running"  # the demo has shown everything, and waits for Ctrl-C
