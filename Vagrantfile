@@ -83,7 +83,7 @@ Vagrant.configure("2") do |config|
         end
         next unless role == "node"
 
-        machine.vm.provision "file", source: "e2e/http_node.py", destination: "/tmp/gale/http_node.py"
+        machine.vm.provision "file", source: "e2e/servers/http_node.py", destination: "/tmp/gale/servers/http_node.py"
         machine.vm.provision "file", source: "e2e/hosts/page.sh", destination: "/tmp/gale/hosts/page.sh"
         machine.vm.provision "shell", name: "page", inline: "bash /tmp/gale/hosts/page.sh"
       end

@@ -155,7 +155,7 @@ class Cluster:
             return ""
         file = self.data.resolve() / "node.token"
         file.touch(0o600)
-        file.write_bytes(subprocess.check_output([ROOT / "e2e/token.sh", f"{self.prefix}lb-1", "node", self.binaries / "galectl"]))
+        file.write_bytes(subprocess.check_output([ROOT / "e2e/topology/token.sh", f"{self.prefix}lb-1", "node", self.binaries / "galectl"]))
         return f'security.node_token_file = "{file}"\n'
 
     def start(self, namespace, program):

@@ -141,7 +141,7 @@ complete_cluster() {
 
 start_dashboard() { # REPLICA... : as api_relay.py takes them
 	: >"$work/dashboard" # the relay may start later than this reads it
-	python3 "$root/e2e/api_relay.py" "${GALE_DEMO_LISTEN:-127.0.0.1:5555}" "$@" >"$work/dashboard" 2>"$work/relay.log" </dev/null &
+	python3 "$root/e2e/demo/api_relay.py" "${GALE_DEMO_LISTEN:-127.0.0.1:5555}" "$@" >"$work/dashboard" 2>"$work/relay.log" </dev/null &
 	pids[relay]=$!
 	disown
 	within 60000 dashboard_answers || fail "the dashboard does not answer"

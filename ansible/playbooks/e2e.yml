@@ -6,18 +6,19 @@
   hosts: node
   become: true
   tasks:
-    - name: Create the directory for its files
+    - name: Create the directories for its files
       ansible.builtin.file:
-        path: /var/lib/gale-page/hosts
+        path: /var/lib/gale-page/{{ item }}
         state: directory
         mode: "0755"
+      loop: [servers, hosts]
 
     - name: Copy its files
       ansible.builtin.copy:
         src: "{{ playbook_dir }}/../../e2e/{{ item }}"
         dest: /var/lib/gale-page/{{ item }}
         mode: "0755"
-      loop: [http_node.py, hosts/page.sh]
+      loop: [servers/http_node.py, hosts/page.sh]
 
     - name: Install it, with the name that the tests know the node by
       ansible.builtin.command: /var/lib/gale-page/hosts/page.sh {{ gale_service_port | default(8080) }} {{ e2e_name }}

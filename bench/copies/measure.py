@@ -64,8 +64,8 @@ def main():
         options.rounds, options.seconds, options.settle, options.windows = 1, 1, 0, 1
     builds = [path.resolve() for path in options.binaries] or [options.root / "bin"]
     services = [
-        Process(options.prefix, f"node-{n}", options.data / "log", options.root / "e2e/http_node.py", f"node-{n}", f"10.98.2.{10 + n}",
-                PORT)
+        Process(options.prefix, f"node-{n}", options.data / "log", options.root / "e2e/servers/http_node.py", f"node-{n}",
+                f"10.98.2.{10 + n}", PORT)
         for n in (1, 2, 3)]
     measured = {}
     for _ in range(options.rounds):

@@ -107,7 +107,7 @@ def measure(options, balancers, fault):
         time.sleep(max(3, options.seconds - 3))  # longer than a failover
     seconds = BEFORE + options.seconds + (PAUSE if fault == "paused" else 0)
     load = run("load", options.load, "hold", balancers.address, SERVICE_PORT, options.connections, options.downloads, seconds)
-    probe = run("probe", options.root / "e2e/address_probe.py", "pub", balancers.address)
+    probe = run("probe", options.root / "e2e/probes/address_probe.py", "pub", balancers.address)
     time.sleep(BEFORE)
     if fault != "machine_returns":
         # The address may have moved: on a busy machine, the holder's messages can be late.

@@ -59,8 +59,8 @@ def main():
         options.rounds, options.seconds, settle, times = 1, 2, 1, 1
     builds = [path.resolve() for path in options.binaries] or [options.root / "bin"]
     services = [
-        Process(options.prefix, f"node-{n}", options.data / "log", options.root / "e2e/http_node.py", f"node-{n}", f"10.98.2.{10 + n}",
-                8080)
+        Process(options.prefix, f"node-{n}", options.data / "log", options.root / "e2e/servers/http_node.py", f"node-{n}",
+                f"10.98.2.{10 + n}", 8080)
         for n in (1, 2, 3)]
     measured = {}
     for turn in range(options.rounds):

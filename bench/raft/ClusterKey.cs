@@ -42,8 +42,8 @@ internal sealed class ClusterKey
     public NodeCredentials AdmitNodes(int replica, int apiPort)
     {
         string token = Site.Run(
-            Path.Combine(_site.Root, "e2e", "token.sh"), $"{_site.Prefix}lb-{replica}", "node", _galectl, "--api", $"127.0.0.1:{apiPort}")
-            .Trim();
+            Path.Combine(_site.Root, "e2e/topology/token.sh"), $"{_site.Prefix}lb-{replica}", "node", _galectl,
+            "--api", $"127.0.0.1:{apiPort}").Trim();
         X509Certificate2 authority = X509Certificate2.CreateFromPem(_authority);
         string id = Convert.ToHexStringLower(SHA256.HashData(authority.PublicKey.ExportSubjectPublicKeyInfo()), 0, 8);
         return new(TlsIdentity.OfKey(id, authority, own: null, TimeProvider.System), new() { { "authorization", $"Bearer {token}" } });

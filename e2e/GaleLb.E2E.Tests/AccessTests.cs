@@ -91,7 +91,7 @@ public sealed class AccessTests(QuietClusterFixture fixture) : ClusterTests(fixt
     private async Task<string> ProbeAsync(string kind)
     {
         var result = await Command.InAsync(
-            Topology.Node(4), Repository.Script("heartbeat_probe.py"), $"{Topology.PrivateAddress(1)}:{Topology.NodePort}", kind,
+            Topology.Node(4), Repository.Script("probes/heartbeat_probe.py"), $"{Topology.PrivateAddress(1)}:{Topology.NodePort}", kind,
             await Cluster.Key.TokenFileAsync("node"));
         result.ExitCode.Should().Be(0, result.ToString());
         return result.Output;

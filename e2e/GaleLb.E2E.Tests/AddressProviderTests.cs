@@ -68,7 +68,7 @@ public sealed class AddressProviderTests(AddressProviderFixture fixture) : Clust
         Func<Daemon, Task> test, [System.Runtime.CompilerServices.CallerMemberName] string name = "") => ObserveAsync(async () =>
     {
         File.Delete(SlowCallers);
-        var script = Repository.Script("provider.py");
+        var script = Repository.Script("servers/provider.py");
         using var provider = Daemon.Start(
             Topology.Client, Path.Combine(Cluster.Directory, $"{name}.routes"), "env", $"PROVIDER_SLOW={SlowCallers}", script, "serve",
             "10.98.1.100", "8000");

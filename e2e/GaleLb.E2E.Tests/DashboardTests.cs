@@ -157,8 +157,8 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await File.WriteAllTextAsync(
             config, (await Cluster.NodeConfigAsync(spare)).Replace($"\"node-{spare}\"", $"\"{HostileName}\"", StringComparison.Ordinal));
         using var service = Daemon.Start(
-            Topology.Node(spare), Path.Combine(Cluster.Directory, "hostile-http.log"), Repository.Script("http_node.py"), HostileName,
-            $"{Topology.NodeAddress(spare)}", "8080");
+            Topology.Node(spare), Path.Combine(Cluster.Directory, "hostile-http.log"), Repository.Script("servers/http_node.py"),
+            HostileName, $"{Topology.NodeAddress(spare)}", "8080");
         await Cluster.WaitForServerAsync(spare, new IPEndPoint(Topology.NodeAddress(spare), Topology.ClientsPort));
         using var node = Daemon.Start(
             Topology.Node(spare), Path.Combine(Cluster.Directory, "hostile.log"), Cluster.Binary("gale-node"), "--config", config);

@@ -280,8 +280,8 @@ public sealed class DefinedNodeTests(ChangingDefinitionsFixture fixture) : Clust
         });
 
     private static Daemon StartServer(int name = Defined, int port = Topology.ClientsPort) => Daemon.Start(
-        Topology.Node(Defined), System.IO.Path.Combine(Lane.Directory, $"defined-node-{name}.log"), Repository.Script("http_node.py"),
-        $"node-{name}", $"{Topology.NodeAddress(Defined)}", $"{port}");
+        Topology.Node(Defined), System.IO.Path.Combine(Lane.Directory, $"defined-node-{name}.log"),
+        Repository.Script("servers/http_node.py"), $"node-{name}", $"{Topology.NodeAddress(Defined)}", $"{port}");
 
     private Task WithNodeAsync(
         Func<Daemon, Task> test, [System.Runtime.CompilerServices.CallerMemberName] string name = "") => ObserveAsync(async () =>

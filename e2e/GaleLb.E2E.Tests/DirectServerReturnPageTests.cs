@@ -20,7 +20,7 @@ public sealed class DirectServerReturnPageTests
     {
         await using var machines = new PageMachines($"direct-{mode}");
         (_machines, _mode) = (machines, mode);
-        await Command.SucceedAsync(Repository.Script("direct-network.sh"), Topology.Prefix, mode == "l2" ? "near" : "far");
+        await Command.SucceedAsync(Repository.Script("topology/direct-network.sh"), Topology.Prefix, mode == "l2" ? "near" : "far");
         string[] files = [.. PageMachines.Files(Name).Select(InMode)];
         files.Should().HaveCount(4, "every file of the page is used");
         var installed = await InstallAsync();
@@ -64,9 +64,9 @@ public sealed class DirectServerReturnPageTests
         await File.WriteAllTextAsync(_machines.Config(Replica, "gale-lb"), replica);
         foreach (var node in (string[])[Node, ByHand])
         {
-            _machines.Start(node, "default", Repository.Script("http_node.py"), node, "0.0.0.0", "8080");
-            _machines.Start(node, "web", Repository.Script("http_node.py"), node, "", "80");
-            _machines.Start(node, "sip", Repository.Script("udp_node.py"), node, "5060", "203.0.113.10");
+            _machines.Start(node, "default", Repository.Script("servers/http_node.py"), node, "0.0.0.0", "8080");
+            _machines.Start(node, "web", Repository.Script("servers/http_node.py"), node, "", "80");
+            _machines.Start(node, "sip", Repository.Script("servers/udp_node.py"), node, "5060", "203.0.113.10");
         }
 
         await _machines.RunAsync(Replica, "systemctl restart gale-lb", $"{Curl} http://127.0.0.1:5555/readyz && echo yes # → yes");

@@ -22,7 +22,7 @@ public sealed class DocumentTests
     [RootFact]
     public async Task RestExamples_TypedAsTheyStand_DoWhatThePageSays()
     {
-        var result = await Command.RunAsync(Limit, Repository.Script("rest-examples.sh"), Topology.Prefix);
+        var result = await Command.RunAsync(Limit, Repository.Script("guides/rest-examples.sh"), Topology.Prefix);
 
         result.ExitCode.Should().Be(0, "{0}", result);
         result.Output.Should().EndWith("rest.md: every block ran as the page says\n");

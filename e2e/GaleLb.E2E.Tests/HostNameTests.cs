@@ -101,5 +101,5 @@ public sealed class HostNameTests : BareReplicaTests
     private static void Write(int replica, string file, string text) => File.WriteAllText(Path.Combine(Etc(replica), file), text + "\n");
 
     private static Daemon Start(int node, string script, params IEnumerable<string> arguments) =>
-        Daemon.Start(Topology.Node(node), Path.Combine(Scratch, $"{script}-{node}.log"), Repository.Script(script), arguments);
+        Daemon.Start(Topology.Node(node), Path.Combine(Scratch, $"{script}-{node}.log"), Repository.Script($"servers/{script}"), arguments);
 }

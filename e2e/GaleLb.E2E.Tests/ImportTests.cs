@@ -45,7 +45,8 @@ public sealed class ImportTests : IAsyncLifetime
         foreach (var (at, n) in Servers.SelectMany(server => server.Real).Select((at, n) => (at, n)))
         {
             var node = NodeOf(at);
-            Start(Topology.Node(node), $"http-{n}", Repository.Script("http_node.py"), $"node-{node}", $"{at.Address}", $"{at.Port}");
+            Start(
+                Topology.Node(node), $"http-{n}", Repository.Script("servers/http_node.py"), $"node-{node}", $"{at.Address}", $"{at.Port}");
         }
 
         var configuration = await ImportAsync();

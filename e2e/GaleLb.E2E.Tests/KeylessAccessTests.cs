@@ -32,7 +32,7 @@ public sealed class KeylessAccessTests(KeylessFixture fixture) : ClusterTests(fi
     public Task Heartbeat_OfAForeignClientWithoutAToken_IsAnswered() => ObserveAsync(async () =>
     {
         var result = await Command.InAsync(
-            Topology.Node(4), Repository.Script("heartbeat_probe.py"), $"{Topology.PrivateAddress(1)}:{Topology.NodePort}", "valid");
+            Topology.Node(4), Repository.Script("probes/heartbeat_probe.py"), $"{Topology.PrivateAddress(1)}:{Topology.NodePort}", "valid");
 
         result.Output.Should().StartWith("answered 1", "{0}", result);
     });

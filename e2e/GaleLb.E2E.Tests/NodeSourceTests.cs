@@ -82,6 +82,6 @@ public sealed class NodeSourceTests : BareReplicaTests
 
     private static Daemon Start(int node, string script, params IEnumerable<string> arguments) =>
         Daemon.Start(
-            Topology.Node(node), Path.Combine(Lane.Directory, nameof(NodeSourceTests), $"{script}-{node}.log"), Repository.Script(script),
-            arguments);
+            Topology.Node(node), Path.Combine(Lane.Directory, nameof(NodeSourceTests), $"{script}-{node}.log"),
+            Repository.Script($"servers/{script}"), arguments);
 }

@@ -13,7 +13,7 @@ public sealed class RemovedNodeTests(ChangingDefinitionsFixture fixture) : Clust
     public Task Apply_RenamesAndThenRemovesANode_KeepsItsConnectionsUntilTheyAreEnded() => ObserveAsync(async () =>
     {
         using var server = Daemon.Start(
-            Topology.Node(4), Path.Combine(Lane.Directory, "removed-node.log"), Repository.Script("http_node.py"), "node-4",
+            Topology.Node(4), Path.Combine(Lane.Directory, "removed-node.log"), Repository.Script("servers/http_node.py"), "node-4",
             $"{Topology.NodeAddress(4)}", $"{Topology.ClientsPort}");
         await Cluster.WaitForServerAsync(4, new IPEndPoint(Topology.NodeAddress(4), Topology.ClientsPort));
         var file = await Cluster.Api(1).GetTextAsync("/api/v1/config/export");

@@ -52,6 +52,6 @@ public sealed class SecondAddressTests(SecondAddressFixture fixture) : ClusterTe
         async () => (await ClientRequests.ManyAsync(Service(family), 40)).Select(answer => answer.Node).ToHashSet().SetEquals(nodes));
 
     private Daemon Serve(int node, AddressFamily family) => Daemon.Start(
-        Topology.Node(node), Path.Combine(Cluster.Directory, $"http-{node}-{family}.log"), Repository.Script("http_node.py"),
+        Topology.Node(node), Path.Combine(Cluster.Directory, $"http-{node}-{family}.log"), Repository.Script("servers/http_node.py"),
         $"node-{node}", $"{Topology.Address(2, 10 + node, family)}", $"{Topology.ClientsPort}");
 }

@@ -75,5 +75,5 @@ public sealed class SharedMachineTests(ConnectionFailoverFixture fixture) : Clus
 
     private Daemon Serve(int replica, AddressFamily family) => Daemon.Start(
         Topology.Replica(replica), Path.Combine(Cluster.Directory, $"lb-{replica}", $"http-{family}.log"),
-        Repository.Script("http_node.py"), $"lb-{replica}", $"{Topology.Address(2, replica, family)}", $"{ServerPort}");
+        Repository.Script("servers/http_node.py"), $"lb-{replica}", $"{Topology.Address(2, replica, family)}", $"{ServerPort}");
 }

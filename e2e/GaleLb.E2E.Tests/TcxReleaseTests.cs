@@ -16,7 +16,7 @@ public sealed class TcxReleaseTests(ReleasedClusterFixture fixture) : ClusterTes
     {
         using var plugin = Daemon.Start(
             Topology.Replica(3), Path.Combine(Cluster.Directory, $"plugin-{crashes}.log"), "/usr/bin/python3",
-            Repository.Script("tcx_plugin.py"), "next", "pub", "priv", "lo");
+            Repository.Script("topology/tcx_plugin.py"), "next", "pub", "priv", "lo");
         await Eventually.HoldsAsync("the plugin is attached", () => Task.FromResult(plugin.Log.Length > 0));
         (await Cluster.Replica(3).TerminateAsync()).Should().Be(0);
         await StartAsync(Repository.Binary);

@@ -97,8 +97,8 @@ public sealed class WitnessTests(WitnessFixture fixture) : ClusterTests(fixture)
             .Replace("node-1", "shared", StringComparison.Ordinal)
             .Replace($"{Topology.NodeAddress(1)}", $"{address}", StringComparison.Ordinal));
         using var service = Daemon.Start(
-            Topology.Replica(Witness), Path.Combine(Cluster.Directory, "shared-http.log"), Repository.Script("http_node.py"), "shared",
-            $"{address}", $"{Topology.ClientsPort}");
+            Topology.Replica(Witness), Path.Combine(Cluster.Directory, "shared-http.log"), Repository.Script("servers/http_node.py"),
+            "shared", $"{address}", $"{Topology.ClientsPort}");
         await Cluster.WaitForServerAsync(1, new IPEndPoint(address, Topology.ClientsPort));
         using var node = Daemon.Start(
             Topology.Replica(Witness), Path.Combine(Cluster.Directory, "shared.log"), Repository.Binary("gale-node"), "--config",

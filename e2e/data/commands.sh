@@ -55,7 +55,7 @@ change_members() {
 	stop lb-2
 }
 
-start_server() { start "server-$1-$2" "node-$1" "$here/../http_node.py" "node-$1" "10.98.2.1$1" "$2"; } # N PORT
+start_server() { start "server-$1-$2" "node-$1" "$here/../servers/http_node.py" "node-$1" "10.98.2.1$1" "$2"; } # N PORT
 set_health() { on "node-$1" curl -fsS "http://10.98.2.1$1:8080/health/$2"; } # N STATUS
 
 # A healthy node leaves its place behind for its connections.

@@ -101,7 +101,7 @@ CONFIG
 }
 
 start_replica() { start "lb-$1" "$work/lb-$1/log" bin/gale-lb --config "$work/lb-$1/lb.toml"; }
-start_node_service() { start "http-$1" "$work/node-$1/http.log" python3 e2e/http_node.py "node-$1" "127.0.0.1$1" "$service_port"; }
+start_node_service() { start "http-$1" "$work/node-$1/http.log" python3 e2e/servers/http_node.py "node-$1" "127.0.0.1$1" "$service_port"; }
 serves() { curl -fs --max-time 10 "http://127.0.0.1$1:$service_port/" >/dev/null; } # NODE
 start_agent() { start "node-$1" "$work/node-$1/log" bin/gale-node --config "$work/node-$1/node.toml"; }
 

@@ -17,7 +17,7 @@ in_ns() { nsenter --net="/run/netns/$prefix$1" "${@:2}"; }
 start_in() { start "$1" "$3" nsenter --net="/run/netns/$prefix$2" "${@:4}"; } # KEY NAMESPACE LOG COMMAND...
 
 start_node_service() { # N
-	start_in "http-$1" "node-$1" "$work/node-$1/http.log" "$root/e2e/http_node.py" "node-$1" "10.98.2.$((10 + $1))" 8080
+	start_in "http-$1" "node-$1" "$work/node-$1/http.log" "$root/e2e/servers/http_node.py" "node-$1" "10.98.2.$((10 + $1))" 8080
 }
 serves() { in_ns "node-$1" curl -fs --max-time 2 "http://10.98.2.$((10 + $1)):8080/" >/dev/null; } # N
 start_agent() { # N
@@ -48,7 +48,7 @@ url() { echo "http://127.0.0.1:5555${2:-}"; } # REPLICA [PATH]
 on_replica() { in_ns "lb-$1" "${@:2}"; }      # REPLICA COMMAND...
 
 addresses() { local n; for n; do echo "10.98.1.$n"; done; }
-requests() { in_ns client "$root/e2e/http_client.py" "$@"; }
+requests() { in_ns client "$root/e2e/demo/http_client.py" "$@"; }
 table() { # FILE : requests by replica and node
 	awk '
 		{ replica = "lb-" substr($2, 9); rows[replica]; if ($3 ~ /^!/) bad[replica]++; else { nodes[$3]; n[replica, $3]++ } }
@@ -238,7 +238,7 @@ leave_running() { # until a signal ends the demo
 	within 60000 all_held "${holder:-1}" || fail "not every replica has its source address"
 	within 60000 routable_is "$nodes" 1 2 3 || fail "not every node is routable"
 	# shellcheck disable=SC2046 # one word an address
-	start_in requests client /dev/null "$root/e2e/http_client.py" --seconds 1e9 --rate 90 $(addresses 1 2 3) "$moving"
+	start_in requests client /dev/null "$root/e2e/demo/http_client.py" --seconds 1e9 --rate 90 $(addresses 1 2 3) "$moving"
 	create_token operator
 	trap 'exit 0' INT TERM
 	title "Left running with 90 requests a second. Ctrl-C ends it and removes the namespaces."

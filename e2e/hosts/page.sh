@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # page.sh [PORT [NAME]] - the small service that the tests' nodes balance: HTTP on PORT (8080) that answers with NAME (the host's). Run as
-# root on a node, by Vagrant, systemd.sh and ansible/playbooks/e2e.yml. It is e2e/http_node.py beside this file's directory.
+# root on a node, by Vagrant, systemd.sh and ansible/playbooks/e2e.yml. It installs ../servers/http_node.py.
 set -euo pipefail
 port=${1:-8080} name=${2:-%l}
-install -D -m 755 "$(dirname "${BASH_SOURCE[0]}")/../http_node.py" /usr/local/lib/gale-page/http_node.py
+install -D -m 755 "$(dirname "${BASH_SOURCE[0]}")/../servers/http_node.py" /usr/local/lib/gale-page/http_node.py
 cat >/etc/systemd/system/gale-page.service <<UNIT
 [Unit]
 Description=A page that says the name of this host

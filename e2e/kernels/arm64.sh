@@ -116,7 +116,7 @@ for n in 1 2; do
 	daemon "lb-$n" "$root/bin/gale-lb" --config "$work/lb-$n.toml"
 done
 "${topology[@]}" node-config 1 >"$work/node.toml"
-daemon node-1 "$root/e2e/http_node.py" node-1 0.0.0.0 8080
+daemon node-1 "$root/e2e/servers/http_node.py" node-1 0.0.0.0 8080
 daemon node-1 "$root/bin/gale-node" --config "$work/node.toml"
 
 check "replicas and nodes of both architectures: equal digests" eventually digests_are_equal

@@ -76,8 +76,8 @@ start_nodes() {
 		family=$((n == 1 ? 4 : 6))
 		any=$([[ $family == 4 ]] && echo 0.0.0.0 || echo ::)
 		node_config "$n" "$family" >"$work/node-$n.toml"
-		daemon "node-$n" "http-$n" "$root/e2e/http_node.py" "node-$n" "$any" 8080
-		daemon "node-$n" "udp-$n" "$root/e2e/udp_node.py" "node-$n" 8080 "$(own "$n" "$family")" "$(service 2 "$family")"
+		daemon "node-$n" "http-$n" "$root/e2e/servers/http_node.py" "node-$n" "$any" 8080
+		daemon "node-$n" "udp-$n" "$root/e2e/servers/udp_node.py" "node-$n" 8080 "$(own "$n" "$family")" "$(service 2 "$family")"
 		daemon "node-$n" "node-$n" "$root/bin/gale-node" --config "$work/node-$n.toml"
 		agents+=($!)
 	done

@@ -41,9 +41,9 @@ shared_answers() {
 start_shared() { # PUBLIC:PRIVATE [CARDS] : on a new machine with such interfaces.
 	GALE_CARDS=${2:-} "${topology[@]}" -d "$1" replica 1 || return
 	in_ns lb-1 sysctl -qw net.ipv4.conf.all.rp_filter=1
-	daemon lb-1 here "$root/e2e/http_node.py" here 10.98.2.1 8080
-	daemon lb-1 here "$root/e2e/http_node.py" here fd98:2::1 8080
-	daemon lb-1 here "$root/e2e/udp_node.py" here 8080 10.98.2.1 fd98:2::1
+	daemon lb-1 here "$root/e2e/servers/http_node.py" here 10.98.2.1 8080
+	daemon lb-1 here "$root/e2e/servers/http_node.py" here fd98:2::1 8080
+	daemon lb-1 here "$root/e2e/servers/udp_node.py" here 8080 10.98.2.1 fd98:2::1
 	mkdir -p "$work/shared"
 	shared_config >"$work/shared.toml"
 	daemon lb-1 shared "$root/bin/gale-lb" --config "$work/shared.toml"

@@ -35,11 +35,11 @@ tunnels_config() {
 
 bring_up_tunnels() {
 	local n
-	"$root/e2e/direct-network.sh" "$prefix" far || return
+	"$root/e2e/topology/direct-network.sh" "$prefix" far || return
 	in_ns router ip route add 203.0.113.10 via 203.0.113.2 && in_ns router ip route add 2001:db8::10 via 2001:db8::2 || return
 	for n in 1 2; do
 		follow_page "node-$n" "the node" && follow_page "node-$n" "a node with an IPv$((2 + 2 * n)) address" || return
-		daemon "node-$n" "sip-$n" "$root/e2e/udp_node.py" "node-$n" "506$n" 203.0.113.10 2001:db8::10
+		daemon "node-$n" "sip-$n" "$root/e2e/servers/udp_node.py" "node-$n" "506$n" 203.0.113.10 2001:db8::10
 	done
 	tunnels_config >"$work/tunnels.toml"
 	daemon lb-1 tunnels "$root/bin/gale-lb" --config "$work/tunnels.toml"

@@ -47,8 +47,8 @@ start_over_wireguard() {
 	for n in 1 2; do
 		family=$((n == 1 ? 4 : 6))
 		GALE_DECAPSULATION=auto node_config "$n" "$family" | sed "$inner_networks" >"$work/node-$n.toml"
-		daemon "node-$n" "http-$n" "$root/e2e/http_node.py" "node-$n" "$([[ $family == 4 ]] && echo 0.0.0.0 || echo ::)" 8080
-		daemon "node-$n" "udp-$n" "$root/e2e/udp_node.py" "node-$n" 8080 "$(own "$n" "$family" | sed "$inner_networks")"
+		daemon "node-$n" "http-$n" "$root/e2e/servers/http_node.py" "node-$n" "$([[ $family == 4 ]] && echo 0.0.0.0 || echo ::)" 8080
+		daemon "node-$n" "udp-$n" "$root/e2e/servers/udp_node.py" "node-$n" 8080 "$(own "$n" "$family" | sed "$inner_networks")"
 		daemon "node-$n" "node-$n" "$root/bin/gale-node" --config "$work/node-$n.toml"
 	done
 	within 400 both_routable && status | jq -e '.data_plane.mode == "tc"' >/dev/null || {

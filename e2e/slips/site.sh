@@ -80,8 +80,8 @@ start() { # MACHINE NAME COMMAND... : replaces the process of this name, which l
 		echo $! >&9
 	} 9>"$files/$1-$2.pid"
 }
-serve() { start "$1" http "$e2e/http_node.py" "$1" "$2" 8080; }        # MACHINE ADDRESS
-serve_udp() { start "$1" udp "$e2e/udp_node.py" "$1" 8080 "${@:2}"; } # MACHINE ADDRESS...
+serve() { start "$1" http "$e2e/servers/http_node.py" "$1" "$2" 8080; }        # MACHINE ADDRESS
+serve_udp() { start "$1" udp "$e2e/servers/udp_node.py" "$1" 8080 "${@:2}"; } # MACHINE ADDRESS...
 
 start_agent() { # MACHINE MODE
 	local own=$1_ip

@@ -79,8 +79,8 @@ public sealed class NodeMachine(string name, string address, ProtocolType protoc
     private void LaunchServer(string preparation)
     {
         string[] server = protocol == ProtocolType.Udp
-            ? [Repository.Script("udp_node.py"), name, Port, address]
-            : [Repository.Script("http_node.py"), name, address.Contains(':', StringComparison.Ordinal) ? "::" : "0.0.0.0", Port];
+            ? [Repository.Script("servers/udp_node.py"), name, Port, address]
+            : [Repository.Script("servers/http_node.py"), name, address.Contains(':', StringComparison.Ordinal) ? "::" : "0.0.0.0", Port];
         _server?.Dispose();
         _server = Start("server", "sh", ["-c", $"{preparation} && exec \"$0\" \"$@\"", .. server]);
     }

@@ -108,7 +108,7 @@ public sealed class ReadmeCluster(string name, ClusterVariant variant) : IAsyncD
     }
 
     private static Task<string> PlugAsync(params string[] machine) =>
-        Command.SucceedAsync(Repository.Script("flat-network.sh"), [Topology.Prefix, .. machine]);
+        Command.SucceedAsync(Repository.Script("topology/flat-network.sh"), [Topology.Prefix, .. machine]);
 
     private static string ReadmeFile(string file) => File.ReadAllText(Path.Combine(Repository.Root, "README.md")).Split("```")
         .Single(block => block.StartsWith($"toml\n# {file}, on each", StringComparison.Ordinal))["toml\n".Length..];

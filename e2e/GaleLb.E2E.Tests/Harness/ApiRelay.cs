@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace GaleLb.E2E.Tests.Harness;
 
-/// <summary>Runs e2e/api_relay.py, which makes the replicas' REST API available outside their namespaces, as in the demo.</summary>
+/// <summary>Runs e2e/demo/api_relay.py, which makes the replicas' REST API available outside their namespaces, as in the demo.</summary>
 public sealed class ApiRelay : IDisposable
 {
     private readonly Process _process;
@@ -20,7 +20,7 @@ public sealed class ApiRelay : IDisposable
     public static async Task<ApiRelay> StartAsync(params ImmutableArray<int> replicas)
     {
         var process = Process.Start(new ProcessStartInfo(
-            Repository.Script("api_relay.py"), ["127.0.0.1:0", .. replicas.Select(replica => Topology.Replica(replica).Name)])
+            Repository.Script("demo/api_relay.py"), ["127.0.0.1:0", .. replicas.Select(replica => Topology.Replica(replica).Name)])
         {
             UseShellExecute = false,
             RedirectStandardOutput = true,

@@ -63,7 +63,8 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
         Start(Topology.Replica(replica), $"lb-{replica}", Repository.Binary("gale-lb"), "--config", $"{_directory}/lb-{replica}.toml");
 
     public void StartServer(IPEndPoint service) =>
-        _servers[service] = Start(Topology.Node(1), "server", Repository.Script("http_node.py"), "node-1", NodeAddress(service), "80");
+        _servers[service] = Start(
+            Topology.Node(1), "server", Repository.Script("servers/http_node.py"), "node-1", NodeAddress(service), "80");
 
     /// <summary>BFD gets more time than on the page, because processes wait for each other on a busy machine.</summary>
     public Task StartBirdAsync(int replica, string file) => _birds.StartAsync(

@@ -336,7 +336,7 @@ public sealed class Cluster : IAsyncDisposable
             service?.Dispose();
             _starting.Add(node);
             _services[node] = Daemon.Start(
-                Topology.Node(node), PathOf($"node-{node}/http.log"), Repository.Script("http_node.py"),
+                Topology.Node(node), PathOf($"node-{node}/http.log"), Repository.Script("servers/http_node.py"),
                 $"node-{node}", $"{Shape.ListenAddress(node)}", $"{Topology.ClientsPort}");
         }
 
@@ -345,7 +345,7 @@ public sealed class Cluster : IAsyncDisposable
             datagrams?.Dispose();
             _starting.Add(node);
             _datagramServices[node] = Daemon.Start(
-                Topology.Node(node), PathOf($"node-{node}/udp.log"), Repository.Script("udp_node.py"),
+                Topology.Node(node), PathOf($"node-{node}/udp.log"), Repository.Script("servers/udp_node.py"),
                 [$"node-{node}", $"{Topology.ClientsPort}", .. Shape.DatagramAddresses(node).Select(address => $"{address}")]);
         }
     }

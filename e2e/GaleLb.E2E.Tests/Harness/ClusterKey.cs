@@ -24,7 +24,7 @@ public sealed class ClusterKey
         if (!File.Exists(file))
         {
             var token = await Command.SucceedAsync(
-                Repository.Script("token.sh"), Topology.Replica(1).Name, role, Repository.Binary("galectl"));
+                Repository.Script("topology/token.sh"), Topology.Replica(1).Name, role, Repository.Binary("galectl"));
             await File.WriteAllTextAsync(file, token);
             await Command.SucceedAsync("chmod", "600", file);
         }

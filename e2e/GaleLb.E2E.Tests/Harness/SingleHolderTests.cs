@@ -27,7 +27,7 @@ public abstract class SingleHolderTests(ClusterFixture fixture) : ClusterTests(f
 
         var start = await Cluster.Api(1).CatchUpAsync();
         using var probe = _probe = Daemon.Start(
-            Topology.Client, Path.Combine(Cluster.Directory, $"{name}.probe.log"), Repository.Script("address_probe.py"),
+            Topology.Client, Path.Combine(Cluster.Directory, $"{name}.probe.log"), Repository.Script("probes/address_probe.py"),
             ["pub", .. MovingAddresses.All.Select(a => $"{a}")]);
         await ProbeAsync(times: 1);
 

@@ -213,8 +213,8 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
                 await BgpSite.IpAsync(Topology.Node(server), $"address add {service.Address}/32 dev lo");
                 if (service.Keys["forwarding"] == "l3")
                 {
-                    var tunnel =
-                        Start(Topology.Node(server), $"tunnel-{server}", Repository.Script("decapsulate.py"), $"{service.Address}");
+                    var tunnel = Start(
+                        Topology.Node(server), $"tunnel-{server}", Repository.Script("topology/decapsulate.py"), $"{service.Address}");
                     await Eventually.HoldsAsync($"server {server} decapsulates", () => Task.FromResult(tunnel.Log.Contains("ready")));
                 }
             }
@@ -238,7 +238,7 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
             else if (SetUp.Failover == Failover.Arp && !SetUp.KeepsAddresses)
             {
                 string[] addresses = [.. services.Select(service => $"{service.Address}").Distinct()];
-                _probes.Add(Start(client, $"probe-{link}", [Repository.Script("address_probe.py"), link, .. addresses]));
+                _probes.Add(Start(client, $"probe-{link}", [Repository.Script("probes/address_probe.py"), link, .. addresses]));
             }
 
             foreach (var service in services.Where(service => service.Entry != 0))

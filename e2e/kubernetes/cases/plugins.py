@@ -31,7 +31,7 @@ def program_ahead(run: Run) -> None:
                         lambda: {clients.get(address, machine=caller).pod for _ in range(30)}, {pod.name for pod in pods}, seconds=60)
 
     with contextlib.ExitStack() as stack:
-        command = ["/usr/bin/python3", ROOT / "e2e/tcx_plugin.py", "accept", "pub", "priv"]
+        command = ["/usr/bin/python3", ROOT / "e2e/topology/tcx_plugin.py", "accept", "pub", "priv"]
         plugins = [stack.enter_context(network.start(f"lb-{n}", log, *command)) for n, log in logs.items()]
         for plugin in plugins:
             stack.callback(plugin.terminate)

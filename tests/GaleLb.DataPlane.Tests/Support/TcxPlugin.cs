@@ -2,13 +2,13 @@ using System.Diagnostics;
 
 namespace GaleLb.DataPlane.Tests.Support;
 
-/// <summary>Runs e2e/tcx_plugin.py until the namespace is removed.</summary>
+/// <summary>Runs e2e/topology/tcx_plugin.py until the namespace is removed.</summary>
 internal static class TcxPlugin
 {
     public const string Accept = "accept", Next = "next";
 
     public static Process Start(NetworkNamespace space, string verdict, params string[] interfaces) =>
-        space.Start("/usr/bin/python3", ["-BS", Path.Combine(Clang.BpfDirectory, "../e2e/tcx_plugin.py"), verdict, .. interfaces]);
+        space.Start("/usr/bin/python3", ["-BS", Path.Combine(Clang.BpfDirectory, "../e2e/topology/tcx_plugin.py"), verdict, .. interfaces]);
 
     public static void MoveFirst(Process plugin)
     {

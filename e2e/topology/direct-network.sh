@@ -28,7 +28,7 @@ uplink() { # HOST INTERFACE NETWORK NUMBER
 	on "$1" ip route add default via "${six[$3]}::1"
 }
 
-"$(dirname "$0")/topology.sh" -p "$prefix" down
+"$(dirname "$0")/../topology.sh" -p "$prefix" down
 mountpoint -q /sys/fs/bpf || mount -t bpf bpf /sys/fs/bpf
 for host in router client lb-1 node-1 node-2; do
 	ip netns add "$prefix$host"

@@ -2,7 +2,7 @@
 # rest-examples.sh PREFIX - runs every ```sh block of docs/rest.md on a cluster in network namespaces with that prefix. Needs root.
 # Ends with 1 at the first command that fails, or that does not come to print the words after its "# →".
 set -euo pipefail
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 prefix=${1:?the prefix of the namespaces} patience=120 directory=$root/.build/rest-examples
 rm -rf "$directory"
 mkdir -p "$directory"
@@ -46,7 +46,7 @@ blocks() {
 start_cluster() {
 	local n
 	"$root/e2e/topology.sh" -p "$prefix" -l 3 -n 2 up
-	for n in 1 2; do on "node-$n" python3 "$root/e2e/http_node.py" "node-$n" "10.98.2.1$n" 8080 >"page-$n.log" 2>&1 & done
+	for n in 1 2; do on "node-$n" python3 "$root/e2e/servers/http_node.py" "node-$n" "10.98.2.1$n" 8080 >"page-$n.log" 2>&1 & done
 	for n in 1 2 3; do
 		cat >"lb-$n.toml" <<-TOML
 			private_interface.net_interface_private = "priv"

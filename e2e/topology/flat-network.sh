@@ -8,7 +8,7 @@ prefix=$1 host=${2:-switch}
 on() { nsenter --net="/run/netns/$prefix$1" "${@:2}"; }
 
 if [[ $host == switch ]]; then
-	"$(dirname "$0")/topology.sh" -p "$prefix" down
+	"$(dirname "$0")/../topology.sh" -p "$prefix" down
 	mountpoint -q /sys/fs/bpf || mount -t bpf bpf /sys/fs/bpf
 	ip netns add "${prefix}switch"
 	on switch ip link add br0 up type bridge
