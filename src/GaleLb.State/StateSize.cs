@@ -86,14 +86,14 @@ public sealed record StateSize
             + "some, or shorten their lists of nodes and services"
         : null;
 
-    private static string? OwnerOf(NodeRecord? node) => node is { IsDefined: true } ? node.Group : null;
+    private static string? OwnerOf(NodeRecord? node) => node is { IsStatic: true } ? node.Group : null;
 
     private static long BytesOf(string node, ImmutableArray<string> services) => NodeBytes + node.Length + BytesOf(services);
 
     private static long BytesOf(ImmutableArray<string> names) =>
         names.Sum(name => (long)Math.Max(ListedNameBytesMin, sizeof(ushort) + name.Length));
 
-    private static int SecondBytesOf(NodeRecord? node) => node is { IsDefined: true, SecondPlace: not null } ? SecondAddressBytes : 0;
+    private static int SecondBytesOf(NodeRecord? node) => node is { IsStatic: true, SecondPlace: not null } ? SecondAddressBytes : 0;
 
     private StateSize Add(NodeRecord? node, int sign) =>
         node is null ? this : Add(OwnerOf(node), sign * (BytesOf(node.Name, node.Services) + SecondBytesOf(node)));

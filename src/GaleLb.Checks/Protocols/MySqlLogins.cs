@@ -36,13 +36,13 @@ internal sealed class MySqlLogins(TimeProvider time)
     private static readonly TimeSpan ForgetAfter = TimeSpan.FromHours(2);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<ProbeTarget, (int Count, CheckResult Result)> _overdue = [];
+    private readonly Dictionary<CheckTarget, (int Count, CheckResult Result)> _overdue = [];
 
     /// <summary>By server, because it counts the errors of all checks together.</summary>
     private readonly Dictionary<IPEndPoint, Streak> _streaks = [];
 
     /// <summary>Returns the result of a check that must not log in now; null if it may.</summary>
-    public CheckResult? FindWithheld(ProbeTarget target, Credentials credentials)
+    public CheckResult? FindWithheld(CheckTarget target, Credentials credentials)
     {
         lock (_lock)
         {
@@ -66,10 +66,10 @@ internal sealed class MySqlLogins(TimeProvider time)
     /// <summary>Fails at the timeout, but lets the login go on.</summary>
     /// <param name="talk">Logs in, and closes the socket.</param>
     public async Task<CheckResult> RunAsync(
-        ProbeTarget target, Credentials credentials, Socket socket, Func<MySqlProgress, CancellationToken, Task<CheckResult>> talk,
+        CheckTarget target, Credentials credentials, Socket socket, Func<MySqlProgress, CancellationToken, Task<CheckResult>> talk,
         CancellationToken timeout)
     {
-        ProbeSocket.KeepAlive(socket);
+        CheckSocket.KeepAlive(socket);
         MySqlProgress progress = new();
         CancellationTokenSource end = new();
         Task<CheckResult> running = TalkAsync();
@@ -105,7 +105,7 @@ internal sealed class MySqlLogins(TimeProvider time)
         }
     }
 
-    private void CountOverdue(ProbeTarget target, int change, CheckResult result)
+    private void CountOverdue(CheckTarget target, int change, CheckResult result)
     {
         lock (_lock)
         {
@@ -117,7 +117,7 @@ internal sealed class MySqlLogins(TimeProvider time)
         }
     }
 
-    private CheckResult Record((ProbeTarget Target, string Password) check, CheckResult result, MySqlProgress progress)
+    private CheckResult Record((CheckTarget Target, string Password) check, CheckResult result, MySqlProgress progress)
     {
         lock (_lock)
         {
@@ -150,7 +150,7 @@ internal sealed class MySqlLogins(TimeProvider time)
     private sealed class Streak
     {
         /// <summary>The checks whose last login was counted.</summary>
-        public Dictionary<(ProbeTarget Target, string Password), CheckResult> Results { get; } = [];
+        public Dictionary<(CheckTarget Target, string Password), CheckResult> Results { get; } = [];
 
         public int Errors { get; set; }
 

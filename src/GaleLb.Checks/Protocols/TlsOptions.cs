@@ -9,7 +9,7 @@ namespace GaleLb.Checks.Protocols;
 /// <summary>The TLS handshake of a check.</summary>
 internal static class TlsOptions
 {
-    public static SslClientAuthenticationOptions For(ProbeTarget target, Credentials credentials)
+    public static SslClientAuthenticationOptions For(CheckTarget target, Credentials credentials)
     {
         ServiceCheck check = target.Check;
         string host = check.Host.Length > 0 ? check.Host : target.EndPoint.Address.ToString();

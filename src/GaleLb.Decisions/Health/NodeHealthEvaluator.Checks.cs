@@ -137,7 +137,7 @@ public sealed partial class NodeHealthEvaluator
             if (IsSilent(process, now))
             {
                 // A guard keeps it, because the fault may be that of this leader. A defined node is silent until its first checks end.
-                isComplete &= !node.InRing && !(choosesWriter && node is { IsDefined: true, Phase: NodePhase.Probing });
+                isComplete &= !node.InRing && !(choosesWriter && node is { IsStatic: true, Phase: NodePhase.Probing });
             }
             else if (process.Last is not { } last || (last.ChecksIndex is { } index ? index < awaited.Change.Value : !takesUnnamed))
             {

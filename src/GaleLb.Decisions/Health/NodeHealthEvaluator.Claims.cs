@@ -48,7 +48,7 @@ public sealed partial class NodeHealthEvaluator
             TimeSpan silence = now - holder.HeardAt;
             bool hasRestarted = samePlace && HasMissedHeartbeat(holder, now);
             bool isHolderGone = holder.IsLeaving || silence >= Timeout || hasRestarted;
-            if (record.IsDefined || !isHolderGone)
+            if (record.IsStatic || !isHolderGone)
                 RefuseName(tracker, rival, holder, now);
             else if (rival.HeardAt < holder.HeardAt)
                 continue; // An earlier process that has been silent for longer. It would only lose the name again.
@@ -86,7 +86,7 @@ public sealed partial class NodeHealthEvaluator
 
         NodeHealthTracker holderTracker = _trackers[holder.Name];
         TimeSpan silence = now - (holderTracker.Find(holder.Instance)?.HeardAt ?? now);
-        if (holder.IsDefined || silence < Timeout)
+        if (holder.IsStatic || silence < Timeout)
         {
             process.Refusal = $"address {description.Address} is held by node '{holder.Name}'";
             Notify(holderTracker, process, $"node '{tracker.Name}' claims this node's address {description.Address} and is refused", now);

@@ -82,7 +82,7 @@ public sealed partial class NodeHealthEvaluator
         {
             // A node that was put on probation without a heartbeat has not failed again.
             bool neverHeard = record.Phase == NodePhase.Probing && (holder.Last is null || holder.HeardAt <= tracker.ProbationAt);
-            if (silent && neverHeard && record.IsDefined)
+            if (silent && neverHeard && record.IsStatic)
                 return null; // The replicas have not finished its first checks.
             bool hasTimedOut = silent && !holder.IsUnanswered;
             if (hasTimedOut && IsWriter(record) && AreOthersTimingOut(record, now))
@@ -158,7 +158,7 @@ public sealed partial class NodeHealthEvaluator
         bool isFinishing = record.DownReason == DownReason.Drained && !silent && holder.Last is null or { Silent.IsEmpty: true };
         if (!isFinishing && DecideFlows(record, logTimeNow) is { } refused)
             return refused;
-        if (!silent || record.IsDefined)
+        if (!silent || record.IsStatic)
             return null;
         bool isDownForLong = logTimeNow.Since(record.PhaseSince) >= Settings.ForgetAfterMs;
         return isDownForLong && IsSilentForLong(record, holder, now) ? new NodeForget(record.Name, record.LastChange) : null;
@@ -172,7 +172,7 @@ public sealed partial class NodeHealthEvaluator
     {
         if (record.DownReason != DownReason.Unanswered)
             return false;
-        return record.IsDefined ? holder.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, holder, holder.Last!);
+        return record.IsStatic ? holder.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, holder, holder.Last!);
     }
 
     /// <summary>
@@ -221,7 +221,7 @@ public sealed partial class NodeHealthEvaluator
     {
         if (holder.Description is not { } description)
             return null;
-        if (record.IsDefined)
+        if (record.IsStatic)
             return true;
         bool hasSameEndpoint =
             record.Place is not null && description.Address.Equals(record.Place.Address) && description.Port == record.Port;

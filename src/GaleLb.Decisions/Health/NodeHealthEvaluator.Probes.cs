@@ -29,7 +29,7 @@ public sealed partial class NodeHealthEvaluator
 
     private bool CouldReturn(NodeRecord record, TimeSpan now)
     {
-        if (record.IsDefined || record is { IsSuspect: false, DownReason: not DownReason.Unanswered })
+        if (record.IsStatic || record is { IsSuspect: false, DownReason: not DownReason.Unanswered })
             return false;
         NodeInstance holder = _trackers[record.Name].Holder(record.Instance, now);
         // A node that is down stops being unanswered with its next heartbeat, and waits for a connection from then on.

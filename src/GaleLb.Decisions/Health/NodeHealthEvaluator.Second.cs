@@ -23,7 +23,7 @@ public sealed partial class NodeHealthEvaluator
         if (_state.StateVersion < StateVersions.SecondAddresses)
             return null;
         bool isSame = Equals(last.Second?.Address, record.SecondPlace?.Address);
-        if (record.IsDefined && !isSame)
+        if (record.IsStatic && !isSame)
             return null;
         if (last.Second is not { } second || !SecondAddressRules.CanClaim(_state, record, second.Address))
             return record.SecondPlace is null ? null : new NodeSecondAddress(record.Name, record.LastChange, Address: null, []);

@@ -104,7 +104,7 @@ public sealed partial class NodeHealthEvaluator
     {
         NodeHealthTracker? tracker = _trackers.GetValueOrDefault(heartbeat.Node);
         NodeRecord? defined = heartbeat.IsCheck ? tracker?.Record : null;
-        if (heartbeat.IsCheck && (defined is not { IsDefined: true } || defined.Instance != heartbeat.Description.Instance))
+        if (heartbeat.IsCheck && (defined is not { IsStatic: true } || defined.Instance != heartbeat.Description.Instance))
             return; // The node was removed or changed after the check.
         if (tracker is null)
         {
@@ -272,7 +272,7 @@ public sealed partial class NodeHealthEvaluator
             if (ReferenceEquals(tracker.Record, record) && sameSettings)
                 continue;
             NodeInstance holder = tracker.Holder(record.Instance, now);
-            if (tracker.Record is null && record is { IsUnansweredSuspect: true, IsDefined: false })
+            if (tracker.Record is null && record is { IsUnansweredSuspect: true, IsStatic: false })
                 holder.NoteUnanswered();
             if (tracker.Record is { } former && IsProbedFromTheStart(former, record))
                 holder.RestartPasses();

@@ -80,7 +80,7 @@ internal static class StateFields
         Add(fields, "drain_requests", string.Join(',', node.DrainRequests));
         Add(fields, "bypassed", string.Join(',', node.Bypassed));
         Add(fields, "reason", node.Phase == NodePhase.Down ? Word(node.DownReason) : null);
-        Add(fields, "defined", node.IsDefined ? "true" : null);
+        Add(fields, "defined", node.IsStatic ? "true" : null);
         Add(fields, "draining", node.Draining ? "true" : null);
         Add(fields, "suspect", node.IsSuspect ? "true" : null);
         Add(fields, "flows_refused", node.FlowsRefused ? "true" : null);

@@ -17,7 +17,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// </summary>
 /// <param name="forwardAfterStop">How long the kernel opens connections after this process has stopped.</param>
 internal sealed class AddressAnnouncer(
-    ClusterMachine machine, IDataPlane dataPlane, Func<bool> isReady, TimeSpan forwardAfterStop, TimeProvider time,
+    StateStore store, IDataPlane dataPlane, Func<bool> isReady, TimeSpan forwardAfterStop, TimeProvider time,
     ILogger<AddressAnnouncer> log)
     : PeriodicWork(Interval, time, log, Work.Leases)
 {
@@ -107,7 +107,7 @@ internal sealed class AddressAnnouncer(
     /// <summary>Whether this replica leaves all clients to others. A drained one serves only while no other does.</summary>
     private bool IsRelieved()
     {
-        FitnessView fitness = Fitness() with { Drained = machine.State.DrainedMembers };
+        FitnessView fitness = Fitness() with { Drained = store.State.DrainedMembers };
         if (!fitness.Drained.Contains(Self))
             return fitness.YieldsAll;
         return _isOffered ? fitness.HasRelief : !fitness.IsLastResort;
@@ -115,7 +115,7 @@ internal sealed class AddressAnnouncer(
 
     private void Offer(bool isOffered)
     {
-        State.ClusterState state = machine.State;
+        State.ClusterState state = store.State;
         if (!ReferenceEquals(state.Services, _services))
         {
             ILookup<IpKey, string> services = ServiceAddresses.ServicesAt(state);

@@ -26,7 +26,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// <param name="isReady">Whether this replica can take clients' connections.</param>
 /// <param name="configured">That of this replica's file; null for the default.</param>
 internal sealed class AddressHolder(
-    IReplica replica, ClusterMachine machine, AddressLeader leader, PeerNetwork network, IDataPlane dataPlane, Func<bool> isReady,
+    IReplica replica, StateStore store, AddressLeader leader, PeerNetwork network, IDataPlane dataPlane, Func<bool> isReady,
     TimeProvider time, ILogger<AddressHolder> log, FailoverTime? configured = null)
     : PeriodicWork((configured ?? FailoverTime.Default).Interval, time, log, Work.Leases)
 {
@@ -88,7 +88,7 @@ internal sealed class AddressHolder(
     /// <summary>Null if this replica takes no floating addresses.</summary>
     public FloatingHolder? Floating { get; init; }
 
-    private FailoverTime Granted => machine.State.FailoverTimes.Granted;
+    private FailoverTime Granted => store.State.FailoverTimes.Granted;
 
     /// <summary>The first answer comes with the second heartbeat.</summary>
     private TimeSpan HeartbeatTimeout => Granted.Interval * 3;
@@ -99,12 +99,12 @@ internal sealed class AddressHolder(
     private TimeSpan FlushTimeout => Granted.ShortLease / 4;
 
     /// <summary>Called before the consensus engine starts.</summary>
-    public void FollowState() => machine.WhenChanged(() =>
+    public void FollowState() => store.WhenChanged(() =>
     {
         // A new assignment takes effect at once.
-        if (ReferenceEquals(_seen, machine.State.Addresses))
+        if (ReferenceEquals(_seen, store.State.Addresses))
             return;
-        _seen = machine.State.Addresses;
+        _seen = store.State.Addresses;
         Wake();
     });
 
@@ -132,7 +132,7 @@ internal sealed class AddressHolder(
         _networks = networks is null ? ClusterNetworks.None : Fitness().Networks.With([new(replica.Self, networks)]);
         bool releasesAll = Fitness().ReleasesAddresses || LacksLinkDuringUpgrade();
         bool isLeaving = _isStopping || (_hasBeenReady && releasesAll);
-        bool takes = !isLeaving && isReady() && Sources.AreNamed(machine.State);
+        bool takes = !isLeaving && isReady() && Sources.AreNamed(store.State);
         // Before, the state may lack addresses that an earlier process held. The kernel must not begin to answer for those.
         _hasBeenReady |= takes || IsWitness;
         if (!_hasBeenReady)
@@ -150,7 +150,7 @@ internal sealed class AddressHolder(
             Floating = offers,
             FailoverTime = configured ?? FailoverTime.Default,
         };
-        object assigned = machine.State.Addresses;
+        object assigned = store.State.Addresses;
         bool isSame = _renewed == (status.Leader, takes, assigned, networks, offers) && _held.IsSettled && !_isStopping;
         // Before the request leaves: the lease counts from here.
         TimeSpan asked = dataPlane.LeaseClock;
@@ -187,7 +187,7 @@ internal sealed class AddressHolder(
         if (!request.TakesAddresses && _isStopping && IsHandedOver(answer))
             _released.TrySetResult();
         // Returned addresses are free when the leader knows. New ones were assigned while it answered.
-        return answer is not null && (!_held.IsSettled || !ReferenceEquals(machine.State.Addresses, assigned));
+        return answer is not null && (!_held.IsSettled || !ReferenceEquals(store.State.Addresses, assigned));
     }
 
     /// <summary>
@@ -197,9 +197,9 @@ internal sealed class AddressHolder(
     private LeaseAnswer KeepSources(LeaseAnswer answer, bool isLeaving)
     {
         bool IsOwnSource(AddressEpoch address) =>
-            machine.State.Addresses.GetValueOrDefault(IpKey.Of(address.Address))?.Home == replica.Self;
+            store.State.Addresses.GetValueOrDefault(IpKey.Of(address.Address))?.Home == replica.Self;
         bool isWaiting = answer.Recalled.IsEmpty
-            ? isLeaving || machine.State.DrainedMembers.Contains(replica.Self)
+            ? isLeaving || store.State.DrainedMembers.Contains(replica.Self)
             : !answer.Recalled.All(IsOwnSource) || AwaitsNextHolder();
         if (!_held.IsSettled || isWaiting)
             _handedOverAt = Time.GetTimestamp();
@@ -209,8 +209,8 @@ internal sealed class AddressHolder(
     }
 
     /// <summary>A leader of an earlier release knows nothing of interfaces. It takes all addresses from a replica, or none.</summary>
-    private bool LacksLinkDuringUpgrade() => _networks.AreSeveral && machine.State.StateVersion < State.StateVersions.PublicNetworks
-        && machine.State.Addresses.Values.Any(a => !a.IsSource && _networks.InterfaceOf(replica.Self, a.Address) is { HasLink: false });
+    private bool LacksLinkDuringUpgrade() => _networks.AreSeveral && store.State.StateVersion < State.StateVersions.PublicNetworks
+        && store.State.Addresses.Values.Any(a => !a.IsSource && _networks.InterfaceOf(replica.Self, a.Address) is { HasLink: false });
 
     /// <summary>Returns the address of the replica that holds a service address, if this one has no link to its network.</summary>
     private IPAddress? FindRelay(AddressAssignment? assigned)
@@ -222,11 +222,11 @@ internal sealed class AddressHolder(
 
     /// <summary>Whether the log still names this replica for a service address that it has given up.</summary>
     private bool AwaitsNextHolder() => !OnlySources && replica.Status.DiskFailure is null
-        && machine.State.Addresses.Any(a => !a.Value.IsSource && a.Value.Holder == replica.Self && _held.Until(a.Key) is null);
+        && store.State.Addresses.Any(a => !a.Value.IsSource && a.Value.Holder == replica.Self && _held.Until(a.Key) is null);
 
     /// <summary>Others have all addresses, or there are no others. One that is busy or has just started may take them soon.</summary>
     private bool IsHandedOver(LeaseAnswer? answer) => _held.IsEmpty
-        ? _held.IsSettled && machine.State.Addresses.Values.All(a => a.Holder != replica.Self)
+        ? _held.IsSettled && store.State.Addresses.Values.All(a => a.Holder != replica.Self)
         : answer is { Recalled.IsEmpty: true } && replica.Status.Membership.Members.Length == 1;
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
@@ -265,7 +265,7 @@ internal sealed class AddressHolder(
     /// <param name="held">Null: this replica uses none any more.</param>
     private void Apply(HeldAddresses? held)
     {
-        State.ClusterState state = machine.State;
+        State.ClusterState state = store.State;
         if (!ReferenceEquals(state.Services, _services) || !ReferenceEquals(state.Addresses, _assigned) || state.Floating != _definitions)
         {
             (_services, _assigned, _definitions) = (state.Services, state.Addresses, state.Floating);

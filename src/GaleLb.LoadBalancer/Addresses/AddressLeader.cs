@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// </summary>
 /// <param name="fitness">Returns how well the replicas serve clients; null if that is unknown.</param>
 internal sealed class AddressLeader(
-    IReplica replica, ClusterMachine machine, CommandProposer proposer, TimeProvider time, ILogger<AddressLeader> log,
+    IReplica replica, StateStore store, CommandProposer proposer, TimeProvider time, ILogger<AddressLeader> log,
     Func<FitnessView>? fitness = null)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(1);
@@ -59,7 +59,7 @@ internal sealed class AddressLeader(
         TimeSpan receivedAt = Now;
         Task<ReadResult> barrier = replica.ReadBarrierAsync(cancellation);
         // The barrier also waits until a large entry is applied. Releases without failover_time may ignore that a lease is shorter.
-        await ((Task)barrier.WaitAsync(machine.State.FailoverTimes.Granted.AnswerTimeout / 4, time, cancellation))
+        await ((Task)barrier.WaitAsync(store.State.FailoverTimes.Granted.AnswerTimeout / 4, time, cancellation))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!barrier.IsCompleted && request.FailoverTime is not null && AnswerAtOnce(request, receivedAt) is { } early)
             return early;
@@ -86,7 +86,7 @@ internal sealed class AddressLeader(
             return null;
 
         TimeSpan before = receivedAt - (now - since);
-        confirmedBeforeMax ??= machine.State.FailoverTimes.Granted.AnswerTimeout;
+        confirmedBeforeMax ??= store.State.FailoverTimes.Granted.AnswerTimeout;
         if (before > confirmedBeforeMax || Answer(term, request, receivedAt) is not { } answer)
             return null;
         return answer with { ConfirmedBefore = before > TimeSpan.Zero ? before : TimeSpan.Zero };
@@ -99,7 +99,7 @@ internal sealed class AddressLeader(
         lock (_gate)
         {
             // Read inside of the lock: a state from before another decision would revive what that one has ended.
-            State.ClusterState state = machine.State;
+            State.ClusterState state = store.State;
             // The state of a later term may have longer leases than its leader expects from this one.
             if (LeadingTerm() != term)
                 return null;

@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// Both times begin again with each leader: without one, the state says nothing about the nodes.
 /// </summary>
 internal sealed class WithdrawalLeader(
-    IReplica replica, ClusterMachine machine, CommandProposer proposer, TimeProvider time, ILogger<WithdrawalLeader> log)
+    IReplica replica, StateStore store, CommandProposer proposer, TimeProvider time, ILogger<WithdrawalLeader> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
@@ -31,7 +31,7 @@ internal sealed class WithdrawalLeader(
             (_term, _seen, _waiting) = (term, null, []);
         if (term is null)
             return;
-        if (machine.State is var state && !ReferenceEquals(state, _seen))
+        if (store.State is var state && !ReferenceEquals(state, _seen))
             Follow(state);
         IEnumerable<SetWithdrawal> due = _waiting.Where(w => Time.GetElapsedTime(w.Value.Since) >= w.Value.Hold).Select(w => w.Key);
         foreach (Command entry in Batch.Pack([.. due]))

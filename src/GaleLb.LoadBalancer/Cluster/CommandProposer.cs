@@ -20,7 +20,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 internal readonly record struct CommandResult(CommandAnswer? Answer, string? Failure, bool Unknown);
 
 /// <summary>Brings write requests to the leader, which may be this replica or a peer.</summary>
-internal sealed class CommandProposer(IReplica replica, PeerNetwork network, ClusterMachine machine, TimeProvider time)
+internal sealed class CommandProposer(IReplica replica, PeerNetwork network, StateStore store, TimeProvider time)
 {
     /// <summary>More than a batch of assignments. A busy leader does not decode larger commands.</summary>
     private const int ReservedBytesMax = 128 << 10;
@@ -28,7 +28,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Clu
     private static readonly TimeSpan NoLeaderRetry = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Encodes a command so that all members can read it.</summary>
-    public byte[] Encode(CommandEnvelope envelope) => CommandCodec.Encode(envelope, machine.State.StateVersion);
+    public byte[] Encode(CommandEnvelope envelope) => CommandCodec.Encode(envelope, store.State.StateVersion);
 
     /// <summary>Submits a command and waits until it is committed.</summary>
     public Task<CommandResult> SubmitAsync(CommandEnvelope envelope, CancellationToken cancellation)
@@ -82,7 +82,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Clu
     /// <exception cref="InvalidDataException">The bytes do not contain a command.</exception>
     public async Task<ProposalResult> ProposeHereAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation)
     {
-        byte[] stamped = CommandCodec.Stamp(command.Span, new LogTime(machine.Clock.NowMs), time.GetUtcNow().ToUnixTimeMilliseconds());
+        byte[] stamped = CommandCodec.Stamp(command.Span, new LogTime(store.Clock.NowMs), time.GetUtcNow().ToUnixTimeMilliseconds());
         try
         {
             ProposalResult result = await replica.ProposeAsync(stamped, cancellation);

@@ -27,7 +27,7 @@ internal sealed record ReloadResult(bool IsOk, IReadOnlyList<string> Lines);
 /// <param name="ownAddresses">Returns the addresses of the public interface that do not move.</param>
 /// <param name="followSecurity">Gets [security] of the file, and returns the options with which this process goes on.</param>
 internal sealed class FileReloader(
-    string path, FileSettings running, ClusterMachine machine, IReplica replica, CommandProposer proposer, MemberDigests members,
+    string path, FileSettings running, StateStore store, IReplica replica, CommandProposer proposer, MemberDigests members,
     PendingChanges pending, Func<ClusterSettings, string?> findObstacle, Func<IEnumerable<IPAddress>> ownAddresses,
     Func<LoadBalancerSecurityOptions, LoadBalancerSecurityOptions> followSecurity, TimeProvider time, ILogger<FileReloader> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log, Work.Files)
@@ -134,7 +134,7 @@ internal sealed class FileReloader(
             }
 
             FollowSecurity();
-            if (!HasSameDefinitions(_compared, machine.State))
+            if (!HasSameDefinitions(_compared, store.State))
                 await CompareAsync(stop);
         }
         finally
@@ -167,7 +167,7 @@ internal sealed class FileReloader(
 
         for (int attempt = 1; ; attempt++)
         {
-            if (!await ReadBarrier.PassAsync(replica, Time, stop) || machine.State is not { IsBootstrapped: true } state)
+            if (!await ReadBarrier.PassAsync(replica, Time, stop) || store.State is not { IsBootstrapped: true } state)
                 return $"this replica has no leader, or the others refuse it. On a replica that has one: galectl apply {path}";
             FileComparison file = Compare(state);
             if (file.Edits.IsEmpty)
@@ -243,7 +243,7 @@ internal sealed class FileReloader(
         : $"{refusal.Field}: {refusal.Message}";
 
     private IEnumerable<string> Describe(LogIndex index) =>
-        (machine.History.Find(index.Previous()), machine.History.Find(index)) is ({ } before, { } after)
+        (store.History.Find(index.Previous()), store.History.Find(index)) is ({ } before, { } after)
             ? SettingsChange.Between(SettingsInEffect.Of(before), SettingsInEffect.Of(after)).Select(change => change.ToString())
                 .Concat(ChangeOutcome.Describe(before, after, isDryRun: false))
                 .DefaultIfEmpty("the cluster already has its changes")
@@ -255,7 +255,7 @@ internal sealed class FileReloader(
     private async Task CompareAsync(CancellationToken stop)
     {
         bool isReplaying = !HasCaughtUp();
-        ClusterState state = _compared = machine.State;
+        ClusterState state = _compared = store.State;
         List<Finding> found = [];
         if (_file.Errors.Count > 0)
         {

@@ -9,7 +9,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// replica must be able to lead, since after a failure it may be the only one with all committed entries. The engine itself makes way for
 /// better disks.
 /// </summary>
-internal sealed class LeadershipHandover(IReplica replica, ClusterMachine machine, TimeProvider time, ILogger<LeadershipHandover> log)
+internal sealed class LeadershipHandover(IReplica replica, StateStore store, TimeProvider time, ILogger<LeadershipHandover> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log, Work.Nodes)
 {
     /// <summary>Until then, the service addresses of a failed replica have moved. A transfer in between would delay that.</summary>
@@ -39,7 +39,7 @@ internal sealed class LeadershipHandover(IReplica replica, ClusterMachine machin
         if (Time.GetElapsedTime(_triedAt) >= ForgetAfter)
             _delay = DelayMin;
         // The state of a new cluster comes from the file of a balancer.
-        bool isUrgent = own.HasFlag(Handicaps.Witness) && !machine.State.IsBootstrapped;
+        bool isUrgent = own.HasFlag(Handicaps.Witness) && !store.State.IsBootstrapped;
         if (isUrgent || Time.GetElapsedTime(_since.Value) >= _delay)
             await TransferAsync(own, successor, stop);
     }

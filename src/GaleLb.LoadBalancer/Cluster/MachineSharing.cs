@@ -16,7 +16,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// </summary>
 /// <param name="hasKey">Whether the file sets shared_machines.</param>
 internal sealed class MachineSharing(
-    bool hasKey, ReplicaIdentity identity, ClusterMachine machine, IReplica replica, Func<MachineView> local, PeerDirectory peers,
+    bool hasKey, ReplicaIdentity identity, StateStore store, IReplica replica, Func<MachineView> local, PeerDirectory peers,
     IDataPlane dataPlane, TableReconciler tables, TimeProvider time, ILogger<MachineSharing> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
@@ -31,7 +31,7 @@ internal sealed class MachineSharing(
 
     public IEnumerable<Finding> Findings => Finding.Each(FindingCode.SettingsDiffer, FindDifference())
         .Select(finding => finding with { Subject = "shared_machines", After = DifferenceGrace })
-        .Concat(Finding.Each(FindingCode.LocalNodeConflict, FindMissingKey(machine.State)));
+        .Concat(Finding.Each(FindingCode.LocalNodeConflict, FindMissingKey(store.State)));
 
     public IEnumerable<BalancerMachine> Balancers => identity.IsWitness ? Others : Others.Prepend(Own);
 
@@ -63,7 +63,7 @@ internal sealed class MachineSharing(
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         // An introduction can change the decision without a change of the state.
-        if (tables.View.InKernel && (FindReason(machine.State) is not null) != _isOn)
+        if (tables.View.InKernel && (FindReason(store.State) is not null) != _isOn)
             tables.Wake();
         return ValueTask.CompletedTask;
     }

@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// and also by releases that go only by the log.
 /// </summary>
 internal sealed class MajorityFileRecorder(
-    IReplica replica, ClusterMachine machine, MemberDigests files, CommandProposer proposer, TimeProvider time,
+    IReplica replica, StateStore store, MemberDigests files, CommandProposer proposer, TimeProvider time,
     ILogger<MajorityFileRecorder> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log, Work.Files)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(4);
@@ -22,8 +22,8 @@ internal sealed class MajorityFileRecorder(
     /// <summary>The settings with which the record was refused. Refused commands are in the log too, so it is not repeated.</summary>
     private LogIndex? _refusedWith;
 
-    private bool IsDue => machine.State.StateVersion >= StateVersions.AppliedFiles
-        && machine.State.SettingsLastChange != _refusedWith && files.DependOnMajority;
+    private bool IsDue => store.State.StateVersion >= StateVersions.AppliedFiles
+        && store.State.SettingsLastChange != _refusedWith && files.DependOnMajority;
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
@@ -31,7 +31,7 @@ internal sealed class MajorityFileRecorder(
             return;
         // Another replica may have done it.
         if (await ReadBarrier.PassAsync(replica, Time, stop) && IsDue)
-            await RecordAsync(machine.State, stop);
+            await RecordAsync(store.State, stop);
     }
 
     private async Task RecordAsync(ClusterState state, CancellationToken stop)

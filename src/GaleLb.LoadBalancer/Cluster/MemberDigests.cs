@@ -10,7 +10,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>Lists the members with the files that they run with, so that a new baseline locks none of them out.</summary>
 internal sealed class MemberDigests(
-    IReplica replica, ClusterMachine machine, FileSettings file, PeerDirectory directory, PeerHandshake introductions)
+    IReplica replica, StateStore store, FileSettings file, PeerDirectory directory, PeerHandshake introductions)
 {
     /// <summary>A file that the cluster does not accept now does not become acceptable.</summary>
     public ImmutableArray<MemberDigest> List()
@@ -41,7 +41,7 @@ internal sealed class MemberDigests(
     {
         if (directory.Find(member)?.Introduction is not { } theirs || introductions.Agreed is not { } logged)
             return null;
-        MemberFile? known = machine.State.MemberFiles.GetValueOrDefault(member);
+        MemberFile? known = store.State.MemberFiles.GetValueOrDefault(member);
         bool isRecorded = known?.Running == theirs.ConfigDigest;
         bool isTaken = known is not null && ListedSettings.DigestOf(known.Taken) == theirs.ConfigDigest;
         // A member that is accepted only by the baseline or the staged file needs its record before these change.

@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// <summary>Follows the changed checks and ports of a request until nodes have passed them, and forces or withdraws them.</summary>
 /// <param name="findFailure">Returns what the new check of a service has found on a node; null if this replica does not know.</param>
 internal sealed class PendingChanges(
-    ClusterMachine machine, IReplica replica, CommandProposer proposer, MemberDigests members, Func<string, string?> findFailure,
+    StateStore store, IReplica replica, CommandProposer proposer, MemberDigests members, Func<string, string?> findFailure,
     TimeProvider time)
 {
     /// <summary>How long a change that has to pass may take for its first results.</summary>
@@ -27,7 +27,7 @@ internal sealed class PendingChanges(
     /// <summary>How long other changes wait for their first results, so that their answers can have them.</summary>
     public TimeSpan UsualTimeout { get; init; }
 
-    public IEnumerable<Finding> Findings => machine.State.Services.Values.Where(service => service.HasFailedChange)
+    public IEnumerable<Finding> Findings => store.State.Services.Values.Where(service => service.HasFailedChange)
         .Select(service => new Finding(FindingCode.ChangePending, Describe(service)) { Service = service.Name });
 
     /// <summary>Returns the services of a request that could still keep their former check, as they were after its entry.</summary>
@@ -35,7 +35,7 @@ internal sealed class PendingChanges(
     /// <param name="preview">The state after a dry run.</param>
     public ChangedServices Of(Command? command, LogIndex index, ClusterState? preview = null)
     {
-        ClusterState state = preview ?? machine.History.Find(index) ?? machine.State;
+        ClusterState state = preview ?? store.History.Find(index) ?? store.State;
         return new ChangedServices(state, [.. state.Services.Values.Where(s => s.Pending?.Former is not null && IsMeant(s))]);
 
         bool IsMeant(ServiceRecord service) => command switch
@@ -52,15 +52,15 @@ internal sealed class PendingChanges(
     public async Task<string[]> AwaitAsync(ChangedServices changed, TimeSpan limit, CancellationToken cancellation)
     {
         long started = time.GetTimestamp();
-        while (StillPending(changed, machine.State).Any(service => !service.IsHeld) && time.GetElapsedTime(started) < limit)
+        while (StillPending(changed, store.State).Any(service => !service.IsHeld) && time.GetElapsedTime(started) < limit)
             await Task.Delay(PollInterval, time, cancellation);
-        return [.. StillPending(changed, machine.State).Select(Describe)];
+        return [.. StillPending(changed, store.State).Select(Describe)];
     }
 
     /// <summary>Lets the changes take effect whatever their results are. Returns the entry of that; null if there is none.</summary>
     public async Task<LogIndex?> ForceAsync(ChangedServices changed, string origin)
     {
-        Batch forced = new([.. StillPending(changed, machine.State).Select(s => new RetryCheck(s.Name, s.CheckChange, Force: true))]);
+        Batch forced = new([.. StillPending(changed, store.State).Select(s => new RetryCheck(s.Name, s.CheckChange, Force: true))]);
         return forced.Commands.IsEmpty ? null : (await SubmitAsync(new CommandEnvelope(forced) { Origin = origin })).Answer?.Index;
     }
 
@@ -78,7 +78,7 @@ internal sealed class PendingChanges(
         await AwaitAsync(changed, RequiredTimeout, cancellation);
         for (int attempt = 1; ; attempt++)
         {
-            ClusterState state = machine.State;
+            ClusterState state = store.State;
             if (changed.Services.FirstOrDefault(service => IsReplaced(service, changed.State, state)) is { } replaced)
                 return $"the new check or port of service {replaced.Name} was withdrawn or replaced by another request";
             if (StillPending(changed, state) is not { Length: > 0 } failed)

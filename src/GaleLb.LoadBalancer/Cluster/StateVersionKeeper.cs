@@ -12,7 +12,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// event there. Events expire, so each replica also keeps the hold in a file and reports it to the others.
 /// </summary>
 internal sealed class StateVersionKeeper(
-    ClusterMachine machine, PeerDirectory peers, PeerHandshake handshake, TimeProvider time, ILogger<StateVersionKeeper> log)
+    StateStore store, PeerDirectory peers, PeerHandshake handshake, TimeProvider time, ILogger<StateVersionKeeper> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
     private readonly Lock _gate = new();
@@ -29,7 +29,7 @@ internal sealed class StateVersionKeeper(
         {
             lock (_gate)
             {
-                ClusterState state = machine.State;
+                ClusterState state = store.State;
                 foreach (StateEvent recorded in state.EventsAfter(_searched))
                     _known = StateVersionHold.Later(_known, StateVersionHold.Of(recorded));
                 _searched = state.AppliedIndex;
@@ -49,18 +49,18 @@ internal sealed class StateVersionKeeper(
     {
         get
         {
-            ClusterState state = machine.State;
+            ClusterState state = store.State;
             if (!state.IsBootstrapped)
                 return [];
-            string waiting = state.StateVersion < machine.VersionMax
-                ? $". These features wait for version {machine.VersionMax}: "
+            string waiting = state.StateVersion < store.VersionMax
+                ? $". These features wait for version {store.VersionMax}: "
                     + string.Join("; ", StateVersions.FeaturesAfter(state.StateVersion))
                 : "";
             if (Current.IsHeld)
                 return [$"the cluster is pinned at state version {state.StateVersion} until galectl cluster release{waiting}"];
             string[] older =
             [
-                .. peers.All.Where(p => p is { Refusal: null, Introduction: { } theirs } && theirs.StateVersionMax < machine.VersionMax)
+                .. peers.All.Where(p => p is { Refusal: null, Introduction: { } theirs } && theirs.StateVersionMax < store.VersionMax)
                     .Select(p => p.Address),
             ];
             if (older.Length == 0 || waiting.Length == 0)

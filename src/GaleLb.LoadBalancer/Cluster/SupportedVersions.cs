@@ -13,18 +13,18 @@ internal static class SupportedVersions
     /// <exception cref="InvalidDataException">The value is not a state version that this program supports.</exception>
     public static uint Rehearsed(Func<string, string?> variable, ILogger log)
     {
-        if (variable(ClusterMachine.RehearsalVariable) is not { Length: > 0 } text)
+        if (variable(StateStore.RehearsalVariable) is not { Length: > 0 } text)
             return ClusterState.StateVersionMax;
         if (!uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint version)
             || version is 0 or > ClusterState.StateVersionMax)
         {
             throw new InvalidDataException(
-                $"{ClusterMachine.RehearsalVariable}: \"{text}\"; expected 1 to {ClusterState.StateVersionMax}");
+                $"{StateStore.RehearsalVariable}: \"{text}\"; expected 1 to {ClusterState.StateVersionMax}");
         }
 
         log.LogWarning(
             "{Variable} is set: like an older release, this replica supports state versions up to {Version}",
-            ClusterMachine.RehearsalVariable, version);
+            StateStore.RehearsalVariable, version);
         return version;
     }
 

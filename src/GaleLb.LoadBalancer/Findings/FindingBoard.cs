@@ -16,7 +16,7 @@ namespace GaleLb.LoadBalancer.Findings;
 /// <param name="address">The address of this replica.</param>
 /// <param name="forwards">Whether this replica forwards packets.</param>
 internal sealed class FindingBoard(
-    string address, bool forwards, IReplica replica, ClusterMachine machine, PeerNetwork network, TimeProvider time,
+    string address, bool forwards, IReplica replica, StateStore store, PeerNetwork network, TimeProvider time,
     ILogger<FindingBoard> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
@@ -55,7 +55,7 @@ internal sealed class FindingBoard(
         ];
         PathVerdict[] verdicts = Ask<PathVerdict>(() => Verdicts(), stop) ?? [];
         HashSet<PathVerdict> refuted = [.. others.SelectMany(o => o.Verdicts).Concat(verdicts).Where(v => v.State == PathState.Refuted)];
-        (ClusterState state, bool leads) = (machine.State, replica.IsLeading);
+        (ClusterState state, bool leads) = (store.State, replica.IsLeading);
         IReadOnlySet<IPAddress>? served = Served();
         ClientImpact impact = new(state, replica.Self, forwards, served);
         bool followsReport = !leads && others.Any(other => other.Leads);
@@ -126,7 +126,7 @@ internal sealed class FindingBoard(
     /// <summary>Prefers the verdicts that end a bypass, then those that prevent one, then those that begin one.</summary>
     private ImmutableArray<PathVerdict> SelectDecisive(PathVerdict[] verdicts)
     {
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         IEnumerable<PathVerdict> ranked =
             verdicts.OrderBy(Rank).ThenBy(v => v.Node, StringComparer.Ordinal).ThenBy(v => v.Service, StringComparer.Ordinal);
         return [.. ranked.Take(FindingCodec.VerdictsMax)];

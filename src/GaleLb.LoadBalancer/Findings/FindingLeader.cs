@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Findings;
 
 /// <summary>As the leader, writes the events of findings to the log, and decides which nodes a service bypasses.</summary>
 internal sealed class FindingLeader(
-    Func<FindingsView> view, IReplica replica, ClusterMachine machine, CommandProposer proposer, TimeProvider time,
+    Func<FindingsView> view, IReplica replica, StateStore store, CommandProposer proposer, TimeProvider time,
     ILogger<FindingLeader> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
@@ -25,13 +25,13 @@ internal sealed class FindingLeader(
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         bool isLeader = replica.IsLeading;
         _events.Follow(state, isLeader);
         if (!isLeader || state.StateVersion < StateVersions.Findings)
             return;
         FindingsView found = view();
-        LogTime now = new(machine.Clock.NowMs);
+        LogTime now = new(store.Clock.NowMs);
         IEnumerable<SetBypass> bypasses = DecideBypasses(state, found, now).Take(BypassesPerRoundMax);
         foreach (Command entry in Batch.Pack([.. _events.Decide(found, now), .. bypasses]))
             await ProposeAsync(entry, stop);

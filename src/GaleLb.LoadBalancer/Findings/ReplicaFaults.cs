@@ -35,7 +35,7 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
             yield break;
         if (!status.Attached)
             yield return new(FindingCode.NotForwarding, "The packet programs are not attached. The log says why: journalctl -u gale-lb");
-        ClusterState state = parts.Machine.State;
+        ClusterState state = parts.Store.State;
         IEnumerable<string> withoutNextHop = status.NextHops.Where(hop => !hop.Resolved).Select(hop => hop.Name);
         IEnumerable<string> unresolved = withoutNextHop.Where(name => state.FindNode(name)?.Phase == NodePhase.Routable).Distinct();
         if (Finding.Some(unresolved) is [_, ..] names)
@@ -67,7 +67,7 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
 
         IEnumerable<Finding> OfReplica(string address)
         {
-            if (members.Find(address) is { } member && parts.Machine.State.DrainedMembers.Contains(member.Id))
+            if (members.Find(address) is { } member && parts.Store.State.DrainedMembers.Contains(member.Id))
                 yield return new(FindingCode.ReplicaDrained, $"To put it back into service: galectl cluster undrain {member.Id}");
             if (address != parts.Identity.Address && OfPeer(address, members, expected.Contains(address)) is { } finding)
                 yield return finding;

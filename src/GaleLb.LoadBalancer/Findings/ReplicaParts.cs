@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Findings;
 /// <summary>The parts of this replica that its status, its metrics and the list of members are read from.</summary>
 /// <param name="Missing">Returns why clients' packets cannot be forwarded here yet; null if they can.</param>
 internal sealed record ReplicaParts(
-    ReplicaIdentity Identity, FileSettings File, ClusterMachine Machine, IReplica Replica, PeerNetwork Network, LeaderContact Contact,
+    ReplicaIdentity Identity, FileSettings File, StateStore Store, IReplica Replica, PeerNetwork Network, LeaderContact Contact,
     ConfigurationDriftMonitor Settings, TableDivergenceMonitor Digests, IDataPlane DataPlane, DataPlaneOptions Options,
     TableReconciler Tables, CapacityMonitor Capacity, ConnectionLog Records, LocalNodes LocalNodes, Func<BootstrapStatus, string?> Missing)
 {

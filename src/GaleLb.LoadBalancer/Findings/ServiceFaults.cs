@@ -65,7 +65,7 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
     }
 
     /// <summary>The log lists a working node as failing in a service that it has just joined. But then no check has failed.</summary>
-    private bool IsJoining(NodeRecord node, ServiceRecord service) => node is { IsDefined: true, Phase: NodePhase.Routable }
+    private bool IsJoining(NodeRecord node, ServiceRecord service) => node is { IsStatic: true, Phase: NodePhase.Routable }
         && !node.Passes(service.Name) && string.IsNullOrEmpty(services.LastFailure(node, service.Name));
 
     private bool AreAllJoining(ClusterState state, ServiceRecord service)
@@ -76,7 +76,7 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
 
     private bool IsAbandoned(ClusterState state, ServiceDefinition service, NodeRecord[] nodes) => nodes.Length == 0
         ? _abandoned.Contains(service)
-        : nodes.Any(node => node is { IsDefined: false, Phase: NodePhase.Down } && !IsOutOnPurpose(state, node));
+        : nodes.Any(node => node is { IsStatic: false, Phase: NodePhase.Down } && !IsOutOnPurpose(state, node));
 
     private Finding? OfService(ServiceRecord service, ServiceSummaryDocument counts)
     {
@@ -104,7 +104,7 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         string remedy = node switch
         {
             { Phase: NodePhase.Blacklisted } => "Repair it, and run galectl unban",
-            { IsDefined: true } => "Check its server",
+            { IsStatic: true } => "Check its server",
             { HasStopped: true } => "Start it again, or run galectl node remove if it is gone",
             { DownReason: DownReason.Unanswered } => "Check its server and gale-node, and that its firewall admits the replicas",
             _ => "Check its server and gale-node",

@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Floating;
 /// <summary>Runs the checks of floating addresses on this machine.</summary>
 /// <param name="own">This replica's address in the quorum.</param>
 internal sealed class FloatingChecker(
-    FloatingHolder holder, Func<ImmutableArray<FloatingDefinition>> defined, IDataPlane dataPlane, ServiceProbe probe, ProgramLink runner,
+    FloatingHolder holder, Func<ImmutableArray<FloatingDefinition>> defined, IDataPlane dataPlane, CheckRunner probe, ProgramLink runner,
     IPAddress own, TimeProvider time, ILogger<FloatingChecker> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(100), time, log, Work.Checks)
 {

@@ -30,8 +30,8 @@ internal sealed class TableReconciler : IAsyncDisposable
     private volatile bool _released;
     private Task _running = Task.CompletedTask;
 
-    public TableReconciler(ClusterMachine machine, IDataPlane dataPlane, TimeProvider time, ILogger<TableReconciler> log)
-        : this(() => machine.State, dataPlane, time, log) => machine.WhenChanged(() => _signal.Writer.TryWrite(true));
+    public TableReconciler(StateStore store, IDataPlane dataPlane, TimeProvider time, ILogger<TableReconciler> log)
+        : this(() => store.State, dataPlane, time, log) => store.WhenChanged(() => _signal.Writer.TryWrite(true));
 
     internal TableReconciler(Func<ClusterState> state, IDataPlane dataPlane, TimeProvider time, ILogger<TableReconciler> log)
     {

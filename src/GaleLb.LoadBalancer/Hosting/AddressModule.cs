@@ -53,11 +53,11 @@ internal sealed class AddressModule : IAsyncDisposable
         {
             System.Net.IPAddress own = cluster.Identity.Endpoint.Address;
             Floating = new FloatingHolder(
-                own, () => cluster.Machine.State.Floating, () => plane.DataPlane.LeaseClock, logging.CreateLogger<FloatingHolder>());
+                own, () => cluster.Store.State.Floating, () => plane.DataPlane.LeaseClock, logging.CreateLogger<FloatingHolder>());
             _programs = new ProgramLink(Floating, ProgramConnection.DefaultDirectory, time, logging.CreateLogger<ProgramLink>());
-            ServiceProbe probe = new(new CheckSecrets(cluster.File.Started.Security.SecretsDirectory), time);
+            CheckRunner probe = new(new CheckSecrets(cluster.File.Started.Security.SecretsDirectory), time);
             _checker = new FloatingChecker(
-                Floating, () => cluster.Machine.State.Floating, plane.DataPlane, probe, _programs, own, time,
+                Floating, () => cluster.Store.State.Floating, plane.DataPlane, probe, _programs, own, time,
                 logging.CreateLogger<FloatingChecker>());
         }
         _fitness = new FitnessMonitor(
@@ -65,16 +65,16 @@ internal sealed class AddressModule : IAsyncDisposable
             () => Paths is null ? ReplicaFitness.Unknown.Services : Paths.ReadReach(), TakesClients, time,
             logging.CreateLogger<FitnessMonitor>())
         {
-            ReadState = () => cluster.Machine.State,
+            ReadState = () => cluster.Store.State,
             ReadNetworks = plane.DataPlane.ReadPublicNetworks,
             ReadAccess = () => Paths?.PublicSide?.Access,
             Floating = Floating,
         };
         Leader = new AddressLeader(
-            cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
+            cluster.Replica, cluster.Store, cluster.Proposer, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
         // The replica that leads need not be one that announces addresses.
         _withdrawals = new WithdrawalLeader(
-            cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<WithdrawalLeader>());
+            cluster.Replica, cluster.Store, cluster.Proposer, time, logging.CreateLogger<WithdrawalLeader>());
         IFlowCopier? copier = plane.DataPlane.Copier;
         Heartbeats = new LeaseHeartbeats(Leader, () => plane.DataPlane.LeaseClock);
         cluster.Network.Leaving += Heartbeats.Leaving;
@@ -83,7 +83,7 @@ internal sealed class AddressModule : IAsyncDisposable
             _sessions = new BgpSessionMonitor(plane.DataPlane, time, logging.CreateLogger<BgpSessionMonitor>());
             // Without its source addresses, this replica opens no connections. Others take them over when it stops.
             _announcer = new AddressAnnouncer(
-                cluster.Machine, plane.DataPlane, CanRoute, copier is null ? plane.Options.ForwardAfterStop : TimeSpan.Zero, time,
+                cluster.Store, plane.DataPlane, CanRoute, copier is null ? plane.Options.ForwardAfterStop : TimeSpan.Zero, time,
                 logging.CreateLogger<AddressAnnouncer>())
             {
                 Fitness = () => Fitness,
@@ -124,7 +124,7 @@ internal sealed class AddressModule : IAsyncDisposable
         if (options.Failover == AddressFailover.None || onlyAnnounces)
             return;
         _holder = new AddressHolder(
-            cluster.Replica, cluster.Machine, Leader, cluster.Network, plane.DataPlane, IsReady, time,
+            cluster.Replica, cluster.Store, Leader, cluster.Network, plane.DataPlane, IsReady, time,
             logging.CreateLogger<AddressHolder>(), plane.Options.FailoverTime)
         {
             Sources = new SourceAddresses(
@@ -162,7 +162,7 @@ internal sealed class AddressModule : IAsyncDisposable
     public FitnessView Fitness => _fitness.View;
 
     public IEnumerable<Finding> Findings => AddressFindings.Find(
-        Fitness, _cluster.Machine.State, _plane.DataPlane.AddressConflicts, _holder is null ? null : _plane.Options.FailoverTime,
+        Fitness, _cluster.Store.State, _plane.DataPlane.AddressConflicts, _holder is null ? null : _plane.Options.FailoverTime,
         mac => _plane.DataPlane.Status.NextHops.FirstOrDefault(hop => hop.Mac?.ToString() == mac)?.Name,
         OldImageAdvice.OfThisReplica(_cluster.Replica.Status, _cluster.Network)
             ?? OldImageAdvice.OfAnotherReplica(_cluster.Network.Directory));
@@ -176,7 +176,7 @@ internal sealed class AddressModule : IAsyncDisposable
     [
         .. Floating.ReadFindings(),
         .. AddressFindings.OfMachine(
-            _cluster.Machine.State, _cluster.File.Started.HasSmallFlowTable, _cluster.LocalMachine()),
+            _cluster.Store.State, _cluster.File.Started.HasSmallFlowTable, _cluster.LocalMachine()),
     ];
 
     public void Start()

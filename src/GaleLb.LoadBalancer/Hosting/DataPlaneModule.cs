@@ -17,11 +17,11 @@ internal sealed class DataPlaneModule : IAsyncDisposable
 {
     /// <param name="records">Null to keep the records of connections only in memory.</param>
     public DataPlaneModule(
-        IDataPlane dataPlane, DataPlaneOptions options, ClusterMachine machine, TimeProvider time, ILoggerFactory logging,
+        IDataPlane dataPlane, DataPlaneOptions options, StateStore store, TimeProvider time, ILoggerFactory logging,
         ConnectionLogOptions? records = null)
     {
         (DataPlane, Options) = (dataPlane, options);
-        Tables = new TableReconciler(machine, dataPlane, time, logging.CreateLogger<TableReconciler>());
+        Tables = new TableReconciler(store, dataPlane, time, logging.CreateLogger<TableReconciler>());
         Capacity = new CapacityMonitor(dataPlane, options, () => Tables.View.Table, time);
         Traffic = new TrafficMeter(dataPlane, time, logging.CreateLogger<TrafficMeter>()) { Capacity = Capacity };
         Connections = new LocalConnections(dataPlane, () => Tables.View.Table, logging.CreateLogger<LocalConnections>());

@@ -20,7 +20,7 @@ internal sealed class FindingSources
         ReplicaParts parts, RestOptions options, ClusterModule cluster, NodesModule nodes, PendingChanges pending, StateReader states,
         ServiceFaults services)
     {
-        ClusterState Now() => cluster.Machine.State;
+        ClusterState Now() => cluster.Store.State;
         ReplicaFaults replica = new(parts);
         OfWarnings =
         [

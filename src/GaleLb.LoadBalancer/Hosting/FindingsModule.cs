@@ -17,21 +17,21 @@ internal sealed class FindingsModule : IAsyncDisposable
     {
         bool hasFailover = cluster.File.Started.PublicInterface.Failover != AddressFailover.None;
         Board = new FindingBoard(
-            cluster.Identity.Address, cluster.Forwards, cluster.Replica, cluster.Machine, cluster.Network, time,
+            cluster.Identity.Address, cluster.Forwards, cluster.Replica, cluster.Store, cluster.Network, time,
             logging.CreateLogger<FindingBoard>())
         {
             Served = () => hasFailover ? plane.DataPlane.HeldAddresses.ToHashSet() : null,
         };
-        Board.Add(() => UnservedAddresses.Find(cluster.Machine.State, Board.View, hasLog: !cluster.Replica.Status.DirectoryEmpty));
+        Board.Add(() => UnservedAddresses.Find(cluster.Store.State, Board.View, hasLog: !cluster.Replica.Status.DirectoryEmpty));
         _leader = new FindingLeader(
-            () => Board.View, cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<FindingLeader>());
-        Board.Add(() => LoginFindings.Read(nodes.Observations.BlockedLogins));
+            () => Board.View, cluster.Replica, cluster.Store, cluster.Proposer, time, logging.CreateLogger<FindingLeader>());
+        Board.Add(() => LoginFindings.Read(nodes.Registry.BlockedLogins));
         Board.Add(nodes.Refused.Read);
         bool compares = hasFailover && !plane.Options.IsWitness;
         if (plane.DataPlane.Paths is null && !compares)
             return;
         Paths = new PathWatcher(
-            () => cluster.Machine.State, () => plane.Tables.View, plane.DataPlane.Paths, plane.Options.SourceNat,
+            () => cluster.Store.State, () => plane.Tables.View, plane.DataPlane.Paths, plane.Options.SourceNat,
             () => nodes.Service.Faults, time, logging.CreateLogger<PathWatcher>())
         {
             Compares = compares,
@@ -56,9 +56,9 @@ internal sealed class FindingsModule : IAsyncDisposable
         IEnumerable<Introduction> Members() => cluster.Replica.Status.Membership.Members.Where(member => member.Id != cluster.Replica.Self)
             .Select(member => cluster.Network.Directory.Find(member.Id)?.Introduction).OfType<Introduction>();
         ConfigurationFindings configuration = new(
-            plane, () => cluster.Machine.State, () => local.View, Members, () => file().UnusedAddresses);
+            plane, () => cluster.Store.State, () => local.View, Members, () => file().UnusedAddresses);
         Board.Add(configuration.Read);
-        Board.Add(new AccessFindings(cluster.File.Started.Security, () => cluster.Machine.State).Read);
+        Board.Add(new AccessFindings(cluster.File.Started.Security, () => cluster.Store.State).Read);
         Board.Add(new ControllerFindings(cluster.Controllers, () => cluster.Contact.Age).Read);
     }
 

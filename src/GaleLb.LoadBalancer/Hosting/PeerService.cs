@@ -21,7 +21,7 @@ namespace GaleLb.LoadBalancer.Hosting;
 
 /// <summary>The gRPC service for other replicas.</summary>
 internal sealed class PeerService(
-    PeerNetwork network, Action<Message> receive, CommandProposer proposer, MembershipService members, HeartbeatRegistry observations,
+    PeerNetwork network, Action<Message> receive, CommandProposer proposer, MembershipService members, HeartbeatRegistry registry,
     UnansweredNodeMonitor unanswered, AddressLeader addresses, PeerAccess access,
     ILogger<PeerService> log) : Rpc.V1.PeerService.PeerServiceBase
 {
@@ -109,7 +109,7 @@ internal sealed class PeerService(
             throw new RpcException(new Status(StatusCode.InvalidArgument, $"lease: {error.Message}", error));
         }
         if (frame.Observations is { } nothing)
-            observations.Delivered(caller, nothing);
+            registry.Delivered(caller, nothing);
     }
 
     public override async Task<ProposeResponse> Propose(ProposeRequest request, ServerCallContext context)
@@ -136,19 +136,19 @@ internal sealed class PeerService(
     {
         MemberId caller = Caller(context);
         await foreach (ObservationBatch batch in batches.ReadAllAsync(context.CancellationToken))
-            await answers.WriteAsync(observations.Receive(caller, batch), context.CancellationToken);
+            await answers.WriteAsync(registry.Receive(caller, batch), context.CancellationToken);
     }
 
     public override Task<LastHeardResponse> LastHeard(LastHeardRequest request, ServerCallContext context)
     {
         Caller(context);
-        return Task.FromResult(observations.LastHeardHere());
+        return Task.FromResult(registry.LastHeardHere());
     }
 
     public override Task<HeartbeatList> ListHeartbeats(HeartbeatListRequest request, ServerCallContext context)
     {
         Caller(context);
-        return Task.FromResult(observations.List());
+        return Task.FromResult(registry.List());
     }
 
     public override Task<ReplicaTraffic> ReadTraffic(TrafficRequest request, ServerCallContext context)

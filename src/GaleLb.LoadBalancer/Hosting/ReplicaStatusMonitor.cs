@@ -26,8 +26,8 @@ internal sealed class ReplicaStatusMonitor(
     {
         ReplicaStatus status = cluster.Replica.Status;
         cluster.Contact.Set(status.LeaderContact, Patience());
-        cluster.Machine.Clock.Run(status.LeaderContact);
-        cluster.Machine.Clock.Reach(cluster.Network.LogTimeOf(status.Leader));
+        cluster.Store.Clock.Run(status.LeaderContact);
+        cluster.Store.Clock.Reach(cluster.Network.LogTimeOf(status.Leader));
         cluster.Network.Follow(status);
         CatchUp(status, stop);
         // During an election, no other replica would serve nodes better, and thousands of new streams would only add work.
@@ -46,7 +46,7 @@ internal sealed class ReplicaStatusMonitor(
     /// <summary>
     /// How long contact may be lost before streams end. Nodes then still have most of checks_timeout to reach another replica.
     /// </summary>
-    private TimeSpan Patience() => TimeSpan.FromMilliseconds(cluster.Machine.State.NodeHealth.ChecksTimeoutMs / 4.0);
+    private TimeSpan Patience() => TimeSpan.FromMilliseconds(cluster.Store.State.NodeHealth.ChecksTimeoutMs / 4.0);
 
     /// <summary>
     /// After a start, the kernel may have a newer table than this replica's state. So nothing is written to the kernel before a read

@@ -22,16 +22,16 @@ internal sealed class RestModule : IAsyncDisposable
         RestOptions options, ClusterModule cluster, DataPlaneModule plane, NodesModule nodes, TimeProvider time, ILoggerFactory logging)
     {
         Watchers = new WatchHub(options.Watching);
-        cluster.Machine.WhenChanged(Watchers.Wake);
+        cluster.Store.WhenChanged(Watchers.Wake);
         EventStreamEndpoints watches = new(Watchers, cluster.Replica, cluster.Contact, time, logging.CreateLogger<EventStreamEndpoints>());
         StateReader states = new(
-            cluster.Replica, cluster.Machine, new ForwardingTableCache(() => plane.Tables.View), cluster.Contact, time);
-        Pending = new(cluster.Machine, cluster.Replica, cluster.Proposer, cluster.Files, nodes.Checker.FindFailureOfChange, time)
+            cluster.Replica, cluster.Store, new ForwardingTableCache(() => plane.Tables.View), cluster.Contact, time);
+        Pending = new(cluster.Store, cluster.Replica, cluster.Proposer, cluster.Files, nodes.Checker.FindFailureOfChange, time)
         {
             UsualTimeout = options.ChecksTimeout,
         };
         ReplicaParts parts = Parts = new(
-            cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
+            cluster.Identity, cluster.File, cluster.Store, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
             cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Records, nodes.LocalNodes, plane.Missing);
         CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, Pending, time)
         {
@@ -41,13 +41,13 @@ internal sealed class RestModule : IAsyncDisposable
         SelfPorts selfPorts = new(machines, () => plane.DataPlane.SelfAddresses);
         ServiceRequestParser services = new(
             new ReservedPorts(plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.IsOwnAddress), machines,
-            plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership, () => cluster.Machine.State);
-        NodeRequestParser definitions = new(nodes.Access, nodes.LocalNodes, () => cluster.Machine.State);
-        Obstacles = new DefinitionObstacles(services, definitions, machines, selfPorts, nodes.LocalNodes, () => cluster.Machine.State);
+            plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership, () => cluster.Store.State);
+        NodeRequestParser definitions = new(nodes.Access, nodes.LocalNodes, () => cluster.Store.State);
+        Obstacles = new DefinitionObstacles(services, definitions, machines, selfPorts, nodes.LocalNodes, () => cluster.Store.State);
         GroupGuard guard = new(selfPorts, nodes.LocalNodes, nodes.OwnPortsIn, nodes.Sources.MachineServers);
         SlowReads slow = new();
         NodeConnections open = new(
-            cluster.Connections, () => cluster.Machine.State,
+            cluster.Connections, () => cluster.Store.State,
             () => cluster.Survey.ReadProgress(new(plane.Tables.View.KernelIndex, cluster.Identity.IsWitness)), time);
         RestOptions status = options with { Sources = () => nodes.Sources.Problems, AddressUsers = machines.UsersIn };
         ServiceStates summaries = new(
@@ -71,7 +71,7 @@ internal sealed class RestModule : IAsyncDisposable
                 new PoolApi(states, machines).Map,
                 new ClaimApi(states, machines, runner).Map,
                 new NodeApi(
-                    cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, runner, cluster.Traffic, open).Map,
+                    cluster.Store, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, runner, cluster.Traffic, open).Map,
                 new ServiceApi(services, selfPorts, nodes.LocalNodes, plane.DataPlane, states, runner, options.Findings).Map,
                 new ServiceNodeApi(states, cluster.Connections, open, nodes.Checks, nodes.Heartbeats) { Findings = options.Findings }.Map,
                 new ServiceStateApi(states, summaries, nodes.Heartbeats, options.Findings).Map,
@@ -82,8 +82,8 @@ internal sealed class RestModule : IAsyncDisposable
                     IsRouted = plane.Options.RoutesAddresses,
                 }.Map,
                 new BlockApi(plane.DataPlane, states, runner).Map,
-                new HistoryApi(cluster.Machine, states, watches, slow).Map,
-                new PacketApi(cluster.Machine, plane.Tables, states, plane.DataPlane, plane.Options, plane.Capacity, slow).Map,
+                new HistoryApi(cluster.Store, states, watches, slow).Map,
+                new PacketApi(cluster.Store, plane.Tables, states, plane.DataPlane, plane.Options, plane.Capacity, slow).Map,
                 new TraceApi(plane.Tables, plane.DataPlane, watches, time).Map,
             ],
             () => LocalInterface.ReadAddresses(plane.Options.PrivateInterface).Except(plane.DataPlane.HeldAddresses),

@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>Logs the events of nodes, with the number of nodes that their services have afterwards.</summary>
 /// <param name="caughtUpAt">Returns the last entry that this process has only replayed or caught up with; null until that is known.</param>
-internal sealed class NodeChangeLog(ClusterMachine machine, Func<LogIndex?> caughtUpAt, TimeProvider time, ILogger<NodeChangeLog> log)
+internal sealed class NodeChangeLog(StateStore store, Func<LogIndex?> caughtUpAt, TimeProvider time, ILogger<NodeChangeLog> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
     /// <summary>More nodes with the same change in one round share a line.</summary>
@@ -28,7 +28,7 @@ internal sealed class NodeChangeLog(ClusterMachine machine, Func<LogIndex?> caug
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         if ((_logged ?? caughtUpAt()) is not { } after || after >= state.AppliedIndex)
             return ValueTask.CompletedTask;
         _logged = state.AppliedIndex;
@@ -56,7 +56,7 @@ internal sealed class NodeChangeLog(ClusterMachine machine, Func<LogIndex?> caug
 
     private void Write(StateEvent[] events, ClusterState newest)
     {
-        (StateEvent last, StateHistory history) = (events[^1], machine.History);
+        (StateEvent last, StateHistory history) = (events[^1], store.History);
         // After a snapshot, the history lacks these states.
         ClusterState after = history.Find(last.Index) ?? newest;
         ClusterState before = history.Find(events[0].Index.Previous()) ?? after;
@@ -64,7 +64,7 @@ internal sealed class NodeChangeLog(ClusterMachine machine, Func<LogIndex?> caug
         string subject = nodes is [var only] ? $"Node {only} is" : $"{nodes.Length} nodes ({Finding.Some(nodes)}) are";
         string[] causes = [.. events.CountBy(one => one.Cause).OrderByDescending(cause => cause.Value).Select(cause => cause.Key)];
         string others = causes.Length > 1 ? " (galectl events has the details of each)" : "";
-        long ageMs = machine.LogTimeMs - last.LogTime.Milliseconds;
+        long ageMs = store.LogTimeMs - last.LogTime.Milliseconds;
         Log.Log(
             IsFailure(last) ? LogLevel.Warning : LogLevel.Information, "{Nodes} {Change}{Age}: {Cause}{Services}", subject, Word(last.Kind),
             ageMs >= LateMs ? $" ({ageMs / 1000} s ago)" : "", causes[0] + others, DescribeServices(nodes, before, after));

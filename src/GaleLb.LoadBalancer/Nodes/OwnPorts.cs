@@ -34,7 +34,7 @@ internal sealed class OwnPorts(
     {
         Group = node.Group,
         // That of a gale-node is no obstacle to a change: the node loses it instead.
-        SecondAddress = node.IsDefined ? node.SecondPlace?.Address : null,
+        SecondAddress = node.IsStatic ? node.SecondPlace?.Address : null,
     };
 
     public bool IsOfMember(IPAddress address)

@@ -44,7 +44,7 @@ internal sealed class PathProber(IPathObserver? observer, TimeProvider time)
 
     public static async Task<ProbeAnswer> ConnectAsync(IPEndPoint node, Task timeout, CancellationToken stop)
     {
-        using Socket socket = ProbeSocket.CreateUnseen(node.AddressFamily);
+        using Socket socket = CheckSocket.CreateUnseen(node.AddressFamily);
         Task connecting = socket.ConnectAsync(node, stop).AsTask();
         await Task.WhenAny(connecting, timeout);
         // If this process was delayed, the answer may have arrived in time all the same.

@@ -10,7 +10,7 @@ using GaleLb.Platform;
 namespace GaleLb.LoadBalancer.Programs;
 
 /// <summary>Runs the checks and programs that need root.</summary>
-internal sealed class ProgramCalls(ProgramFile file, MachineProbe probe, TimeProvider time, ILogger log)
+internal sealed class ProgramCalls(ProgramFile file, MachineCheckRunner probe, TimeProvider time, ILogger log)
 {
     /// <summary>Returns the first result that is no pass.</summary>
     public async Task<MachineResult> CheckAsync(MachineCheck check, CancellationToken stop)
@@ -26,7 +26,7 @@ internal sealed class ProgramCalls(ProgramFile file, MachineProbe probe, TimePro
         if (result == CheckResult.Passed && file.FindFault(check.Name) is { } fault)
             return new(CheckOutcome.Unreached, fault);
         if (result == CheckResult.Passed && check.RunsExec && !exec.IsEmpty)
-            result = await WithinAsync(exec[0], CheckOutcome.Failed, limit => MachineProbe.ExecAsync(exec, limit));
+            result = await WithinAsync(exec[0], CheckOutcome.Failed, limit => MachineCheckRunner.ExecAsync(exec, limit));
         return new(result.Outcome, result.Detail, digest, file.Fault);
 
         async Task<CheckResult> WithinAsync(string program, CheckOutcome ifLate, Func<CancellationToken, Task<CheckResult>> run)

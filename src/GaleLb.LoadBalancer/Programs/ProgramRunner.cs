@@ -31,7 +31,7 @@ internal sealed partial class ProgramRunner
     {
         (_directory, _time, _log) = (directory, time, log);
         _file = new ProgramFile(file, log);
-        _calls = new ProgramCalls(_file, new MachineProbe(), time, log);
+        _calls = new ProgramCalls(_file, new MachineCheckRunner(), time, log);
         _holds = new HoldPrograms(_file.Find, _calls.RunAsync, Save, clock);
     }
 

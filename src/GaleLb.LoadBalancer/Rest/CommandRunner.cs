@@ -162,7 +162,7 @@ internal sealed class CommandRunner(
 
     /// <summary>The instance of a defined node is the index at which its checks began.</summary>
     private static IEnumerable<NodeRecord> NodesDefinedAt(State.ClusterState state, LogIndex index) =>
-        state.Nodes.Values.Where(node => node.IsDefined && node.Instance == index.Value);
+        state.Nodes.Values.Where(node => node.IsStatic && node.Instance == index.Value);
 
     /// <summary>
     /// Checks the conditions of a request. The state machine can compare only one index; if there is a result, it must still do so.

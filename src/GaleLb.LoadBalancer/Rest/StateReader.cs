@@ -10,11 +10,11 @@ namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Reads the applied state for the REST API, and adds to each response which state it shows.</summary>
 internal sealed class StateReader(
-    IReplica replica, ClusterMachine machine, ForwardingTableCache archive, LeaderContact contact, TimeProvider time)
+    IReplica replica, StateStore store, ForwardingTableCache archive, LeaderContact contact, TimeProvider time)
 {
     private volatile PortConflicts _conflicts = PortConflicts.None;
 
-    public ClusterState State => machine.State;
+    public ClusterState State => store.State;
 
     public long AgeMs => (long)contact.Age.TotalMilliseconds;
 
@@ -43,12 +43,12 @@ internal sealed class StateReader(
     public PortConflicts ConflictsIn(ClusterState state) => _conflicts = _conflicts.In(state);
 
     /// <summary>Milliseconds since a replicated time.</summary>
-    public long MsSince(LogTime begin) => Math.Max(0, new LogTime(machine.LogTimeMs).Since(begin));
+    public long MsSince(LogTime begin) => Math.Max(0, new LogTime(store.LogTimeMs).Since(begin));
 
     /// <summary>Milliseconds until a replicated time, at least 0, and the wall-clock time of that moment.</summary>
     public (long MsLeft, DateTimeOffset WallClock) Remaining(LogTime until)
     {
-        long left = Math.Max(0, until.Since(new LogTime(machine.LogTimeMs)));
+        long left = Math.Max(0, until.Since(new LogTime(store.LogTimeMs)));
         return (left, time.GetUtcNow().AddMilliseconds(left));
     }
 }

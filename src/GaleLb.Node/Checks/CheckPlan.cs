@@ -14,7 +14,7 @@ internal sealed record PortTarget(string Service, IPEndPoint EndPoint)
 {
     public ServiceCheck Check { get; init; } = ServiceCheck.Default;
 
-    /// <inheritdoc cref="GaleLb.Checks.ProbeTarget.AsksByTcp"/>
+    /// <inheritdoc cref="GaleLb.Checks.CheckTarget.AsksByTcp"/>
     public bool AsksByTcp { get; init; }
 }
 

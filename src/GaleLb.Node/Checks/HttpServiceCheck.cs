@@ -11,7 +11,7 @@ namespace GaleLb.Node.Checks;
 
 /// <summary>Passes when a GET request is answered with a status from 200 to 399.</summary>
 /// <param name="proxyPorts">Ports whose servers expect a PROXY protocol header.</param>
-internal sealed class HttpServiceCheck(Uri target, ServiceProbe probe, ImmutableArray<PortRange> proxyPorts) : IServiceCheck
+internal sealed class HttpServiceCheck(Uri target, CheckRunner probe, ImmutableArray<PortRange> proxyPorts) : IServiceCheck
 {
     /// <summary>The certificate is for the service's public names, which this URL need not contain.</summary>
     private readonly ServiceCheck _check = new()
@@ -36,7 +36,7 @@ internal sealed class HttpServiceCheck(Uri target, ServiceProbe probe, Immutable
             foreach (IPAddress address in addresses)
             {
                 CheckResult result = await probe.RunAsync(
-                    new ProbeTarget(_check, new IPEndPoint(address, target.Port)) { ExpectsHeader = expectsHeader }, cancellationToken);
+                    new CheckTarget(_check, new IPEndPoint(address, target.Port)) { ExpectsHeader = expectsHeader }, cancellationToken);
                 if (result.Outcome == CheckOutcome.Passed)
                     return ServiceReport.Serving;
                 failures.Add(result.Detail);

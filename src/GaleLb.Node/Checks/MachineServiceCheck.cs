@@ -6,7 +6,7 @@ using GaleLb.Rpc.V1;
 namespace GaleLb.Node.Checks;
 
 /// <summary>Checks a unit or a process of this machine, or runs a program.</summary>
-internal sealed class MachineServiceCheck(HealthCheckOptions options, MachineProbe probe) : IServiceCheck
+internal sealed class MachineServiceCheck(HealthCheckOptions options, MachineCheckRunner probe) : IServiceCheck
 {
     /// <summary>systemd can be silent on all machines, as during a daemon-reload. An active unit stays so for these checks.</summary>
     private const int SilentChecksMax = 10;
@@ -19,7 +19,7 @@ internal sealed class MachineServiceCheck(HealthCheckOptions options, MachinePro
         {
             { Unit: not "" } => await CheckUnitAsync(cancellationToken),
             { Process: not "" } => probe.FindProcess(options.Process),
-            _ => await MachineProbe.ExecAsync(options.Exec, cancellationToken),
+            _ => await MachineCheckRunner.ExecAsync(options.Exec, cancellationToken),
         };
         if (result.Outcome == CheckOutcome.Passed)
             return ServiceReport.Serving;

@@ -7,7 +7,7 @@ using GaleLb.Rpc.V1;
 namespace GaleLb.Node.Checks;
 
 /// <summary>Runs a check, and beside it tries the ports to which pending changes would send clients.</summary>
-/// <param name="own">See <see cref="ServiceProbe.Own"/>.</param>
+/// <param name="own">See <see cref="CheckRunner.Own"/>.</param>
 internal sealed class NewPortCheck(IServiceCheck check, ImmutableArray<PortTarget> ports, ImmutableArray<IPAddress> own)
     : IServiceCheck, IDisposable
 {
@@ -53,7 +53,7 @@ internal sealed class NewPortCheck(IServiceCheck check, ImmutableArray<PortTarge
         using CancellationTokenSource limit = Limit is var (wait, time) ? new(wait, time) : new();
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, timeout);
         (PortTarget Port, CheckResult Result)[] results = await Task.WhenAll(
-            _refused.Select(async one => (one.Port, await ServiceProbe.ConnectAsync(one.Port.EndPoint, own, either.Token))));
+            _refused.Select(async one => (one.Port, await CheckRunner.ConnectAsync(one.Port.EndPoint, own, either.Token))));
         // Silence proves nothing: a firewall may admit only the replicas there.
         _refused = [.. results.Where(one => one.Result.Outcome == CheckOutcome.Failed)];
     }

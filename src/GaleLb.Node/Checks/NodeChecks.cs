@@ -90,11 +90,11 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
 
     private Running Start(HealthCheckOptions settings)
     {
-        ServiceProbe probe = new(_secrets, time) { Own = _own };
+        CheckRunner probe = new(_secrets, time) { Own = _own };
         IServiceCheck check = settings switch
         {
             { Http: { } target } => new HttpServiceCheck(target, probe, _proxyPorts),
-            { IsOfMachine: true } => new MachineServiceCheck(settings, new MachineProbe()),
+            { IsOfMachine: true } => new MachineServiceCheck(settings, new MachineCheckRunner()),
             // Without ports, as with UDP services that have no check, the node counts as serving while it runs.
             _ => new PortServiceCheck(_ports, probe, _proxyPorts)
             {

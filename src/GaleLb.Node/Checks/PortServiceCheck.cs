@@ -8,13 +8,13 @@ namespace GaleLb.Node.Checks;
 
 /// <summary>Passes if the checks of all ports do. If only some do, the report names the services of the others.</summary>
 /// <param name="proxyPorts">Ports whose servers expect a PROXY protocol header.</param>
-internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, ServiceProbe probe, ImmutableArray<PortRange> proxyPorts)
+internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, CheckRunner probe, ImmutableArray<PortRange> proxyPorts)
     : IServiceCheck
 {
     private CheckResult?[]? _last;
 
     /// <summary>Null if each round waits for all its checks.</summary>
-    public SlowProbes? Slow { get; init; }
+    public SlowChecks? Slow { get; init; }
 
     public async Task<ServiceReport> CheckAsync(CancellationToken cancellationToken)
     {
@@ -60,7 +60,7 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Servi
         return answers;
     }
 
-    private ProbeTarget ProbeOf(PortTarget port) => new(port.Check, port.EndPoint)
+    private CheckTarget ProbeOf(PortTarget port) => new(port.Check, port.EndPoint)
     {
         ExpectsHeader = proxyPorts.Any(ports => ports.Contains(port.EndPoint.Port)),
         AsksByTcp = port.AsksByTcp,

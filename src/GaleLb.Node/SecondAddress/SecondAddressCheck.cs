@@ -91,7 +91,7 @@ internal sealed class SecondAddressCheck(NodeOptions options, TimeProvider time,
         GetConfigResponse config, ServiceConfig[] services, IPAddress first, IPAddress second, CancellationToken stop)
     {
         using TimeLimit limit = new(options.HealthCheck.Timeout, time, stop);
-        ServiceProbe probe = new(_secrets, time) { Own = [second] };
+        CheckRunner probe = new(_secrets, time) { Own = [second] };
         ImmutableArray<PortRange> proxyPorts = CheckPlan.ProxyPorts(options, config.Services);
         Dictionary<int, Task<bool>> connections = [];
         Dictionary<string, IPEndPoint[]> listeners = [];
@@ -110,7 +110,7 @@ internal sealed class SecondAddressCheck(NodeOptions options, TimeProvider time,
 
         async Task<bool> ConnectAsync(int port)
         {
-            ProbeTarget target = new(ServiceCheck.Default, new(second, port)) { ExpectsHeader = proxyPorts.Any(p => p.Contains(port)) };
+            CheckTarget target = new(ServiceCheck.Default, new(second, port)) { ExpectsHeader = proxyPorts.Any(p => p.Contains(port)) };
             return (await probe.RunAsync(target, limit.Token)).Outcome == CheckOutcome.Passed;
         }
     }

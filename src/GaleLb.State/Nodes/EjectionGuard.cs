@@ -84,7 +84,7 @@ public static class EjectionGuard
         bool MayHaveLeftByProbes(NodeRecord other)
         {
             bool maybeSilent = other.DownReason is DownReason.Timeout or DownReason.Unanswered
-                || other is { IsDefined: true, DownReason: DownReason.NotServing };
+                || other is { IsStatic: true, DownReason: DownReason.NotServing };
             return maybeSilent && since < other.PhaseSince && probed.Any(service => service.Includes(other));
         }
     }

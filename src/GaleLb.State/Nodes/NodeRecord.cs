@@ -13,7 +13,7 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     public required ulong Instance { get; init; }
 
     /// <summary>Whether an operator defined the node, and the replicas check its services. Other nodes send heartbeats.</summary>
-    public bool IsDefined { get; init; }
+    public bool IsStatic { get; init; }
 
     /// <summary>The group that owns a defined node; empty for none.</summary>
     public string Group { get; init; } = "";
@@ -100,7 +100,7 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     internal ImmutableArray<UInt128> RingTokens { get; init; } = [];
 
     /// <summary>Null if the node sends heartbeats.</summary>
-    public NodeDefinition? Definition => IsDefined && Place is not null
+    public NodeDefinition? Definition => IsStatic && Place is not null
         ? CopyTo(new NodeDefinition(Name, Place.Address, Port, Weight, Services) { Group = Group, SecondAddress = SecondPlace?.Address })
         : null;
 
@@ -108,7 +108,7 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     public bool IsSuspect => SuspectSince is not null;
 
     /// <summary>Whether the node has gale-node, and has stopped in order. Its machine may be gone for good.</summary>
-    public bool HasStopped => this is { IsDefined: false, Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained };
+    public bool HasStopped => this is { IsStatic: false, Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained };
 
     /// <summary>Whether the node can get new flows. It is then in the rings of the services that it serves.</summary>
     public bool InRing => Phase == NodePhase.Routable && !IsDrained && Place is not null;
@@ -126,7 +126,7 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     };
 
     /// <summary>Whether the node has an address only because it reports it as its second one. Other nodes can take that.</summary>
-    public bool Yields(IPAddress address) => !IsDefined && address.Equals(SecondPlace?.Address);
+    public bool Yields(IPAddress address) => !IsStatic && address.Equals(SecondPlace?.Address);
 
     /// <summary>Whether the node offers a service, and neither fails its check nor asks for a drain.</summary>
     public bool Passes(string service) =>

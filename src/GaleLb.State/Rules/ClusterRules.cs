@@ -174,7 +174,7 @@ internal static class ClusterRules
 
         bool Leaves(NodeRecord node)
         {
-            if (!node.IsDefined || (sparesGroups && node.Group.Length > 0))
+            if (!node.IsStatic || (sparesGroups && node.Group.Length > 0))
                 return false;
             return gone.Contains(node.Name) || (node.Definition is { } defined && sources.Any(s => s.Owns(defined)));
         }

@@ -84,7 +84,7 @@ internal static class CommandGuard
         NodeRecord[] withSecond =
         [
             .. before.Nodes.Values.Where(
-                node => node.SecondPlace is not null && state.FindNode(node.Name) is not { IsDefined: false, SecondPlace: null }),
+                node => node.SecondPlace is not null && state.FindNode(node.Name) is not { IsStatic: false, SecondPlace: null }),
         ];
         foreach (ServiceRecord former in before.Services.Values)
         {

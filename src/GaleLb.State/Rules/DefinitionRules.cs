@@ -28,7 +28,7 @@ internal static class DefinitionRules
             return refusal;
         IEnumerable<NodeRecord> atSameAddress = definition.Addresses.SelectMany(t.State.NodesAt).DistinctBy(n => n.Name);
         IEnumerable<NodeDefinition> neighbours =
-            atSameAddress.Where(n => n.IsDefined && n.Name != definition.Name).Select(n => n.Definition!);
+            atSameAddress.Where(n => n.IsStatic && n.Name != definition.Name).Select(n => n.Definition!);
         if (NodeCollision.Find(t.State.Services.Values.Select(s => s.Definition), neighbours.Append(definition)) is { } collision)
             return t.Conflict(collision.Message, "port");
         foreach (string service in definition.Services)
@@ -71,7 +71,7 @@ internal static class DefinitionRules
             new NodeRegister(
                 definition.Name, node?.LastChange ?? LogIndex.Zero, definition.Describe(isChecked ? node!.Instance : t.Index.Value),
                 Serving: !isChecked || node!.Phase != NodePhase.Down),
-            isDefined: true, definition.Group);
+            isStatic: true, definition.Group);
         if (!answer.IsOk || isChecked)
             return answer;
         if (node is not null)
@@ -96,12 +96,12 @@ internal static class DefinitionRules
     {
         if (definition.Check() is { } wrong)
             return t.Invalid(prefix + wrong.Field, wrong.Message);
-        if (t.State.FindNode(definition.Name) is { IsDefined: false })
+        if (t.State.FindNode(definition.Name) is { IsStatic: false })
             return t.Conflict($"node '{definition.Name}' sends heartbeats itself; remove it first, or use another name", prefix + "name");
         return FindHolder(definition.Address, "address") ?? FindHolder(definition.SecondAddress, SecondReport.Field);
 
         CommandAnswer? FindHolder(IPAddress? address, string field) =>
-            address is not null && t.State.NodesAt(address).FirstOrDefault(n => !n.IsDefined && !n.Yields(address)) is { } holder
+            address is not null && t.State.NodesAt(address).FirstOrDefault(n => !n.IsStatic && !n.Yields(address)) is { } holder
                 ? t.Conflict($"address {address} is held by node '{holder.Name}'", prefix + field)
                 : null;
     }

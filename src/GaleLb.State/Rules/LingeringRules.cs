@@ -18,7 +18,7 @@ internal static class LingeringRules
             return;
         ServiceDefinition[] own = [.. t.State.ServicesOf(node).Select(service => service.Definition)];
         // A gale-node usually gives up its second address because the machine has lost it.
-        bool mayBeGone = left == node.SecondPlace && (!node.IsDefined || !node.SecondNotServing.IsEmpty);
+        bool mayBeGone = left == node.SecondPlace && (!node.IsStatic || !node.SecondNotServing.IsEmpty);
         LingeringPlace place = new(node.Name, node.Group, left, node.ForwardedPort, t.Index)
         {
             Until = EndOfGrace(t.State, node, own),

@@ -11,9 +11,9 @@ namespace GaleLb.State.Rules;
 /// <summary>Registers and removes nodes, and assigns their indexes in the BPF maps.</summary>
 internal static class RegistrationRules
 {
-    /// <param name="isDefined">Whether an operator defines the node; false if it has sent a heartbeat.</param>
+    /// <param name="isStatic">Whether an operator defines the node; false if it has sent a heartbeat.</param>
     /// <param name="group">The owner of a new node.</param>
-    public static CommandAnswer Register(Transition t, NodeRegister command, bool isDefined = false, string group = "")
+    public static CommandAnswer Register(Transition t, NodeRegister command, bool isStatic = false, string group = "")
     {
         if (NameRules.CheckNode(command.Node) is { } badName)
             return t.Invalid("node", badName);
@@ -22,15 +22,15 @@ internal static class RegistrationRules
         NodeRecord? node = t.State.FindNode(command.Node);
         if ((node?.LastChange ?? LogIndex.Zero) != command.Seen)
             return t.Stale($"node '{command.Node}' has changed since index {command.Seen}");
-        if (node is { IsDefined: true } && !isDefined)
+        if (node is { IsStatic: true } && !isStatic)
             return t.Conflict($"node '{command.Node}' is defined by an operator", "node");
 
         foreach (NodeRecord holder in t.State.NodesAt(command.Description.Address))
         {
-            bool mayShare = holder.Name == command.Node || (holder.IsDefined && isDefined);
+            bool mayShare = holder.Name == command.Node || (holder.IsStatic && isStatic);
             if (mayShare || holder.Yields(command.Description.Address))
                 continue;
-            if (holder.Phase != NodePhase.Down || holder.IsDefined)
+            if (holder.Phase != NodePhase.Down || holder.IsStatic)
                 return t.Conflict($"address {command.Description.Address} is held by node '{holder.Name}'", "address");
             LoseAddress(t, holder, new(TextCode.ClaimedBy, command.Node));
         }
@@ -41,12 +41,12 @@ internal static class RegistrationRules
         if (moves && node?.SecondPlace is { } second)
         {
             // A gale-node at another address may be another machine.
-            if (!isDefined || second.Address.AddressFamily == command.Description.Address.AddressFamily)
+            if (!isStatic || second.Address.AddressFamily == command.Description.Address.AddressFamily)
                 node = SecondAddressRules.Set(t, node, address: null);
         }
 
         SecondAddressRules.TakeFromOthers(t, command.Description.Address);
-        return node is null ? Add(t, command, isDefined, group) : Change(t, node, command, moves);
+        return node is null ? Add(t, command, isStatic, group) : Change(t, node, command, moves);
     }
 
     /// <summary>Whether a node can get a place at an address. Gives up that of a removed node if necessary.</summary>
@@ -111,7 +111,7 @@ internal static class RegistrationRules
         return node.HasStopped && state.StateVersion >= StateVersions.OrderlyReplacements ? node.DownReason : DownReason.AddressLost;
     }
 
-    private static CommandAnswer Add(Transition t, NodeRegister command, bool isDefined, string group)
+    private static CommandAnswer Add(Transition t, NodeRegister command, bool isStatic, string group)
     {
         NodeDescription description = command.Description;
         BlacklistEntry? banned = t.State.Blacklist.GetValueOrDefault(command.Node);
@@ -122,7 +122,7 @@ internal static class RegistrationRules
         {
             Name = command.Node,
             Instance = description.Instance,
-            IsDefined = isDefined,
+            IsStatic = isStatic,
             Group = group,
             Place = GivePlace(t, description.Address, command.Node, group),
             Phase = phase,

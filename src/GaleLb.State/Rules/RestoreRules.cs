@@ -72,7 +72,7 @@ internal static class RestoreRules
             return $"a request has changed it at index {change.Index}";
         }
 
-        if (state.Nodes.Values.FirstOrDefault(node => !node.IsDefined && saved.FindNode(node.Name) is null) is { } unknown)
+        if (state.Nodes.Values.FirstOrDefault(node => !node.IsStatic && saved.FindNode(node.Name) is null) is { } unknown)
             return $"it has the node '{unknown.Name}', which the backup lacks";
         return !state.Nodes.IsEmpty && state.LogTime.Milliseconds > NewForMs ? "it has nodes, and has run for more than an hour" : null;
     }

@@ -55,7 +55,7 @@ internal sealed class RestoredHealth(Transition t, ClusterState present, Renames
         NodeRecord observed = renames.ApplyTo(IsBanned(present, node) ? Probing(node) : node);
         NodeRecord kept = saved.CopyTo(observed) with
         {
-            IsDefined = saved.IsDefined,
+            IsStatic = saved.IsStatic,
             Group = saved.Group,
             SecondPlace = saved.SecondPlace,
             SecondNotServing = saved.SecondPlace == node.SecondPlace ? observed.SecondNotServing : saved.SecondNotServing,

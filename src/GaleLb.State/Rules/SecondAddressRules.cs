@@ -30,7 +30,7 @@ internal static class SecondAddressRules
     {
         if (NodeDescription.CheckServices("not_serving", command.NotServing) is { } wrong)
             return t.Invalid(wrong.Field, wrong.Message);
-        if (node.IsDefined && !Equals(command.Address, node.SecondPlace?.Address))
+        if (node.IsStatic && !Equals(command.Address, node.SecondPlace?.Address))
             return t.Conflict($"node '{node.Name}' is defined by an operator", "node");
         if (command.Address is not null && !CanClaim(t.State, node, command.Address))
             return t.Conflict($"node '{node.Name}' cannot have the second address {command.Address}", SecondReport.Field);

@@ -31,7 +31,7 @@ public static partial class StateSnapshotCodec
         state = state with { Nodes = nodes.ToImmutable(), AddressHolders = holders.ToImmutable(), Tally = tally };
         foreach (NodeRecord node in state.Nodes.Values)
         {
-            if (!node.IsDefined && node.Places.FirstOrDefault(place => state.NodesAt(place.Address).Skip(1).Any()) is { } twice)
+            if (!node.IsStatic && node.Places.FirstOrDefault(place => state.NodesAt(place.Address).Skip(1).Any()) is { } twice)
                 throw codec.Bad($"two nodes hold the address {twice.Address}");
         }
 

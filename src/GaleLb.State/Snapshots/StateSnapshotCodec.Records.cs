@@ -54,8 +54,8 @@ public static partial class StateSnapshotCodec
             Place = place,
             WeightOverride = weightOverride,
             NotServing = codec.Texts(value?.NotServing, NodeDescription.ServicesMax),
-            Phase = Phase(ref codec, value, out bool isDefined, out asksForDrain),
-            IsDefined = isDefined,
+            Phase = Phase(ref codec, value, out bool isStatic, out asksForDrain),
+            IsStatic = isStatic,
             PhaseSince = codec.Time(value?.PhaseSince),
             DownReason = codec.Reason(value?.DownReason),
             Draining = codec.Bool(value?.Draining),
@@ -79,13 +79,13 @@ public static partial class StateSnapshotCodec
         return new ServiceDeparture(service, kind == expired ? null : codec.Time(value?.Since)) { IsDrained = kind == drained };
     }
 
-    private static NodePhase Phase(scoped ref FieldCodec codec, NodeRecord? value, out bool isDefined, out bool asksForDrain)
+    private static NodePhase Phase(scoped ref FieldCodec codec, NodeRecord? value, out bool isStatic, out bool asksForDrain)
     {
-        int marks = (value is { IsDefined: true } ? DefinedFlag : 0) | (value is { DrainRequests.IsEmpty: false } ? DrainingFlag : 0);
+        int marks = (value is { IsStatic: true } ? DefinedFlag : 0) | (value is { DrainRequests.IsEmpty: false } ? DrainingFlag : 0);
         byte phase = codec.U8((byte?)((byte?)value?.Phase | marks));
-        isDefined = (phase & DefinedFlag) != 0 && codec.StateVersion >= StateVersions.DefinedNodes;
+        isStatic = (phase & DefinedFlag) != 0 && codec.StateVersion >= StateVersions.DefinedNodes;
         asksForDrain = (phase & DrainingFlag) != 0 && codec.StateVersion >= StateVersions.DrainRequests;
-        int flags = (isDefined ? DefinedFlag : 0) | (asksForDrain ? DrainingFlag : 0);
+        int flags = (isStatic ? DefinedFlag : 0) | (asksForDrain ? DrainingFlag : 0);
         NodePhase read = (NodePhase)(phase & ~flags);
         return read <= NodePhase.Blacklisted ? read : throw codec.Bad($"no phase has the number {phase}");
     }

@@ -20,15 +20,15 @@ public sealed class AddressAnnouncerTests : IAsyncDisposable
 
     private readonly ManualTime _time = new();
     private readonly SoleReplica _replica;
-    private readonly ClusterMachine _machine;
+    private readonly StateStore _store;
     private readonly MemoryDataPlane _dataPlane;
     private AddressAnnouncer _announcer;
     private bool _isReady = true;
 
     public AddressAnnouncerTests()
     {
-        _machine = new ClusterMachine(new LogClock(_time));
-        _replica = new SoleReplica(_machine);
+        _store = new StateStore(new LogClock(_time));
+        _replica = new SoleReplica(_store);
         _dataPlane = new MemoryDataPlane(
             new DataPlaneOptions { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, _time);
         _announcer = Start(TimeSpan.FromMinutes(10));
@@ -129,7 +129,7 @@ public sealed class AddressAnnouncerTests : IAsyncDisposable
     }
 
     private AddressAnnouncer Start(TimeSpan forwardAfterStop) =>
-        new(_machine, _dataPlane, () => _isReady, forwardAfterStop, _time, NullLogger<AddressAnnouncer>.Instance);
+        new(_store, _dataPlane, () => _isReady, forwardAfterStop, _time, NullLogger<AddressAnnouncer>.Instance);
 
     private ValueTask RoundAsync() => _announcer.RunOnceAsync(CancellationToken.None);
 

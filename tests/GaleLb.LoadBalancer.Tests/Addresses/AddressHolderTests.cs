@@ -57,7 +57,7 @@ public sealed class AddressHolderTests : IAsyncDisposable
             _side.DataPlane.HeldAddresses.Should().Equal(HolderSide.Vip);
         });
 
-        _side.Machine.State.Addresses.Values.Should().OnlyContain(a => a.Holder == SoleReplica.Id);
+        _side.Store.State.Addresses.Values.Should().OnlyContain(a => a.Holder == SoleReplica.Id);
     }
 
     [Fact]

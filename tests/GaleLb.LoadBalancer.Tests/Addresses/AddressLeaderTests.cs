@@ -21,7 +21,7 @@ public sealed class AddressLeaderTests : IAsyncDisposable
     public AddressLeaderTests()
     {
         _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        _leader = new AddressLeader(_side.Replica, _side.Machine, _side.Cluster.Proposer, _side.Time, _log, () => _fitness);
+        _leader = new AddressLeader(_side.Replica, _side.Store, _side.Cluster.Proposer, _side.Time, _log, () => _fitness);
     }
 
     public ValueTask DisposeAsync() => _side.DisposeAsync();
@@ -44,7 +44,7 @@ public sealed class AddressLeaderTests : IAsyncDisposable
     {
         await AskForASecondAsync(SoleReplica.Id);
         TaskCompletionSource committed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _side.Machine.WhenChanged(() => committed.TrySetResult());
+        _side.Store.WhenChanged(() => committed.TrySetResult());
         _fitness = new FitnessView(SoleReplica.Id, Reaching(0), FitnessView.Empty.Others.Add(Second, Reaching(2)));
 
         await AskForASecondAsync(Second, SoleReplica.Id);

@@ -30,7 +30,7 @@ public sealed class FailoverTimeTests
         LeaseRequest sent = new(new MemberId(0x99), 1, TakesAddresses: false, [], Term.Zero, null) { FailoverTime = new(5500) };
         LeaseRequest request = LeaseCodec.Read(sent.From, LeaseCodec.Write(sent));
         TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        side.Machine.WhenChanged(() => changed.TrySetResult());
+        side.Store.WhenChanged(() => changed.TrySetResult());
 
         await side.Leader.AnswerAsync(request, CancellationToken.None);
         await changed.Task.WaitAsync(TimeSpan.FromMinutes(1));
@@ -68,7 +68,7 @@ public sealed class FailoverTimeTests
         await using HolderSide side = new();
 
         Finding found = AddressFindings.Find(
-            FitnessView.Empty, side.Machine.State with { StateVersion = version }, [], FailoverTime.Shortest).Single();
+            FitnessView.Empty, side.Store.State with { StateVersion = version }, [], FailoverTime.Shortest).Single();
 
         found.After.Should().Be(TimeSpan.FromSeconds(5));
         found.Message.Should().Contain($"200ms here, but 550ms in the cluster; {reason}");

@@ -251,8 +251,8 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
 
     private AddressHolder Holder(bool isWitness)
     {
-        AddressLeader own = new(_side.Replica, _side.Machine, _side.Cluster.Proposer, _side.Time, NullLogger<AddressLeader>.Instance);
-        return new AddressHolder(_side.Replica, _side.Machine, own, _side.Network, _plane, () => _isReady, _side.Time, _log)
+        AddressLeader own = new(_side.Replica, _side.Store, _side.Cluster.Proposer, _side.Time, NullLogger<AddressLeader>.Instance);
+        return new AddressHolder(_side.Replica, _side.Store, own, _side.Network, _plane, () => _isReady, _side.Time, _log)
         {
             Sources = new(
                 SoleReplica.Id, [Source.Address], _ => true, _side.Cluster.Proposer, _side.Time, NullLogger<SourceAddresses>.Instance),

@@ -20,7 +20,7 @@ public sealed class NetworkWarningsTests
             new() { Fitness = FitnessCodec.Write(ReplicaFitness.Unknown with { Networks = Networks(hasLink, subnet) }) });
         FitnessView view = FitnessView.Empty with { Own = own };
 
-        $"[{string.Concat(NetworkWarnings.Of(view, side.Machine.State))}]".Should().Match($"[{expected}]");
+        $"[{string.Concat(NetworkWarnings.Of(view, side.Store.State))}]".Should().Match($"[{expected}]");
     }
 
     internal static PublicNetworks Networks(bool hasLink, string? subnet = "192.0.2.0/24") =>

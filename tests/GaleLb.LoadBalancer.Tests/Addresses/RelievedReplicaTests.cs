@@ -37,10 +37,10 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
             () => _side.Replica.Status, () => _peers.Tables.View, _peers.Network, () => Services(_database), () => true, _side.Time,
             NullLogger<FitnessMonitor>.Instance)
         {
-            ReadState = () => _side.Machine.State,
+            ReadState = () => _side.Store.State,
         };
         _announcer = new AddressAnnouncer(
-            _side.Machine, _side.DataPlane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance)
+            _side.Store, _side.DataPlane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance)
         {
             Fitness = () => _monitor.View,
             Self = SoleReplica.Id,

@@ -22,7 +22,7 @@ public sealed class RouteWithdrawalTests : IAsyncDisposable
     public RouteWithdrawalTests()
     {
         _announcer = new AddressAnnouncer(
-            _side.Machine, _side.DataPlane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance)
+            _side.Store, _side.DataPlane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance)
         {
             Fitness = () => _fitness,
         };

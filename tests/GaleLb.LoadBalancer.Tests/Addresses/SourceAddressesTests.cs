@@ -38,33 +38,33 @@ public sealed class SourceAddressesTests : IAsyncDisposable
 
         side.DataPlane.Leases.Select(l => (l.Address, l.IsSource)).Should().Equal((Source, true));
         side.DataPlane.HeldAddresses.Should().Equal(Source);
-        side.Machine.State.Addresses.Should().ContainSingle();
+        side.Store.State.Addresses.Should().ContainSingle();
     }
 
     [Fact]
     public async Task Renew_AnotherReplicaHasTheSourceAddress_AsksForIt()
     {
         _side.Replica.Apply(new SetSourceAddresses(SoleReplica.Id, [Source]));
-        AddressAssignment added = _side.Machine.State.Addresses[IpKey.Of(Source)];
+        AddressAssignment added = _side.Store.State.Addresses[IpKey.Of(Source)];
         _side.Replica.Apply(new AssignAddress(Source, added.Epoch, Another, AssignmentReason.HolderLost, _side.Replica.Status.Term)).IsOk
             .Should().BeTrue();
 
         await _side.RenewForAsync(TimeSpan.FromMilliseconds(100));
 
-        _side.Machine.State.Addresses[IpKey.Of(Source)].Next.Should().Be(SoleReplica.Id);
+        _side.Store.State.Addresses[IpKey.Of(Source)].Next.Should().Be(SoleReplica.Id);
     }
 
     [Fact]
     public async Task Renew_AddressBelongsToAnotherReplica_TakesNoneAndSaysWhy()
     {
         _side.Replica.Apply(new SetSourceAddresses(Another, [Source]));
-        LogIndex before = _side.Machine.AppliedIndex;
+        LogIndex before = _side.Store.AppliedIndex;
 
         await _side.RenewForAsync(TimeSpan.FromSeconds(4));
 
         _side.DataPlane.HeldAddresses.Should().BeEmpty();
         _side.Log.Lines.Should().ContainSingle().Which.Should().Contain($"{Source} is the source address of {Another}");
-        _side.Machine.AppliedIndex.Should().Be(before.Next(), "each attempt is an entry in the log");
+        _side.Store.AppliedIndex.Should().Be(before.Next(), "each attempt is an entry in the log");
 
         _side.Replica.Apply(new SetSourceAddresses(Another, []));
         await _side.RenewForAsync(TimeSpan.FromSeconds(3));
@@ -81,7 +81,7 @@ public sealed class SourceAddressesTests : IAsyncDisposable
         await _side.RenewForAsync(TimeSpan.FromSeconds(2));
 
         _side.DataPlane.HeldAddresses.Should().BeEquivalentTo([HolderSide.Vip, Source]);
-        _side.Machine.State.Addresses[IpKey.Of(Source)].Home.Should().Be(SoleReplica.Id);
+        _side.Store.State.Addresses[IpKey.Of(Source)].Home.Should().Be(SoleReplica.Id);
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class SourceAddressesTests : IAsyncDisposable
 
         await _side.RenewForAsync(TimeSpan.FromSeconds(1));
 
-        _side.Machine.State.Addresses[IpKey.Of(other)].Home.Should().Be(Another);
+        _side.Store.State.Addresses[IpKey.Of(other)].Home.Should().Be(Another);
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class SourceAddressesTests : IAsyncDisposable
     {
         _side.Holder.Sources.AreNamed(ClusterState.Empty).Should().BeFalse();
 
-        _side.Machine.State.Addresses.Should().BeEmpty();
+        _side.Store.State.Addresses.Should().BeEmpty();
     }
 
     private bool IsHeld(IPAddress address) => _side.DataPlane.HeldAddresses.Contains(address);

@@ -26,7 +26,7 @@ public sealed class WithdrawalTests : IAsyncDisposable
     {
         _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         _side.Apply(new ReplaceService(_side.State.Services["web"].Definition with { WithdrawAfterMs = 10_000 }));
-        _leader = new(_side.Replica, _side.Machine, _side.Cluster.Proposer, _side.Time, NullLogger<WithdrawalLeader>.Instance);
+        _leader = new(_side.Replica, _side.Store, _side.Cluster.Proposer, _side.Time, NullLogger<WithdrawalLeader>.Instance);
     }
 
     public async ValueTask DisposeAsync()
@@ -85,7 +85,7 @@ public sealed class WithdrawalTests : IAsyncDisposable
         await _leader.RunOnceAsync(CancellationToken.None);
         using MemoryDataPlane plane = new(Options, _side.Time);
         await using AddressAnnouncer announcer =
-            new(_side.Machine, plane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance);
+            new(_side.Store, plane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance);
         await announcer.RunOnceAsync(CancellationToken.None);
         return !plane.HeldAddresses.IsEmpty;
     }

@@ -34,8 +34,8 @@ public sealed class CommandProposerTests : IAsyncDisposable
     {
         LogClock clock = new(_time);
         clock.Run(true);
-        ClusterMachine machine = new(clock);
-        _replica = new SoleReplica(machine);
+        StateStore store = new(clock);
+        _replica = new SoleReplica(store);
         FileSettings file = new(SampleOptions.Of());
         _replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, file.Cluster)).IsOk.Should().BeTrue();
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address, _gone], "10.98.2.1:5555", "1.0");
@@ -43,10 +43,10 @@ public sealed class CommandProposerTests : IAsyncDisposable
         _network.Start(
             SoleReplica.Id,
             new PeerHandshake(
-                identity, file, () => _replica.Status, machine,
+                identity, file, () => _replica.Status, store,
                 () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
             _ => { }, addReport: _ => { });
-        _proposer = new CommandProposer(_replica, _network, new ClusterMachine(clock, State.ClusterState.StateVersionMax), _time);
+        _proposer = new CommandProposer(_replica, _network, new StateStore(clock, State.ClusterState.StateVersionMax), _time);
         _replica.Role = RaftRole.Follower;
     }
 

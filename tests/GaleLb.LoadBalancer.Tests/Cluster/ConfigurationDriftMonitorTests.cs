@@ -23,7 +23,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
 
     private readonly ManualTime _time = Started();
     private readonly PeerDirectory _directory = new();
-    private readonly ClusterMachine _machine = new(new LogClock(new ManualTime()));
+    private readonly StateStore _store = new(new LogClock(new ManualTime()));
     private readonly MemoryDataPlane _dataPlane = new(
         new DataPlaneOptions { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, new ManualTime());
 
@@ -74,7 +74,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
     {
         ConfigurationDriftMonitor watch = Watch("7s", founded: "5s");
 
-        _machine.Apply(2, new StageSettings(new FileSettings(SampleOptions.Of(checksTimeout: "7s")).Cluster));
+        _store.Apply(2, new StageSettings(new FileSettings(SampleOptions.Of(checksTimeout: "7s")).Cluster));
         watch.Follow();
 
         watch.Refusal.Should().BeNull();
@@ -221,7 +221,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
     private ConfigurationDriftMonitor Watch(string checksTimeout, string? founded, bool enforce = true, params string[] addresses)
     {
         if (founded is not null)
-            _machine.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, new FileSettings(SampleOptions.Of(checksTimeout: founded)).Cluster));
+            _store.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, new FileSettings(SampleOptions.Of(checksTimeout: founded)).Cluster));
         ReplicaIdentity identity = new(
             IPEndPoint.Parse(Own), addresses.Length == 0 ? [Own, Other, "10.98.2.3:9090"] : [.. addresses], "10.98.2.1:5555", "1.0");
         FileSettings file = new(SampleOptions.Of(checksTimeout: checksTimeout, enforce: enforce));
@@ -230,7 +230,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
             new MemberId(1), RaftRole.Follower, Term.Zero, MemberId.None, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero,
             LogIndex.Zero,
             _members, [], LeaderContact: false, DirectoryEmpty: true, new BootstrapStatus(false, ""));
-        PeerHandshake introductions = new(identity, file, () => status, _machine, () => view) { Heard = () => _network!.Heard };
+        PeerHandshake introductions = new(identity, file, () => status, _store, () => view) { Heard = () => _network!.Heard };
         _network = new PeerNetwork(identity, _directory, tls: null, _time, NullLogger<PeerNetwork>.Instance);
         ConfigurationDriftMonitor watch = new(
             identity, file, introductions, _network, () => _hearsLeader, _dataPlane, _time,

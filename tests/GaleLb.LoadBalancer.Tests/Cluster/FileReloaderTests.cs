@@ -30,7 +30,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     private readonly string _path = Path.GetTempFileName();
     private readonly ManualTime _time = new();
     private readonly Stack<IAsyncDisposable> _parts = [];
-    private ClusterMachine _machine = null!;
+    private StateStore _store = null!;
     private SoleReplica _replica = null!;
     private FileSettings _running = null!;
     private FileReloader _reloader = null!;
@@ -43,7 +43,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     private string? _keyChange;
     private DateTime _written = DateTime.UnixEpoch;
 
-    private IEnumerable<string> Services => _machine.State.Services.Keys;
+    private IEnumerable<string> Services => _store.State.Services.Keys;
 
     public Task InitializeAsync() => CreateClusterAsync(ClusterState.StateVersionMax);
 
@@ -87,7 +87,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     {
         await EditAsync(Web + "# a comment\n");
 
-        _machine.AppliedIndex.Value.Should().Be(2);
+        _store.AppliedIndex.Value.Should().Be(2);
         _reloader.Findings.Texts().Should().BeEmpty();
     }
 
@@ -148,13 +148,13 @@ public sealed class FileReloaderTests : IAsyncLifetime
     public async Task Reload_OneKeyChanged_KeepsLaterChangesOfTheOthers()
     {
         Apply(Web + "hash = 'source'\n" + Db);
-        _replica.Apply(new ReplaceService(_machine.State.Services["web"].Definition with { ProxyProtocol = true }));
+        _replica.Apply(new ReplaceService(_store.State.Services["web"].Definition with { ProxyProtocol = true }));
         await EditAsync(Web + "slow_start = '30s'\n");
 
         (await ReloadAsync()).Lines[0].Should().Be("changed service web: slow_start from default to \"30s\"");
 
         Services.Should().Equal("db", "web");
-        _machine.State.Services["web"].Definition.Should().Match<ServiceDefinition>(s => s.Hash == HashPolicy.Source && s.ProxyProtocol);
+        _store.State.Services["web"].Definition.Should().Match<ServiceDefinition>(s => s.Hash == HashPolicy.Source && s.ProxyProtocol);
         _reloader.Findings.Texts().Should().ContainSingle().Which.Should()
             .Contain("services.db, services.web.hash, services.web.proxy_protocol").And.Contain($"galectl apply {_path}");
     }
@@ -184,7 +184,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
             (await ReloadAsync()).Lines[0].Should().Be(line);
         }
 
-        _machine.State.Pools.Defined.Select(pool => pool.Name).Should().Equal("applied");
+        _store.State.Pools.Defined.Select(pool => pool.Name).Should().Equal("applied");
 
         static string Pool(string name, string addresses) => $"[[pools]]\nname = '{name}'\naddresses = ['{addresses}']\n";
     }
@@ -255,7 +255,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         (await ReloadAsync()).IsOk.Should().BeTrue();
 
-        string.Join(',', _machine.State.Services["web"].Definition.Addresses).Should().Be(applied);
+        string.Join(',', _store.State.Services["web"].Definition.Addresses).Should().Be(applied);
         _reloader.Findings.Texts().Should().BeEmpty();
     }
 
@@ -364,7 +364,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         (await ReloadAsync()).IsOk.Should().BeFalse();
 
-        _machine.AppliedIndex.Should().Be(added.Next());
+        _store.AppliedIndex.Should().Be(added.Next());
     }
 
     [Fact]
@@ -378,7 +378,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         await EditAsync(Web + "addresses = ['10.98.1.1', '203.0.113.10']\n");
         await ReloadAsync();
 
-        _machine.State.Services["web"].Definition.Addresses.Should().HaveCount(2, "the cluster already had the replica's address");
+        _store.State.Services["web"].Definition.Addresses.Should().HaveCount(2, "the cluster already had the replica's address");
     }
 
     [Fact]
@@ -433,15 +433,15 @@ public sealed class FileReloaderTests : IAsyncLifetime
     public async Task Round_FileThatTheClusterHas_IsRecordedOnceThisIsAMemberWithALeader(bool hasLeader, bool isMember)
     {
         Apply(Web + Db);
-        (LogIndex applied, Membership members) = (_machine.AppliedIndex, _replica.Membership);
+        (LogIndex applied, Membership members) = (_store.AppliedIndex, _replica.Membership);
         (_replica.HasLeaderContact, _replica.Membership) = (hasLeader, isMember ? members : members.Without(SoleReplica.Id));
         await EditAsync(Web + Db);
-        _machine.AppliedIndex.Should().Be(applied);
+        _store.AppliedIndex.Should().Be(applied);
 
         (_replica.HasLeaderContact, _replica.Membership) = (true, members);
         await _reloader.RunOnceAsync(CancellationToken.None);
 
-        _machine.AppliedIndex.Should().Be(applied.Next());
+        _store.AppliedIndex.Should().Be(applied.Next());
     }
 
     [Fact]
@@ -469,13 +469,13 @@ public sealed class FileReloaderTests : IAsyncLifetime
         await CreateClusterAsync(StateVersions.TargetLimits - 1);
         NodeSource source = new("db", "db.example", [], 0, 100, []) { UsesMachineServers = true, Limits = TargetLimits.None };
         ClusterSettings file = Settings(Web) with { Sources = [source] };
-        LogIndex before = _machine.AppliedIndex;
+        LogIndex before = _store.AppliedIndex;
 
         CommandResult result = await _reloader.SubmitAsync(
-            new ReloadSettings(file, _members.List(), SoleReplica.Id, file, file), _machine.State, CancellationToken.None);
+            new ReloadSettings(file, _members.List(), SoleReplica.Id, file, file), _store.State, CancellationToken.None);
 
         (result.Failure, result.Unknown).Should().Be(("limits needs a later state version; upgrade all replicas first", false));
-        _machine.AppliedIndex.Should().Be(before);
+        _store.AppliedIndex.Should().Be(before);
     }
 
     [Fact]
@@ -484,15 +484,15 @@ public sealed class FileReloaderTests : IAsyncLifetime
         const string Node = "[[nodes]]\nname = 'w'\nip = '10.98.2.50'\n";
         await EditAsync(Web + Node);
         await ReloadAsync();
-        _replica.Apply(new NodeRoutable("w", _machine.State.Nodes["w"].LastChange));
+        _replica.Apply(new NodeRoutable("w", _store.State.Nodes["w"].LastChange));
         await EditAsync(Web + "target_port = 81\n" + Node);
         await ReloadAsync();
-        _replica.Apply(new ServiceChecked("web", _machine.State.Services["web"].CheckChange, []));
+        _replica.Apply(new ServiceChecked("web", _store.State.Services["web"].CheckChange, []));
         (await ReloadAsync()).Lines[^1].Should().Match("service web keeps its former check and port, because * (w: refused)");
 
         (await _reloader.ReloadIfChecksPassAsync(CancellationToken.None)).IsOk.Should().BeFalse();
 
-        _machine.State.Baseline.IsSameAs(Settings(Web + Node)).Should().BeTrue();
+        _store.State.Baseline.IsSameAs(Settings(Web + Node)).Should().BeTrue();
         (await ReloadAsync()).Lines[0].Should().Be("changed service web: target_port from default to 81");
     }
 
@@ -555,8 +555,8 @@ public sealed class FileReloaderTests : IAsyncLifetime
     /// <param name="version">The state version; 0 for an empty log.</param>
     private Task CreateClusterAsync(uint version, string origin = "test")
     {
-        _machine = new ClusterMachine(new LogClock(new ManualTime()));
-        _replica = new SoleReplica(_machine)
+        _store = new StateStore(new LogClock(new ManualTime()));
+        _replica = new SoleReplica(_store)
         {
             Membership = new([new(SoleReplica.Id, SoleReplica.Address, MemberRole.Voter), new(Other, OtherAddress, MemberRole.Voter)]),
         };
@@ -576,12 +576,12 @@ public sealed class FileReloaderTests : IAsyncLifetime
         TableView view = new(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null);
         LoadBalancerOptions options = SampleOptions.Of(enforce: true, services: services);
         _running = new FileSettings(options with { Quorum = options.Quorum with { AutoReload = autoReload } });
-        _handshake = new PeerHandshake(identity, _running, () => _replica.Status, _machine, () => view);
-        _members = new MemberDigests(_replica, _machine, _running, network.Directory, _handshake);
-        CommandProposer proposer = new(_replica, network, _machine, _time);
-        PendingChanges pending = new(_machine, _replica, proposer, _members, _ => "w: refused", _time);
+        _handshake = new PeerHandshake(identity, _running, () => _replica.Status, _store, () => view);
+        _members = new MemberDigests(_replica, _store, _running, network.Directory, _handshake);
+        CommandProposer proposer = new(_replica, network, _store, _time);
+        PendingChanges pending = new(_store, _replica, proposer, _members, _ => "w: refused", _time);
         _reloader = new FileReloader(
-            _path, _running, _machine, _replica, proposer, _members, pending, _ => _obstacle,
+            _path, _running, _store, _replica, proposer, _members, pending, _ => _obstacle,
             () => [IPAddress.Parse("10.98.1.1")], onDisk => _isSecurityFinished ? onDisk : options.Security, _time,
             NullLogger<FileReloader>.Instance)
         {

@@ -64,7 +64,7 @@ public sealed class JoinPolicyTests
         JoinPolicy.IsRemoved(own, [theirs]).Should().Be(expected);
     }
 
-    private static ReplicaStatus StatusOf(string members) => new SoleReplica(new ClusterMachine(new LogClock(new ManualTime()))).Status with
+    private static ReplicaStatus StatusOf(string members) => new SoleReplica(new StateStore(new LogClock(new ManualTime()))).Status with
     {
         Self = new('a'),
         Role = RaftRole.Leader,

@@ -141,7 +141,7 @@ public sealed class LeadershipHandoverTests : IAsyncDisposable
     }
 
     private static LeadershipHandover Of(NodeSide side) =>
-        new(side.Replica, side.Machine, side.Time, NullLogger<LeadershipHandover>.Instance);
+        new(side.Replica, side.Store, side.Time, NullLogger<LeadershipHandover>.Instance);
 
     private static void Join(NodeSide side, MemberId id, string address, Handicaps handicaps, ulong match)
     {

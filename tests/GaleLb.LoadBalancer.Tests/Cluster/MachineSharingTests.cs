@@ -153,7 +153,7 @@ public sealed class MachineSharingTests : IAsyncDisposable
     {
         _kernel.ShareMachine(wasOn);
         return new(
-            hasKey, _side.Cluster.Identity, _side.Machine, _side.Cluster.Replica, _side.Cluster.LocalMachine, _side.Directory, _kernel,
+            hasKey, _side.Cluster.Identity, _side.Store, _side.Cluster.Replica, _side.Cluster.LocalMachine, _side.Directory, _kernel,
             _side.Tables, _side.Time, _log);
     }
 

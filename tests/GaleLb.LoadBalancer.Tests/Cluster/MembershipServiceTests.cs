@@ -111,7 +111,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     [InlineData(CommandEnvelope.OriginMax + 1, "peer")]
     public async Task Request_ByTheLengthOfItsOrigin_IsRecordedWithThatOrAsAPeers(int length, string origin)
     {
-        LogIndex before = _side.Machine.AppliedIndex;
+        LogIndex before = _side.Store.AppliedIndex;
 
         await AnswerAsync(new(Expel()) { Origin = new string('x', length) });
 

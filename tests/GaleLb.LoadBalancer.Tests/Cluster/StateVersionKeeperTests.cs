@@ -29,7 +29,7 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
     [Fact]
     public async Task Hold_UntilItIsReleased_KeepsTheVersionAndIsSavedAndReported()
     {
-        Keeper.Load(_directory, _side.Machine.AppliedIndex);
+        Keeper.Load(_directory, _side.Store.AppliedIndex);
         LogIndex held = _side.Replica.Apply(StateVersionHold.Command(isHeld: true)).Index;
 
         await _side.RoundAsync();
@@ -56,7 +56,7 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
     {
         await File.WriteAllTextAsync(HoldFile, content);
 
-        Keeper.Load(_directory, _side.Machine.AppliedIndex);
+        Keeper.Load(_directory, _side.Store.AppliedIndex);
         await _side.RoundAsync();
 
         _side.State.StateVersion.Should().Be(isHeld ? 6 : ClusterState.StateVersionMax);
@@ -131,8 +131,8 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
     public async Task Round_DirectoryTakesNoWrites_LogsOnceAndSavesTheHoldLater()
     {
         ToldLogger<StateVersionKeeper> log = new();
-        await using StateVersionKeeper keeper = new(_side.Machine, _side.Directory, _side.Cluster.PeerHandshake, _side.Time, log);
-        keeper.Load(_directory, _side.Machine.AppliedIndex);
+        await using StateVersionKeeper keeper = new(_side.Store, _side.Directory, _side.Cluster.PeerHandshake, _side.Time, log);
+        keeper.Load(_directory, _side.Store.AppliedIndex);
         await keeper.RunOnceAsync(CancellationToken.None);
         File.Exists(HoldFile).Should().BeFalse("nothing was decided");
         Directory.Delete(_directory);
@@ -153,10 +153,10 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
         _side.Apply(StateVersionHold.Command(isHeld: false));
         File.WriteAllText(HoldFile, "");
 
-        Keeper.Load(_directory, _side.Machine.AppliedIndex);
+        Keeper.Load(_directory, _side.Store.AppliedIndex);
 
         Keeper.Current.IsHeld.Should().BeTrue();
-        File.ReadAllText(HoldFile).Should().Be($"hold {_side.Machine.AppliedIndex}\n");
+        File.ReadAllText(HoldFile).Should().Be($"hold {_side.Store.AppliedIndex}\n");
     }
 
     private void Meet(Introduction theirs) =>

@@ -33,7 +33,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
     {
         _api = (await ApiHarness.StartAsync()).WithRoutable(2);
         _api.Replica.Membership = new([.. Enumerable.Range(1, 3).Select(n => new Member(Id(n), Address(n), MemberRole.Voter))]);
-        Board = new FindingBoard(Address(1), forwards: true, _api.Replica, _api.Machine, _api.Network, _api.Time, _log);
+        Board = new FindingBoard(Address(1), forwards: true, _api.Replica, _api.Store, _api.Network, _api.Time, _log);
         Board.Add(() => _own);
         Leader = NewLeader();
     }
@@ -337,7 +337,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
     private void Upgrade() => _api.Replica.Apply(new RaiseStateVersion(StateVersions.Findings));
 
     private FindingLeader NewLeader() =>
-        new(() => Board.View, _api.Replica, _api.Machine, _api.Proposer, _api.Time, NullLogger<FindingLeader>.Instance);
+        new(() => Board.View, _api.Replica, _api.Store, _api.Proposer, _api.Time, NullLogger<FindingLeader>.Instance);
 
     private async Task RunAsync(int seconds)
     {

@@ -147,9 +147,9 @@ public sealed class FloatingHolderTests : IAsyncDisposable
     {
         var machine = LoadBalancer.Local.MachineView.None;
 
-        AddressFindings.OfMachine(_side.Machine.State, hasSmallFlowTable: false, machine).Should().BeEmpty();
+        AddressFindings.OfMachine(_side.Store.State, hasSmallFlowTable: false, machine).Should().BeEmpty();
         AddressFindings.OfMachine(State.ClusterState.Empty, hasSmallFlowTable: true, machine).Should().BeEmpty();
-        AddressFindings.OfMachine(_side.Machine.State, true, machine with { Interfaces = [new("eth0", [new(Address, 24)])] })
+        AddressFindings.OfMachine(_side.Store.State, true, machine with { Interfaces = [new("eth0", [new(Address, 24)])] })
             .Select(finding => finding.Code).Should().Equal("flow_table_small", "floating_configured");
     }
 
@@ -172,7 +172,7 @@ public sealed class FloatingHolderTests : IAsyncDisposable
     }
 
     private void Define(FloatingDefinition floating) => _side.Replica
-        .Apply(new ApplySettings(_side.Machine.State.Baseline with { Floating = [floating] }, [], false, Overrides.None))
+        .Apply(new ApplySettings(_side.Store.State.Baseline with { Floating = [floating] }, [], false, Overrides.None))
             .IsOk.Should().BeTrue();
 
     /// <summary>Lets a second pass after a result.</summary>

@@ -31,13 +31,13 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
 
     public AcceptedPeerTests()
     {
-        AddressLeader leader = new(_side.Engine, _side.Machine, _side.Cluster.Proposer, _side.Time, NullLogger<AddressLeader>.Instance);
+        AddressLeader leader = new(_side.Engine, _side.Store, _side.Cluster.Proposer, _side.Time, NullLogger<AddressLeader>.Instance);
         PeerAccess access = new(
             _side.Cluster.Identity, () => _side.Replica.Membership, () => [], mutualTls: false,
             new(new ManualTime(), NullLogger<Refusals>.Instance));
         _leases = new LeaseHeartbeats(leader, () => TimeSpan.Zero);
         _peers = new PeerService(
-            _side.Network, Receive, _side.Cluster.Proposer, _side.Cluster.Members, _side.Observations, null!, leader, access,
+            _side.Network, Receive, _side.Cluster.Proposer, _side.Cluster.Members, _side.Registry, null!, leader, access,
             NullLogger<PeerService>.Instance)
         {
             Leases = _leases,

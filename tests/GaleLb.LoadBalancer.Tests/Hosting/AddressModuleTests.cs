@@ -223,8 +223,8 @@ public sealed class AddressModuleTests : IAsyncLifetime
         };
         _memory = new MemoryDataPlane(options, _side.Time);
         _kernel = new ScriptedDataPlane(_memory) { Copier = copies ? _copier : null };
-        _plane = new DataPlaneModule(_kernel, options, _side.Machine, _side.Time, NullLoggerFactory.Instance);
-        _plane.Readiness.CaughtUp(isBehind ? _side.Machine.AppliedIndex.Next() : _side.Machine.AppliedIndex);
+        _plane = new DataPlaneModule(_kernel, options, _side.Store, _side.Time, NullLoggerFactory.Instance);
+        _plane.Readiness.CaughtUp(isBehind ? _side.Store.AppliedIndex.Next() : _side.Store.AppliedIndex);
         _plane.Tables.Release();
         _plane.Tables.Reconcile();
         _module = new AddressModule(new("pub", failover), _side.Cluster, _plane, _side.Time, NullLoggerFactory.Instance);

@@ -130,7 +130,7 @@ public sealed class EndpointsTests
         using TcpListener other = new(IPAddress.Loopback, 0);
         other.Start();
 
-        Action check = () => PortProbe.Check("node_port", [(IPEndPoint)other.LocalEndpoint]);
+        Action check = () => ControlPortCheck.Check("node_port", [(IPEndPoint)other.LocalEndpoint]);
 
         check.Should().Throw<StartException>().WithMessage($"node_port = *: {other.LocalEndpoint} is in use by another process*");
     }

@@ -19,7 +19,7 @@ public sealed class ReplicaStatusMonitorTests : IAsyncDisposable
     {
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
         _kernel = new ScriptedDataPlane(new MemoryDataPlane(options, _side.Time));
-        _plane = new DataPlaneModule(_kernel, options, _side.Machine, _side.Time, NullLoggerFactory.Instance);
+        _plane = new DataPlaneModule(_kernel, options, _side.Store, _side.Time, NullLoggerFactory.Instance);
         _monitor = new ReplicaStatusMonitor(_side.Cluster, _side.Nodes, _plane, _side.Time, _log);
         // A barrier that succeeds begins a round on another thread.
         _side.Engine.FailBarriers();

@@ -114,7 +114,7 @@ public sealed class ChangingListTests : IAsyncLifetime
 
         _group.Put(plain with { Nodes = Listing(1, "w1", "w2").Nodes });
         await _group.Side.RoundAsync();
-        _group.Side.Observations.Hear(earlier);
+        _group.Side.Registry.Hear(earlier);
         await _group.Side.RoundAsync();
 
         NoHarm();

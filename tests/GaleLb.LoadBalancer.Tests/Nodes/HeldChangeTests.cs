@@ -221,7 +221,7 @@ public sealed class HeldChangeTests : IAsyncLifetime
         Put(Moved);
         await _group.RunAsync(1);
 
-        GetConfigResponse config = new NodeConfig(_group.Side.Machine).Current;
+        GetConfigResponse config = new NodeConfig(_group.Side.Store).Current;
 
         (config.Services.Single(service => service.Name == "s1").TargetPort, config.Trials.Single().TargetPort).Should().Be((80u, 81u));
         config.Trials.Single().FormerTargetPort.Should().Be(80);
@@ -235,7 +235,7 @@ public sealed class HeldChangeTests : IAsyncLifetime
     {
         Put(Moved, force);
 
-        new NodeConfig(_group.Side.Machine).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(former);
+        new NodeConfig(_group.Side.Store).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(former);
     }
 
     [Fact]
@@ -244,7 +244,7 @@ public sealed class HeldChangeTests : IAsyncLifetime
         Put(_group.State.Services["s1"].Definition with { HealthCheck = new ServiceCheck { Port = 99 } });
 
         _group.State.Services["s1"].Pending!.Former.Should().NotBeNull();
-        new NodeConfig(_group.Side.Machine).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(0);
+        new NodeConfig(_group.Side.Store).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(0);
     }
 
     private void Put(ServiceDefinition service, bool force = false, ushort[]? ports = null)

@@ -17,7 +17,7 @@ public sealed class NodeChangeLogTests : IAsyncDisposable
 
     public NodeChangeLogTests()
     {
-        _log = new(_side.Machine, () => _caughtUpAt, _side.Time, _told);
+        _log = new(_side.Store, () => _caughtUpAt, _side.Time, _told);
         _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
     }
 
@@ -116,7 +116,7 @@ public sealed class NodeChangeLogTests : IAsyncDisposable
     {
         await StartAsync(3);
         TakeDown("n1", DownReason.Leaving);
-        _side.Machine.Clock.Reach(_side.State.LogTime.Milliseconds + 60_000);
+        _side.Store.Clock.Reach(_side.State.LogTime.Milliseconds + 60_000);
 
         await RoundAsync();
 

@@ -194,7 +194,7 @@ public sealed class OverloadTests : IAsyncLifetime
             _waiting.Remove(node);
         }
 
-        _leader.Observations.Receive(Second, batch);
+        _leader.Registry.Receive(Second, batch);
     }
 
     private static string Name(int node) => $"n{node}";

@@ -44,6 +44,6 @@ public sealed class ReplayedLogTests : IAsyncDisposable
     private async Task<IEnumerable<string>> FailingAsync()
     {
         await _group.RunAsync(0.2);
-        return Side.Observations.TakeUnsent(10).Single().Heartbeat.NotServing;
+        return Side.Registry.TakeUnsent(10).Single().Heartbeat.NotServing;
     }
 }

@@ -112,7 +112,7 @@ public sealed class SecondAddressReturnTests : IAsyncDisposable
         await test();
     });
 
-    private Task<CheckResult> ProbeAsync(ProbeTarget target, CancellationToken timeout)
+    private Task<CheckResult> ProbeAsync(CheckTarget target, CancellationToken timeout)
     {
         if (target.EndPoint.Port != Port)
             return Task.FromResult(CheckResult.Passed);
@@ -129,7 +129,7 @@ public sealed class SecondAddressReturnTests : IAsyncDisposable
     {
         _side.Time.Advance(TimeSpan.FromMilliseconds(afterMs));
         await _side.Checker.RunOnceAsync(CancellationToken.None);
-        foreach (var report in _side.Observations.TakeUnsent(1))
+        foreach (var report in _side.Registry.TakeUnsent(1))
             _serving = (!report.Heartbeat.NotServing.Contains("db"), !report.Heartbeat.Second!.NotServing.Contains("db"));
         return _serving;
     }

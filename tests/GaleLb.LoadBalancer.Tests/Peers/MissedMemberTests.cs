@@ -24,20 +24,20 @@ public sealed class MissedMemberTests : IAsyncDisposable
         IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "127.0.0.1:5555", "1.0");
 
     private readonly ManualTime _time = new();
-    private readonly ClusterMachine _machine;
+    private readonly StateStore _store;
     private readonly SoleReplica _replica;
     private readonly PeerHandshake _handshake;
     private readonly PeerNetwork _network;
 
     public MissedMemberTests()
     {
-        _machine = new ClusterMachine(new LogClock(_time));
-        _replica = new SoleReplica(_machine) { HasLeaderContact = false };
+        _store = new StateStore(new LogClock(_time));
+        _replica = new SoleReplica(_store) { HasLeaderContact = false };
         FileSettings file = new(SampleOptions.Of());
         _replica.Apply(new Bootstrap(new ClusterId(OwnCluster), 42, file.Cluster));
         _replica.Role = RaftRole.Follower;
         TableView table = new(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null);
-        _handshake = new PeerHandshake(Identity, file, () => _replica.Status, _machine, () => table);
+        _handshake = new PeerHandshake(Identity, file, () => _replica.Status, _store, () => table);
         _network = new PeerNetwork(Identity, new PeerDirectory(), tls: null, _time, NullLogger<PeerNetwork>.Instance);
         _network.Start(SoleReplica.Id, _handshake, _ => { }, addReport: _ => { });
     }

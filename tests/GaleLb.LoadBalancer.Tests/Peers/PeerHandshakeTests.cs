@@ -41,14 +41,14 @@ public sealed class PeerHandshakeTests
         string nodes = string.Concat(
             Enumerable.Range(0, Count).Select(i => $"[[nodes]]\nname = 'n-{i}'\nip = '10.60.{i / 250}.{1 + (i % 250)}'\n"));
         FileSettings File(string timeout) => new(SampleOptions.Of(checksTimeout: timeout, services: nodes));
-        ClusterMachine machine = Bootstrapped("5s");
-        machine.Apply(2, new RaiseStateVersion(ClusterState.StateVersionMax));
-        machine.Apply(3, new ApplySettings(File("6s").Cluster, [], Prune: false, Overrides.Force));
-        machine.Apply(4, new ApplySettings(File("7s").Cluster, [new MemberDigest(One, "")], Prune: false, Overrides.Force));
-        machine.Apply(5, new StageSettings(File("8s").Cluster));
+        StateStore store = Bootstrapped("5s");
+        store.Apply(2, new RaiseStateVersion(ClusterState.StateVersionMax));
+        store.Apply(3, new ApplySettings(File("6s").Cluster, [], Prune: false, Overrides.Force));
+        store.Apply(4, new ApplySettings(File("7s").Cluster, [new MemberDigest(One, "")], Prune: false, Overrides.Force));
+        store.Apply(5, new StageSettings(File("8s").Cluster));
         if (inSnapshot)
-            machine.Restore(new SnapshotMetadata(machine.AppliedIndex, new Term(1), Membership.Empty), machine.Capture().Encode());
-        PeerHandshake ours = Of(One, AddressOne, SampleOptions.Of(), machine);
+            store.Restore(new SnapshotMetadata(store.AppliedIndex, new Term(1), Membership.Empty), store.Capture().Encode());
+        PeerHandshake ours = Of(One, AddressOne, SampleOptions.Of(), store);
 
         long before = GC.GetAllocatedBytesForCurrentThread();
         ClusterSettingsStatus agreed = ours.Agreed!;
@@ -61,12 +61,12 @@ public sealed class PeerHandshakeTests
     [Fact]
     public void BaselineList_EntryLeavesTheBaseline_IsNotComputedAgain()
     {
-        ClusterMachine machine = Bootstrapped("5s");
-        ImmutableArray<State.Settings.Setting> before = machine.BaselineList;
+        StateStore store = Bootstrapped("5s");
+        ImmutableArray<State.Settings.Setting> before = store.BaselineList;
 
-        machine.Apply(2, new StageSettings(Settings("7s")));
+        store.Apply(2, new StageSettings(Settings("7s")));
 
-        (machine.BaselineList == before).Should().BeTrue("it is the same array");
+        (store.BaselineList == before).Should().BeTrue("it is the same array");
     }
 
     [Theory]
@@ -172,12 +172,12 @@ public sealed class PeerHandshakeTests
     [InlineData(3u, true)]
     public void Check_ReleaseThatCannotApplyTheState_IsRefused(uint theirMax, bool admitted)
     {
-        ClusterMachine machine = Bootstrapped("5s");
-        machine.Apply(2, new RaiseStateVersion(2));
+        StateStore store = Bootstrapped("5s");
+        store.Apply(2, new RaiseStateVersion(2));
         Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of()).Own();
         theirs.StateVersionMax = theirMax;
 
-        string? refusal = Of(One, AddressOne, SampleOptions.Of(), machine).Check(theirs).Refusal;
+        string? refusal = Of(One, AddressOne, SampleOptions.Of(), store).Check(theirs).Refusal;
 
         (refusal is null).Should().Be(admitted);
         if (!admitted)
@@ -187,12 +187,12 @@ public sealed class PeerHandshakeTests
     [Fact]
     public void Check_RehearsalThatCannotApplyTheState_IsRefusedInTheVariablesName()
     {
-        ClusterMachine machine = Bootstrapped("5s");
-        machine.Apply(2, new RaiseStateVersion(2));
-        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of(), new ClusterMachine(new LogClock(new ManualTime()), versionMax: 1))
+        StateStore store = Bootstrapped("5s");
+        store.Apply(2, new RaiseStateVersion(2));
+        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of(), new StateStore(new LogClock(new ManualTime()), versionMax: 1))
             .Own();
 
-        Of(One, AddressOne, SampleOptions.Of(), machine).Check(theirs).Refusal
+        Of(One, AddressOne, SampleOptions.Of(), store).Check(theirs).Refusal
             .Should().Be(
                 $"GALE_STATE_VERSION_MAX limits {AddressTwo} to state version 1, but the cluster's state has version 2: unset it there");
     }
@@ -229,7 +229,7 @@ public sealed class PeerHandshakeTests
     [Fact]
     public void Check_OneWasAwayDuringTheChange_TheLaterLogHolds()
     {
-        ClusterMachine now = Bootstrapped("5s", staged: "7s", switched: true);
+        StateStore now = Bootstrapped("5s", staged: "7s", switched: true);
 
         Check("7s", Bootstrapped("5s"), "7s", now).Should().BeNull("it has the new file, and only its log is behind");
         Check("7s", now, "7s", Bootstrapped("5s")).Should().BeNull();
@@ -311,7 +311,7 @@ public sealed class PeerHandshakeTests
     /// Returns the reason for which one replica rejects another. Both enforce equal configurations; they differ in checks_timeout and in
     /// their logs.
     /// </summary>
-    private static string? Check(string ours, ClusterMachine ourLog, string theirs, ClusterMachine theirLog) =>
+    private static string? Check(string ours, StateStore ourLog, string theirs, StateStore theirLog) =>
         Of(One, AddressOne, SampleOptions.Of(checksTimeout: ours, enforce: true), ourLog)
             .Check(Of(Two, AddressTwo, SampleOptions.Of(checksTimeout: theirs, enforce: true), theirLog).Own()).Refusal;
 
@@ -319,45 +319,45 @@ public sealed class PeerHandshakeTests
     /// Creates a log that was bootstrapped with this checks_timeout. Another value can be staged and put into effect. Null results in an
     /// empty log.
     /// </summary>
-    private static ClusterMachine Bootstrapped(string? checksTimeout, string? staged = null, bool switched = false)
+    private static StateStore Bootstrapped(string? checksTimeout, string? staged = null, bool switched = false)
     {
-        ClusterMachine machine = new(new LogClock(new ManualTime()));
+        StateStore store = new(new LogClock(new ManualTime()));
         if (checksTimeout is not null)
-            machine.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, Settings(checksTimeout)));
+            store.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, Settings(checksTimeout)));
         if (staged is not null)
-            machine.Apply(2, new StageSettings(Settings(staged)));
+            store.Apply(2, new StageSettings(Settings(staged)));
         if (switched)
-            machine.Apply(3, new SwitchSettings(new LogIndex(2)));
-        return machine;
+            store.Apply(3, new SwitchSettings(new LogIndex(2)));
+        return store;
     }
 
     private static State.Settings.ClusterSettings Settings(string checksTimeout) =>
         new FileSettings(SampleOptions.Of(checksTimeout: checksTimeout)).Cluster;
 
-    private static PeerHandshake Of(MemberId self, string address, LoadBalancerOptions options, ClusterMachine machine) =>
-        Of(self, address, options, new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null), machine);
+    private static PeerHandshake Of(MemberId self, string address, LoadBalancerOptions options, StateStore store) =>
+        Of(self, address, options, new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null), store);
 
     private static PeerHandshake Of(MemberId self, string address, LoadBalancerOptions options, params Member[] others) => Of(
         self, address, options, new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null), others);
 
     private static PeerHandshake Of(MemberId self, string address, LoadBalancerOptions options, TableView table, params Member[] others) =>
-        Of(self, address, options, table, new ClusterMachine(new LogClock(new ManualTime())), others);
+        Of(self, address, options, table, new StateStore(new LogClock(new ManualTime())), others);
 
     private static PeerHandshake Of(
-        MemberId self, string address, LoadBalancerOptions options, TableView table, ClusterMachine machine, params Member[] others)
+        MemberId self, string address, LoadBalancerOptions options, TableView table, StateStore store, params Member[] others)
     {
         ReplicaIdentity identity = new(IPEndPoint.Parse(address), [AddressOne, AddressTwo], "10.98.2.1:5555", "1.0");
-        return Of(self, identity, options, machine, table, others);
+        return Of(self, identity, options, store, table, others);
     }
 
     private static PeerHandshake Of(
-        MemberId self, ReplicaIdentity identity, LoadBalancerOptions options, ClusterMachine machine, params Member[] others) =>
+        MemberId self, ReplicaIdentity identity, LoadBalancerOptions options, StateStore store, params Member[] others) =>
         Of(
-            self, identity, options, machine,
+            self, identity, options, store,
             new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null), others);
 
     private static PeerHandshake Of(
-        MemberId self, ReplicaIdentity identity, LoadBalancerOptions options, ClusterMachine machine, TableView table,
+        MemberId self, ReplicaIdentity identity, LoadBalancerOptions options, StateStore store, TableView table,
         params Member[] others)
     {
         Membership membership = others.Length == 0
@@ -366,6 +366,6 @@ public sealed class PeerHandshakeTests
         ReplicaStatus status = new(
             self, RaftRole.Follower, Term.Zero, MemberId.None, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero,
             membership, [], LeaderContact: false, DirectoryEmpty: membership.IsEmpty, new BootstrapStatus(false, ""));
-        return new PeerHandshake(identity, new FileSettings(options), () => status, machine, () => table);
+        return new PeerHandshake(identity, new FileSettings(options), () => status, store, () => table);
     }
 }

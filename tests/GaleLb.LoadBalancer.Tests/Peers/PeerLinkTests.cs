@@ -32,12 +32,12 @@ public sealed class PeerLinkTests : IAsyncLifetime
         {
             ConnectionTimeout = Patience,
         };
-        ClusterMachine machine = new(new LogClock(_time));
-        SoleReplica replica = new(machine) { Membership = Membership.Empty };
+        StateStore store = new(new LogClock(_time));
+        SoleReplica replica = new(store) { Membership = Membership.Empty };
         _network.Start(
             SoleReplica.Id,
             new PeerHandshake(
-                identity, new FileSettings(SampleOptions.Of()), () => replica.Status, machine,
+                identity, new FileSettings(SampleOptions.Of()), () => replica.Status, store,
                 () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
             _ => { }, addReport: _ => { });
     }

@@ -29,12 +29,12 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         // The list contains only this replica, so that it connects to no other.
         ReplicaIdentity identity = new(IPEndPoint.Parse(Own), [Own], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, _directory, tls: null, _time, _told) { ConnectionTimeout = TimeSpan.FromMinutes(2) };
-        ClusterMachine machine = new(new LogClock(new ManualTime()));
-        _replica = new(machine) { Membership = Membership.Empty };
+        StateStore store = new(new LogClock(new ManualTime()));
+        _replica = new(store) { Membership = Membership.Empty };
         _network.Start(
             SoleReplica.Id,
             new PeerHandshake(
-                identity, new FileSettings(SampleOptions.Of(enforce: true)), () => _replica.Status, machine,
+                identity, new FileSettings(SampleOptions.Of(enforce: true)), () => _replica.Status, store,
                 () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
             _introduced.Add, addReport: _ => { });
     }

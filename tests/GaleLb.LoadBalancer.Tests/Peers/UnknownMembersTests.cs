@@ -13,7 +13,7 @@ public sealed class UnknownMembersTests
     {
         ManualTime time = new();
         UnknownMembers unknown = new(time);
-        ReplicaStatus own = new SoleReplica(new ClusterMachine(new LogClock(time))).Status;
+        ReplicaStatus own = new SoleReplica(new StateStore(new LogClock(time))).Status;
 
         Call(1, 1, 2, 3, 4, 5, 6, 7, 8, 9);
         unknown.Ahead(own).Should().HaveCount(8).And.OnlyHaveUniqueItems();

@@ -35,7 +35,7 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
         _link = new(_holder, _folder, _time, NullLogger<ProgramLink>.Instance);
         _checker = new(
             _holder, () => _defined, new MemoryDataPlane(new() { MemberId = "m", PrivateInterface = "priv" }, _time),
-            new ServiceProbe(new(_folder), _time), _link, IPAddress.Loopback, _time, NullLogger<FloatingChecker>.Instance);
+            new CheckRunner(new(_folder), _time), _link, IPAddress.Loopback, _time, NullLogger<FloatingChecker>.Instance);
         _runner = RunAsync();
     }
 
@@ -239,7 +239,7 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
         Write("exec = ['/bin/sleep', '300']");
         ProgramFile file = new(FilePath, NullLogger.Instance);
         file.Follow("");
-        ProgramCalls calls = new(file, new MachineProbe(), _time, NullLogger.Instance);
+        ProgramCalls calls = new(file, new MachineCheckRunner(), _time, NullLogger.Instance);
         Task<string?> hold = calls.RunAsync("on_hold", ["/bin/sleep", "300"], new("front", 1, [], Second, Second));
         var check = calls.CheckAsync(new("front", "", "", true, true, Second), _stop.Token);
 

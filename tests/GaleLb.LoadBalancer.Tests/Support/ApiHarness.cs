@@ -51,9 +51,9 @@ internal sealed class ApiHarness : IAsyncDisposable
     private ApiHarness(WatchOptions watching, ApiTokens? tokens, TlsIdentity? tls, ReplicaSetup setup)
     {
         Refusals = new Refusals(new ManualTime(), Told);
-        Machine = new ClusterMachine(new LogClock(Time));
-        Machine.Clock.Run(true);
-        Replica = new SoleReplica(Machine);
+        Store = new StateStore(new LogClock(Time));
+        Store.Clock.Run(true);
+        Replica = new SoleReplica(Store);
         DataPlaneOptions options = new()
         {
             MemberId = "m",
@@ -66,7 +66,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             ProtectedPorts = [22],
         };
         DataPlane = new ScriptedDataPlane(new MemoryDataPlane(options, Time));
-        _plane = new DataPlaneModule(DataPlane, options, Machine, Time, NullLoggerFactory.Instance);
+        _plane = new DataPlaneModule(DataPlane, options, Store, Time, NullLoggerFactory.Instance);
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0")
         {
             IsWitness = setup.IsWitness,
@@ -76,11 +76,11 @@ internal sealed class ApiHarness : IAsyncDisposable
         LoadBalancerOptions file = SampleOptions.Of();
         file = file with { PublicInterface = file.PublicInterface with { Failover = setup.Failover } };
         _cluster = new ClusterModule(
-            identity, new FileSettings(file), Machine, Replica, network, _plane, () => MachineView.None, Time, NullLoggerFactory.Instance)
+            identity, new FileSettings(file), Store, Replica, network, _plane, () => MachineView.None, Time, NullLoggerFactory.Instance)
         {
             Applied = new AppliedWait(
                 () => Replica.Membership,
-                member => member.Id == SoleReplica.Id ? Machine.AppliedIndex : network.KernelIndexOf(member.Id, Replica),
+                member => member.Id == SoleReplica.Id ? Store.AppliedIndex : network.KernelIndexOf(member.Id, Replica),
                 (_, _) =>
                 {
                     Time.Advance(TimeSpan.FromSeconds(1));
@@ -160,7 +160,7 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     public Readiness Readiness => _plane.Readiness;
 
-    public ClusterMachine Machine { get; }
+    public StateStore Store { get; }
 
     public SoleReplica Replica { get; }
 
@@ -176,7 +176,7 @@ internal sealed class ApiHarness : IAsyncDisposable
     /// <summary>This component is not started, and has no output.</summary>
     public ConnectionLog Records => _plane.Records;
 
-    public ClusterState State => Machine.State;
+    public ClusterState State => Store.State;
 
     public WatchHub Watchers => _rest.Watchers;
 
@@ -247,7 +247,7 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     /// <summary>Creates a runner for commands that no endpoint builds.</summary>
     public CommandRunner CreateRunner() => new(
-        _cluster.Proposer, Replica, new StateReader(Replica, Machine, new(() => Tables.View), _cluster.Contact, Time), _cluster.Applied,
+        _cluster.Proposer, Replica, new StateReader(Replica, Store, new(() => Tables.View), _cluster.Contact, Time), _cluster.Applied,
         _rest.Pending, Time);
 
     /// <summary>Uses a token for all further requests; null for none.</summary>

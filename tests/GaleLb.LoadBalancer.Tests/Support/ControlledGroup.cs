@@ -85,7 +85,7 @@ internal sealed class ControlledGroup : IAsyncDisposable
 
     /// <summary>Continues with a checker that knows only the log. A test can do that once.</summary>
     public void RestartChecker() => _restarted = new NodeChecker(
-        Side.Machine, Side.Observations, new ServiceProbe(new CheckSecrets("/nonexistent"), Side.Time), _ => true, () => 0,
+        Side.Store, Side.Registry, new CheckRunner(new CheckSecrets("/nonexistent"), Side.Time), _ => true, () => 0,
         () => TimeSpan.Zero, Side.Time, NullLogger<NodeChecker>.Instance)
     {
         Probe = Side.Checker.Probe,
@@ -106,7 +106,7 @@ internal sealed class ControlledGroup : IAsyncDisposable
         HealthCheck = new ServiceCheck { Type = CheckType.Http, Port = checkPort, DrainStatus = 503, IntervalMs = 1000, Rise = 1 },
     };
 
-    private Task<CheckResult> ProbeAsync(ProbeTarget target)
+    private Task<CheckResult> ProbeAsync(CheckTarget target)
     {
         Checks++;
         return Answers($"w{target.EndPoint.Address.GetAddressBytes()[3]}", target.EndPoint.Port) is { } result

@@ -30,15 +30,15 @@ internal sealed class HolderSide : IAsyncDisposable
 
     public HolderSide(bool onlySources, params IPAddress[] sources)
     {
-        Machine = new ClusterMachine(new LogClock(Time));
-        Replica = new SoleReplica(Machine);
+        Store = new StateStore(new LogClock(Time));
+        Replica = new SoleReplica(Store);
         DataPlane = new MemoryDataPlane(new DataPlaneOptions { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, Time);
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
-        CommandProposer proposer = new(Replica, _network, Machine, Time);
-        Leader = new(Replica, Machine, proposer, Time, NullLogger<AddressLeader>.Instance);
-        Floating = new(identity.Endpoint.Address, () => Machine.State.Floating, () => DataPlane.LeaseClock, HolderLog);
-        Holder = new AddressHolder(Replica, Machine, Leader, _network, DataPlane, () => IsReady, Time, HolderLog)
+        CommandProposer proposer = new(Replica, _network, Store, Time);
+        Leader = new(Replica, Store, proposer, Time, NullLogger<AddressLeader>.Instance);
+        Floating = new(identity.Endpoint.Address, () => Store.State.Floating, () => DataPlane.LeaseClock, HolderLog);
+        Holder = new AddressHolder(Replica, Store, Leader, _network, DataPlane, () => IsReady, Time, HolderLog)
         {
             OnlySources = onlySources,
             Floating = Floating,
@@ -51,7 +51,7 @@ internal sealed class HolderSide : IAsyncDisposable
 
     public ManualTime Time { get; } = new();
 
-    public ClusterMachine Machine { get; }
+    public StateStore Store { get; }
 
     public SoleReplica Replica { get; }
 

@@ -46,12 +46,12 @@ internal sealed class NodeSide : IAsyncDisposable
 
     private NodeSide(bool founded, string checksTimeout, string services, bool isWitness, PeerDouble[] peers)
     {
-        Machine = new ClusterMachine(new LogClock(Time));
-        Machine.Clock.Run(true);
-        Replica = new SoleReplica(Machine);
+        Store = new StateStore(new LogClock(Time));
+        Store.Clock.Run(true);
+        Replica = new SoleReplica(Store);
         Engine = new ControlledReplica(Replica);
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
-        _plane = new DataPlaneModule(new MemoryDataPlane(options, Time), options, Machine, Time, NullLoggerFactory.Instance);
+        _plane = new DataPlaneModule(new MemoryDataPlane(options, Time), options, Store, Time, NullLoggerFactory.Instance);
         ReplicaIdentity identity = new(
             IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address, .. peers.Select(p => p.Address)], "10.98.2.1:5555", "1.0")
         {
@@ -63,11 +63,11 @@ internal sealed class NodeSide : IAsyncDisposable
         };
         FileSettings file = new(SampleOptions.Of(checksTimeout: checksTimeout, services: services));
         _cluster = new ClusterModule(
-            identity, file, Machine, Engine, network, _plane, () => MachineView.None, Time, NullLoggerFactory.Instance)
+            identity, file, Store, Engine, network, _plane, () => MachineView.None, Time, NullLoggerFactory.Instance)
         {
             Applied = new AppliedWait(
                 () => Replica.Membership,
-                member => member.Id == SoleReplica.Id ? KernelIndex ?? Machine.AppliedIndex : network.KernelIndexOf(member.Id, Replica),
+                member => member.Id == SoleReplica.Id ? KernelIndex ?? Store.AppliedIndex : network.KernelIndexOf(member.Id, Replica),
                 (_, _) => Task.CompletedTask, Time),
         };
         _nodes = new NodesModule(
@@ -97,7 +97,7 @@ internal sealed class NodeSide : IAsyncDisposable
     public TimeSpan Lag { get; set; }
     public ToldLogger<LeaderLoop> Told { get; } = new();
     public PeerDirectory Directory => Network.Directory;
-    public ClusterMachine Machine { get; }
+    public StateStore Store { get; }
     public SoleReplica Replica { get; }
     public ControlledReplica Engine { get; }
     public ClusterModule Cluster => _cluster;
@@ -107,7 +107,7 @@ internal sealed class NodeSide : IAsyncDisposable
     public FileSettings File => _cluster.File;
     public PeerNetwork Network => _cluster.Network;
     public SynchronizedHealthEvaluator Health => _nodes.Health;
-    public HeartbeatRegistry Observations => _nodes.Observations;
+    public HeartbeatRegistry Registry => _nodes.Registry;
     public NodeChecker Checker => _nodes.Checker;
     public LeaderLoop LeaderLoop => _nodes.LeaderLoop;
     public SourceFollower Sources => _nodes.Sources;
@@ -123,7 +123,7 @@ internal sealed class NodeSide : IAsyncDisposable
     public LogIndex? KernelIndex { get; set; }
 
     public NodeService Service => _nodes.Service;
-    public ClusterState State => Machine.State;
+    public ClusterState State => Store.State;
 
     public NodeRecord Node(string name) => State.FindNode(name) ?? throw new InvalidOperationException($"no node {name}");
 
@@ -145,7 +145,7 @@ internal sealed class NodeSide : IAsyncDisposable
     public static Heartbeat Heartbeat(string node, string address, string detail = "") =>
         new(node, new NodeDescription(1, IPAddress.Parse(address), 0, 100, []), ServingStatus.Serving, [], detail);
 
-    public void Hear(string node, string address, string detail = "") => Observations.Hear(Heartbeat(node, address, detail));
+    public void Hear(string node, string address, string detail = "") => Registry.Hear(Heartbeat(node, address, detail));
 
     public Task RoundAsync() => LeaderLoop.RunOnceAsync(CancellationToken.None).AsTask();
 

@@ -10,7 +10,7 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Tests.Support;
 
 /// <summary>A cluster with one member. The real state machine commits and applies each proposal immediately.</summary>
-internal sealed class SoleReplica(ClusterMachine machine) : IReplica
+internal sealed class SoleReplica(StateStore store) : IReplica
 {
     public static readonly MemberId Id = new(0x11);
     public const string Address = "127.0.0.1:9090";
@@ -75,7 +75,7 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public bool HandsOver { get; set; } = true;
 
     public ReplicaStatus Status => new(
-        Id, Role, new Term(1), Leader, new LogIndex(1), machine.AppliedIndex, machine.AppliedIndex, machine.AppliedIndex,
+        Id, Role, new Term(1), Leader, new LogIndex(1), store.AppliedIndex, store.AppliedIndex, store.AppliedIndex,
         LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty, Bootstrap, Loss)
     {
         DiskFailure = DiskFailure,
@@ -122,11 +122,11 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     {
         ReadOnlyMemory<byte> answer = Commit(
             EntryKind.Command,
-            CommandCodec.Encode(envelope with { LogTime = new LogTime(machine.LogTimeMs) }, machine.State.StateVersion));
+            CommandCodec.Encode(envelope with { LogTime = new LogTime(store.LogTimeMs) }, store.State.StateVersion));
         return CommandAnswerCodec.Decode(answer.Span);
     }
 
-    public bool Lacks(LogMark entry) => entry.Index > machine.AppliedIndex;
+    public bool Lacks(LogMark entry) => entry.Index > store.AppliedIndex;
 
     public Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) => UsesReserve
         ? Task.FromResult(new ProposalResult(ProposalOutcome.Busy, LogIndex.Zero, Id, default))
@@ -136,7 +136,7 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
         (Delays(CommandCodec.Decode(command.Span)) ? ProposalOutcome.Unknown : Refuses) is { } outcome
         ? Task.FromResult(new ProposalResult(outcome, LogIndex.Zero, MemberId.None, default))
         : Role == RaftRole.Leader
-        ? Task.FromResult(new ProposalResult(ProposalOutcome.Committed, machine.AppliedIndex, Id, Commit(EntryKind.Command, command)))
+        ? Task.FromResult(new ProposalResult(ProposalOutcome.Committed, store.AppliedIndex, Id, Commit(EntryKind.Command, command)))
         : Task.FromResult(new ProposalResult(ProposalOutcome.NotLeader, LogIndex.Zero, MemberId.None, default));
 
     /// <summary>If set, barriers wait for this, as while a large entry is applied.</summary>
@@ -150,7 +150,7 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
             return Task.FromCanceled<ReadResult>(new CancellationToken(canceled: true));
         while (NotYetApplied.TryDequeue(out CommandEnvelope? committed))
             Apply(committed);
-        return Task.FromResult(new ReadResult(machine.AppliedIndex));
+        return Task.FromResult(new ReadResult(store.AppliedIndex));
     }
 
     public Task<ProposalResult> ChangeMembershipAsync(Func<Membership, Membership> change, CancellationToken cancellation)
@@ -160,7 +160,7 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
             return Task.FromResult(new ProposalResult(ProposalOutcome.MembershipChangePending, LogIndex.Zero, Id, default));
         Membership = next;
         Commit(EntryKind.Membership, default);
-        return Task.FromResult(new ProposalResult(ProposalOutcome.Committed, machine.AppliedIndex, Id, default));
+        return Task.FromResult(new ProposalResult(ProposalOutcome.Committed, store.AppliedIndex, Id, default));
     }
 
     public Task<bool> TransferLeadershipAsync(MemberId to, CancellationToken cancellation)
@@ -176,6 +176,6 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     private ReadOnlyMemory<byte> Commit(EntryKind kind, ReadOnlyMemory<byte> payload)
     {
         lock (_log)
-            return machine.Apply(new Entry(machine.AppliedIndex.Next(), new Term(1), kind, payload));
+            return store.Apply(new Entry(store.AppliedIndex.Next(), new Term(1), kind, payload));
     }
 }

@@ -28,7 +28,7 @@ public sealed class CheckSecretsTests : IDisposable
         if (content is not null)
             _server.WriteSecret("password", content);
 
-        CheckResult result = await _server.Probe.RunAsync(new ProbeTarget(Login, _server.EndPoint), CancellationToken.None);
+        CheckResult result = await _server.Probe.RunAsync(new CheckTarget(Login, _server.EndPoint), CancellationToken.None);
 
         result.Outcome.Should().Be(CheckOutcome.Unreached);
         string path = _server.PathOf(content is null ? "…" : "password");

@@ -138,7 +138,7 @@ public sealed class ServiceChecksTests : IDisposable
         report.Draining.Should().Equal("web");
     }
 
-    private static ServiceProbe Probe(params IPAddress[] own) =>
+    private static CheckRunner Probe(params IPAddress[] own) =>
         new(new CheckSecrets("/nonexistent"), TimeProvider.System) { Own = [.. own] };
 
     private Task ServeAsync(string head) => Task.Run(async () =>

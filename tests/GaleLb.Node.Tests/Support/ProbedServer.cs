@@ -17,10 +17,10 @@ internal sealed class ProbedServer : IDisposable
     public ProbedServer(TimeProvider? time = null)
     {
         _listener.Start();
-        Probe = new ServiceProbe(new CheckSecrets(_secrets.FullName), time ?? new StoppedTime());
+        Probe = new CheckRunner(new CheckSecrets(_secrets.FullName), time ?? new StoppedTime());
     }
 
-    public ServiceProbe Probe { get; }
+    public CheckRunner Probe { get; }
 
     public IPEndPoint EndPoint => (IPEndPoint)_listener.LocalEndpoint;
 
@@ -36,7 +36,7 @@ internal sealed class ProbedServer : IDisposable
     /// <summary>Starts a check, and accepts its connection.</summary>
     public async Task BeginAsync(ServiceCheck check)
     {
-        Result = Probe.RunAsync(new ProbeTarget(check, EndPoint) { AsksByTcp = true }, _timeout.Token);
+        Result = Probe.RunAsync(new CheckTarget(check, EndPoint) { AsksByTcp = true }, _timeout.Token);
         _accepted?.Dispose();
         _accepted = new NetworkStream(await _listener.AcceptSocketAsync(), ownsSocket: true);
     }
@@ -44,7 +44,7 @@ internal sealed class ProbedServer : IDisposable
     /// <summary>Starts a check, and returns it with its connection; null if it has ended without talking to the server.</summary>
     public async Task<(Task<CheckResult> Result, Socket? Accepted)> TryAsync(ServiceCheck check, CancellationToken timeout)
     {
-        Task<CheckResult> result = Probe.RunAsync(new ProbeTarget(check, EndPoint) { AsksByTcp = true }, timeout);
+        Task<CheckResult> result = Probe.RunAsync(new CheckTarget(check, EndPoint) { AsksByTcp = true }, timeout);
         using CancellationTokenSource ended = new();
         Task<Socket> accepted = _listener.AcceptSocketAsync(ended.Token).AsTask();
         await Task.WhenAny(result, accepted);

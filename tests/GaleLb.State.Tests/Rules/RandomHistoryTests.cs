@@ -275,7 +275,7 @@ public sealed class RandomHistoryTests
         return file with
         {
             Services = [.. services.DistinctBy(service => service.Name).DistinctBy(service => service.Port)],
-            Nodes = [.. nodes.DistinctBy(node => node.Name).Where(node => state.FindNode(node.Name) is not { IsDefined: false })],
+            Nodes = [.. nodes.DistinctBy(node => node.Name).Where(node => state.FindNode(node.Name) is not { IsStatic: false })],
         };
     }
 

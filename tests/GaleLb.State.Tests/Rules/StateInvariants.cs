@@ -54,7 +54,7 @@ internal static class StateInvariants
         NodeRecord[] holders = [.. after.Nodes.Values.Where(n => n.Place is not null).OrderBy(n => IpKey.Of(n.Place!.Address))];
         Assert.Equal(holders.Select(n => n.Name), after.AddressHolders.Select(h => h.Node));
         foreach (IGrouping<IPAddress, NodeRecord> neighbours in holders.GroupBy(n => n.Place!.Address).Where(at => at.Count() > 1))
-            Assert.All(neighbours, n => Assert.True(n.IsDefined, n.ToString()));
+            Assert.All(neighbours, n => Assert.True(n.IsStatic, n.ToString()));
         Assert.DoesNotContain(after.Retired.Values, retired => after.NodesAt(retired.Place.Address).Any());
         Assert.Null(
             NodeCollision.Find(

@@ -22,7 +22,7 @@ internal sealed class AccessFindings(LoadBalancerSecurityOptions security, Func<
 
     private static IEnumerable<Finding> FindUnexpected(ClusterState state)
     {
-        ILookup<bool, NodeRecord> byDefinition = state.Nodes.Values.ToLookup(node => node.IsDefined);
+        ILookup<bool, NodeRecord> byDefinition = state.Nodes.Values.ToLookup(node => node.IsStatic);
         if (byDefinition.Count < 2)
             yield break;
         foreach (ServiceRecord service in state.Services.Values.Where(service => service.Definition.Nodes.IsEmpty))

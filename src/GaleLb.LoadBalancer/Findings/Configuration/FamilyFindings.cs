@@ -38,7 +38,7 @@ internal sealed class FamilyFindings(DataPlaneOptions options)
                 // Where each IP version has nodes of its own, the server of a gale-node need not listen on both.
                 bool hasOwnNodes = HasNode(service, address.AddressFamily);
                 NodeRecord[] avoided =
-                    [.. failing[(service.Name, address.AddressFamily)].Where(n => service.HasInRing(n) && (n.IsDefined || !hasOwnNodes))];
+                    [.. failing[(service.Name, address.AddressFamily)].Where(n => service.HasInRing(n) && (n.IsStatic || !hasOwnNodes))];
                 if (avoided.Length > 0)
                 {
                     bool hasOthers = hasOwnNodes || seconds[address.AddressFamily].Count(service.HasInRing) > avoided.Length;

@@ -46,7 +46,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public IPEndPoint? NewPort { get; init; }
 
     /// <summary>The connection that tries it; null once one was not refused, since some servers block clients that say nothing.</summary>
-    public ProbeTarget? NewPortProbe { get; set; }
+    public CheckTarget? NewPortProbe { get; set; }
 
     /// <summary>Set if that connection tries a port at which clients have failed. From then on, the check alone decides again.</summary>
     public TimeSpan? PortProbeEndsAt { get; set; }
@@ -61,7 +61,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public bool IsTcp { get; set; }
 
     /// <summary>What runs for this service. It is equal for services that differ only in what they make of the results.</summary>
-    public ProbeTarget Probe => new(_asked, Target) { ExpectsHeader = ExpectsHeader, AsksByTcp = IsTcp && Check.Type == CheckType.Dns };
+    public CheckTarget Probe => new(_asked, Target) { ExpectsHeader = ExpectsHeader, AsksByTcp = IsTcp && Check.Type == CheckType.Dns };
 
     /// <summary>The last result; null before the first one.</summary>
     public CheckResult? Last { get; private set; }

@@ -92,7 +92,7 @@ internal sealed partial class NodeChecker
         if (services.IsEmpty)
             return;
         EndPortProbes(services, now);
-        foreach (IGrouping<(ProbeTarget Check, ProbeTarget? NewPort), CheckedService> equal in
+        foreach (IGrouping<(CheckTarget Check, CheckTarget? NewPort), CheckedService> equal in
             services.Where(s => !s.IsRunning && s.NextAt <= now + SharingTolerance).GroupBy(s => (s.Probe, s.NewPortProbe)))
         {
             if (equal.All(service => service.NextAt > now))
@@ -128,7 +128,7 @@ internal sealed partial class NodeChecker
 
     private async Task RunAsync(DueCheck check, CancellationToken stop)
     {
-        (CheckedNode node, ProbeTarget target, CheckedService[] services, bool isAtSecond, _) = check;
+        (CheckedNode node, CheckTarget target, CheckedService[] services, bool isAtSecond, _) = check;
         try
         {
             CheckStart begun = new(Now, Late, TimeSpan.FromMilliseconds(target.Check.TimeoutMs));
@@ -149,7 +149,7 @@ internal sealed partial class NodeChecker
         }
     }
 
-    private void LogCouldNotRun(Exception error, CheckedService service, ProbeTarget target) =>
+    private void LogCouldNotRun(Exception error, CheckedService service, CheckTarget target) =>
         Log.LogWarning(error, "The check of service {Service} at {Target} could not run", service.Service, target.EndPoint);
 
     /// <summary>Lets the next checks of these services begin when they are due.</summary>
@@ -169,7 +169,7 @@ internal sealed partial class NodeChecker
         return !isDoubtful || hadExtraTime;
     }
 
-    private sealed record DueCheck(CheckedNode Node, ProbeTarget Target, CheckedService[] Services, bool IsAtSecond, TimeSpan Since);
+    private sealed record DueCheck(CheckedNode Node, CheckTarget Target, CheckedService[] Services, bool IsAtSecond, TimeSpan Since);
 
     /// <param name="Late">The value of <see cref="WorkDelay.Late"/> at that time.</param>
     private readonly record struct CheckStart(TimeSpan At, TimeSpan Late, TimeSpan Timeout);

@@ -34,7 +34,7 @@ internal sealed partial class NodeChecker
     /// <summary>One pass is enough, because the first address has shown that the server is stable.</summary>
     private async Task RecheckSecondAsync(CheckedNode node, CheckedService[] services, bool hasFirstAnswered)
     {
-        (ProbeTarget target, TimeSpan begun) = (services[0].Probe, Now);
+        (CheckTarget target, TimeSpan begun) = (services[0].Probe, Now);
         if (!isAllowed(target.EndPoint.Address))
             return;
         if (hasFirstAnswered && !IsReached(services[0]) && !target.PassesOnSilence)

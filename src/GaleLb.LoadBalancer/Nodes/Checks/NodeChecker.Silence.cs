@@ -20,7 +20,7 @@ internal sealed partial class NodeChecker
     internal Func<IPAddress, bool, Task, Task<MachineSigns>> Listen { get; set; } = (_, _, _) => Task.FromResult(default(MachineSigns));
 
     /// <summary>Runs the check that these services of one node share.</summary>
-    private async Task<CheckResult> RunAsync(ProbeTarget target, CheckedService[] services)
+    private async Task<CheckResult> RunAsync(CheckTarget target, CheckedService[] services)
     {
         if (!target.PassesOnSilence)
             return await RunAsync(target, services[0].HasExtraTime ? ExtraTime : TimeSpan.Zero);
@@ -29,7 +29,7 @@ internal sealed partial class NodeChecker
             return seen.Result;
         IPAddress address = target.EndPoint.Address;
         LifeSigns former = seen.IsUnresolved ? LifeSigns.Neighbour : LifeSigns.None;
-        ProbeTarget[] others;
+        CheckTarget[] others;
         lock (_gate)
         {
             // A node that no packet reaches does not come into use, whatever the others do.
@@ -57,7 +57,7 @@ internal sealed partial class NodeChecker
         return new CheckResult(CheckOutcome.Unreached, $"{address} no longer answers {Describe(former, address)}, unlike {other}");
     }
 
-    private async Task<Observation> ObserveAsync(ProbeTarget target, bool confirms)
+    private async Task<Observation> ObserveAsync(CheckTarget target, bool confirms)
     {
         using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs), Time);
         Task<CheckResult> check = Probe(target, timeout.Token);
@@ -73,7 +73,7 @@ internal sealed partial class NodeChecker
     }
 
     /// <summary>Returns the checks of some other nodes that work. A firewall may treat the other IP version differently.</summary>
-    private ProbeTarget[] FindCompared(IPAddress address, CheckedService[] services, LifeSigns former)
+    private CheckTarget[] FindCompared(IPAddress address, CheckedService[] services, LifeSigns former)
     {
         _compared ??= _nodes.Values.SelectMany(node => node.Services.Concat(node.AtSecond)).Where(other => !other.LacksSigns)
             .ToLookup(other => other.Service);

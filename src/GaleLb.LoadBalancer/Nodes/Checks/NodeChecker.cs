@@ -23,7 +23,7 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 /// <param name="turn">The position of this replica among all, from 0 to less than 1: the checks of the replicas take turns.</param>
 /// <param name="lag">How far this process is behind with received data.</param>
 internal sealed partial class NodeChecker(
-    ClusterMachine machine, HeartbeatRegistry heartbeats, ServiceProbe probe, Func<IPAddress, bool> isAllowed, Func<double> turn,
+    StateStore store, HeartbeatRegistry registry, CheckRunner probe, Func<IPAddress, bool> isAllowed, Func<double> turn,
     Func<TimeSpan> lag, TimeProvider time, ILogger<NodeChecker> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Checks)
 {
@@ -65,14 +65,14 @@ internal sealed partial class NodeChecker(
     public Func<bool> HasCaughtUp { get; set; } = static () => true;
 
     /// <summary>Runs one check.</summary>
-    internal Func<ProbeTarget, CancellationToken, Task<CheckResult>> Probe { get; set; } = probe.RunAsync;
+    internal Func<CheckTarget, CancellationToken, Task<CheckResult>> Probe { get; set; } = probe.RunAsync;
 
     /// <summary>What keeps this replica from checking services.</summary>
     public IEnumerable<Finding> Findings => CheckWarnings.Find(Volatile.Read(ref _served), _secrets);
 
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
-    private TimeSpan ReportInterval => TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs);
+    private TimeSpan ReportInterval => TimeSpan.FromMilliseconds(store.State.NodeHealth.HeartbeatIntervalMs);
 
     /// <summary>Returns the last result of a node's service on this replica; null if there is none.</summary>
     public CheckResult? FindLastResult(string node, string service)
@@ -118,7 +118,7 @@ internal sealed partial class NodeChecker(
         async Task FallBackAsync(ushort port, CheckedService[] same)
         {
             CheckResult? handshake = port == 0 ? null : await RunAsync(
-                new ProbeTarget(new ServiceCheck { TimeoutMs = same[0].Check.TimeoutMs }, new IPEndPoint(same[0].Target.Address, port)));
+                new CheckTarget(new ServiceCheck { TimeoutMs = same[0].Check.TimeoutMs }, new IPEndPoint(same[0].Target.Address, port)));
             await FinishAsync(node, same, result, handshake, begun, stop);
         }
     }
@@ -198,7 +198,7 @@ internal sealed partial class NodeChecker(
             _portInUseUntil[service.Service] = Now + TimeSpan.FromMilliseconds((check.Fall * check.PeriodMsMax) + check.TimeoutMs);
     }
 
-    private async Task<CheckResult> RunAsync(ProbeTarget target, TimeSpan extra = default)
+    private async Task<CheckResult> RunAsync(CheckTarget target, TimeSpan extra = default)
     {
         using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs) + extra, Time);
         return await Probe(target, timeout.Token);
@@ -243,7 +243,7 @@ internal sealed partial class NodeChecker(
         bool hasReport = counted.IsEmpty || counted.Any(s => s.State is not null || (s.IsAwaited && isRoutable));
         if (!hasReport)
         {
-            heartbeats.Withdraw(node.Record.Name);
+            registry.Withdraw(node.Record.Name);
             return;
         }
 
@@ -261,7 +261,7 @@ internal sealed partial class NodeChecker(
         IEnumerable<string> silent = failing.Where(s => s.Last is null or { Outcome: CheckOutcome.Unreached }).Select(s => s.Service);
         IEnumerable<string> draining = failing.Where(s => s.State == CheckOutcome.Draining).Select(s => s.Service);
         IEnumerable<string> unreached = failing.Select(s => s.Service).Where(name => _reached!.GetValueOrDefault(name) == 0);
-        heartbeats.Report(new Heartbeat(
+        registry.Report(new Heartbeat(
             node.Record.Name, node.Description, ServingStatus.Serving,
             [.. failing.Select(s => s.Service)],
             string.Join("; ", details.Take(3)))
@@ -290,7 +290,7 @@ internal sealed partial class NodeChecker(
         HashSet<string> served = new(StringComparer.Ordinal);
         foreach (NodeRecord record in state.Nodes.Values)
         {
-            if (record is not { IsDefined: true, Place: not null })
+            if (record is not { IsStatic: true, Place: not null })
                 continue;
             CheckedNode? known = _nodes.GetValueOrDefault(record.Name);
             count++;
@@ -315,10 +315,10 @@ internal sealed partial class NodeChecker(
 
         if (_nodes.Count > count)
         {
-            foreach (string name in _nodes.Keys.Where(name => state.FindNode(name) is not { IsDefined: true, Place: not null }).ToArray())
+            foreach (string name in _nodes.Keys.Where(name => state.FindNode(name) is not { IsStatic: true, Place: not null }).ToArray())
             {
                 _nodes.Remove(name);
-                heartbeats.Withdraw(name);
+                registry.Withdraw(name);
             }
         }
 

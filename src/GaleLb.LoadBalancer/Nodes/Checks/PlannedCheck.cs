@@ -60,11 +60,11 @@ internal sealed record PlannedCheck(
     }
 
     /// <summary>A connection that only asks whether a port of the service is open.</summary>
-    public static ProbeTarget ProbeOf(ServiceDefinition service, IPEndPoint port) =>
+    public static CheckTarget ProbeOf(ServiceDefinition service, IPEndPoint port) =>
         new(ServiceCheck.Default, port) { ExpectsHeader = service.ProxyProtocol };
 
     /// <summary>The same for the clients' port. It is null if the check uses that port, or if a refusal there says nothing.</summary>
-    public static ProbeTarget? FindClientProbe(ServiceDefinition service, NodeRecord node, IPEndPoint checkedPort)
+    public static CheckTarget? FindClientProbe(ServiceDefinition service, NodeRecord node, IPEndPoint checkedPort)
     {
         IPEndPoint port = new(checkedPort.Address, service.PortOn(node.ForwardedPort));
         return HasOneTcpPort(service) && service.Probes && !port.Equals(checkedPort) ? ProbeOf(service, port) : null;

@@ -169,7 +169,7 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
     private NodeCollision? FindOverlap(ClusterState state, NodeDefinition node)
     {
         IEnumerable<NodeDefinition> neighbours =
-            state.NodesAt(node.Address).Where(other => other.IsDefined && other.Group == group).Select(other => other.Definition!);
+            state.NodesAt(node.Address).Where(other => other.IsStatic && other.Group == group).Select(other => other.Definition!);
         IEnumerable<NodeDefinition> ofOtherSources =
             neighbours.Where(other => !source.Owns(other) && state.SourcesOf(group).Any(sibling => sibling.Owns(other)));
         return ofOtherSources

@@ -10,7 +10,7 @@ using GaleLb.State.Services;
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>Gives up the places of removed nodes when their connections are over. It runs on the leader, one round at a time.</summary>
-internal sealed class LingeringPlaces(ClusterMachine machine, CommandProposer proposer, NodeUseSurveyor surveyor, TimeProvider time)
+internal sealed class LingeringPlaces(StateStore store, CommandProposer proposer, NodeUseSurveyor surveyor, TimeProvider time)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
 
@@ -19,9 +19,9 @@ internal sealed class LingeringPlaces(ClusterMachine machine, CommandProposer pr
     /// <summary>A place whose command is lost stays in the state, so a later round proposes it again.</summary>
     public async Task ReleaseAsync(TimeSpan now, CancellationToken stop)
     {
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         Dictionary<string, LingeringPlace> places = state.Lingering.ToDictionary(place => place.Key);
-        HashSet<string> over = [.. state.Lingering.Where(place => place.Until?.Milliseconds <= machine.LogTimeMs).Select(p => p.Key)];
+        HashSet<string> over = [.. state.Lingering.Where(place => place.Until?.Milliseconds <= store.LogTimeMs).Select(p => p.Key)];
         if (_leaving.WatchKeys(places.Keys, now))
         {
             ServiceDefinition[] direct = [.. state.Services.Values.Select(s => s.Definition).Where(s => s.Forwarding != ForwardingMode.L4)];

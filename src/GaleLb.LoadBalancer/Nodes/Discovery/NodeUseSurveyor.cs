@@ -21,7 +21,7 @@ internal sealed record UseSurvey(IReadOnlyList<Dictionary<string, NodeUse>> Repl
 
 /// <summary>Asks all replicas what they still forward to removed nodes and those with the weight 0, and answers for this one.</summary>
 internal sealed class NodeUseSurveyor(
-    IReplica replica, PeerNetwork network, ClusterMachine machine, IDataPlane dataPlane, Func<TableView> table, TimeProvider time)
+    IReplica replica, PeerNetwork network, StateStore store, IDataPlane dataPlane, Func<TableView> table, TimeProvider time)
 {
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
@@ -34,12 +34,12 @@ internal sealed class NodeUseSurveyor(
     public NodeUseList ReadHere()
     {
         LogIndex inKernel = table().KernelIndex;
-        HashSet<string> drained = [.. machine.State.Nodes.Values
-            .Where(node => node is { IsDefined: true, EffectiveWeight: 0 } && node.LastChange.Value <= inKernel.Value)
+        HashSet<string> drained = [.. store.State.Nodes.Values
+            .Where(node => node is { IsStatic: true, EffectiveWeight: 0 } && node.LastChange.Value <= inKernel.Value)
             .Select(node => node.Name)];
         HashSet<string> unreachable = [.. dataPlane.Status.NextHops.Where(hop => !hop.Resolved).Select(hop => hop.Name)];
         HashSet<NodeIndex> unresolved = [.. dataPlane.Status.NextHops.Where(hop => !hop.Resolved).Select(hop => hop.Node)];
-        foreach (LingeringPlace place in machine.State.Lingering.Where(place => place.Since.Value <= inKernel.Value))
+        foreach (LingeringPlace place in store.State.Lingering.Where(place => place.Since.Value <= inKernel.Value))
         {
             drained.Add(place.Key);
             if (unresolved.Contains(place.Place.Index))

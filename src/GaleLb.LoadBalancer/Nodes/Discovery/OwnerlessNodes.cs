@@ -27,7 +27,7 @@ internal sealed class OwnerlessNodes
 
     private static IEnumerable<string> Find(ClusterState state)
     {
-        string[] names = [.. state.Nodes.Values.Where(node => node is { IsDefined: true, Group.Length: 0 } && IsOwnerless(state, node))
+        string[] names = [.. state.Nodes.Values.Where(node => node is { IsStatic: true, Group.Length: 0 } && IsOwnerless(state, node))
             .Select(node => node.Name).Take(ShownMax)];
         if (names.Length > 0)
         {

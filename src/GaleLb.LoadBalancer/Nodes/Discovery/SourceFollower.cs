@@ -16,7 +16,7 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 /// </summary>
 /// <param name="findObstacle">Returns why a node cannot be used; null if it can.</param>
 internal sealed class SourceFollower(
-    IReplica replica, ClusterMachine machine, CommandProposer proposer, NodeUseSurveyor surveyor, HostResolver hosts,
+    IReplica replica, StateStore store, CommandProposer proposer, NodeUseSurveyor surveyor, HostResolver hosts,
     Func<ClusterState, OwnPorts> ownPortsIn, Func<NodeDefinition, string?> findObstacle, TimeProvider time, ILogger<SourceFollower> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
@@ -35,9 +35,9 @@ internal sealed class SourceFollower(
 
     /// <summary>What is wrong with the sources, and which nodes have lost their source. A follower knows only about host names.</summary>
     public IEnumerable<Finding> Findings =>
-        SourceFindings.Concat(Finding.Each(FindingCode.NodesOwnerless, _ownerless.Warnings(machine.State)));
+        SourceFindings.Concat(Finding.Each(FindingCode.NodesOwnerless, _ownerless.Warnings(store.State)));
 
-    private IEnumerable<Finding> SourceFindings => machine.State.OwnedSources
+    private IEnumerable<Finding> SourceFindings => store.State.OwnedSources
         .Select(owned => (owned.Source.Name, Problem: FindWarning(owned.Group, owned.Source)))
         .Where(source => !string.IsNullOrEmpty(source.Problem)).Select(Describe);
 
@@ -70,13 +70,13 @@ internal sealed class SourceFollower(
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         FollowedSource[] before = _followed;
-        _followed = !replica.IsLeading ? [] : [.. machine.State.OwnedSources.Select(
+        _followed = !replica.IsLeading ? [] : [.. store.State.OwnedSources.Select(
             owned => before.FirstOrDefault(f => (f.Group, f.Source) == owned)
                 ?? new FollowedSource(owned.Group, owned.Source, ReaderOf(owned.Group, owned.Source)))];
         foreach (FollowedSource followed in _followed.Where(f => f.Work.IsCompleted))
             followed.Work = Work.Background.RunAsync(() => FollowAsync(followed, stop));
         _running = [.. _running.Where(work => !work.IsCompleted).Union(_followed.Select(followed => followed.Work))];
-        _lingering = replica.IsLeading && !machine.State.Lingering.IsEmpty ? _lingering ?? new(machine, proposer, surveyor, Time) : null;
+        _lingering = replica.IsLeading && !store.State.Lingering.IsEmpty ? _lingering ?? new(store, proposer, surveyor, Time) : null;
         if (_lingering is { } places && Releasing.IsCompleted)
             Releasing = Work.Background.RunAsync(() => ReleaseAsync(places, stop));
         return ValueTask.CompletedTask;
@@ -110,14 +110,14 @@ internal sealed class SourceFollower(
     {
         try
         {
-            ClusterState state = machine.State;
+            ClusterState state = store.State;
             await RemoveAsync(followed, followed.Forbidden(state, ownPortsIn(state)), stop);
             if (Now >= followed.NextAt)
                 await ReadAsync(followed, stop);
-            await SubmitAsync(followed, followed.Decide(machine.State, Now), stop);
-            await RemoveAsync(followed, followed.Yielded(machine.State, _followed.SelectMany(other => other.Claims)), stop);
-            if (followed.Leaving.Watch(followed.Drained(machine.State), Now))
-                await RemoveAsync(followed, followed.Leaving.Take(await surveyor.SurveyAsync(stop), machine.State, Now), stop);
+            await SubmitAsync(followed, followed.Decide(store.State, Now), stop);
+            await RemoveAsync(followed, followed.Yielded(store.State, _followed.SelectMany(other => other.Claims)), stop);
+            if (followed.Leaving.Watch(followed.Drained(store.State), Now))
+                await RemoveAsync(followed, followed.Leaving.Take(await surveyor.SurveyAsync(stop), store.State, Now), stop);
         }
         catch (Exception error) when (!stop.IsCancellationRequested)
         {
@@ -130,9 +130,9 @@ internal sealed class SourceFollower(
     {
         try
         {
-            if (await followed.Reader.ReadAsync(followed.Present(machine.State), stop) is not { } answer)
+            if (await followed.Reader.ReadAsync(followed.Present(store.State), stop) is not { } answer)
                 return;
-            ClusterState state = machine.State;
+            ClusterState state = store.State;
             OwnPorts ownPorts = ownPortsIn(state);
             followed.Take(answer, node => findObstacle(node) ?? followed.FindBeyondLimits(node, state, ownPorts), state, Now);
         }
@@ -149,7 +149,7 @@ internal sealed class SourceFollower(
     {
         foreach (NodeCommand command in due)
         {
-            ClusterState state = machine.State;
+            ClusterState state = store.State;
             // Another leader has its own answers, and new settings remove the nodes of a source that they do not have.
             if (!replica.IsLeading || !_followed.Contains(followed) || !state.SourcesOf(followed.Group).Contains(followed.Source))
                 return;

@@ -23,7 +23,7 @@ namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 /// that followers send in batches. On a follower they wait for <see cref="ObservationForwarder"/>.
 /// </summary>
 internal sealed partial class HeartbeatRegistry(
-    ClusterMachine machine, SynchronizedHealthEvaluator health, ReplicaIdentity identity, IReplica replica, PeerDirectory directory,
+    StateStore store, SynchronizedHealthEvaluator health, ReplicaIdentity identity, IReplica replica, PeerDirectory directory,
     TimeProvider time)
 {
     private readonly ConcurrentDictionary<(string Node, ulong Instance), ReceivedHeartbeat> _heard = new();
@@ -34,7 +34,7 @@ internal sealed partial class HeartbeatRegistry(
     /// <summary>The processes with an unsent heartbeat, in turn: a replica that falls behind must not always skip the same.</summary>
     private readonly ConcurrentQueue<(string Node, ulong Instance)> _unsent = new();
 
-    public BlockedLogins BlockedLogins { get; } = new(machine, time);
+    public BlockedLogins BlockedLogins { get; } = new(store, time);
 
     /// <summary>Records a valid heartbeat.</summary>
     /// <exception cref="RpcException">There are too many nodes already.</exception>
@@ -132,7 +132,7 @@ internal sealed partial class HeartbeatRegistry(
             ChecksIndex = observation.HasChecksIndex ? observation.ChecksIndex : null,
             PassedTrials = observation.RunsTrials ? [.. observation.PassedTrials] : null,
             Second = SecondAddresses.Read(observation.SecondAddress, observation.SecondNotServing),
-            Logins = LoginMessages.Read(observation.Logins, machine.State),
+            Logins = LoginMessages.Read(observation.Logins, store.State),
             IsCheck = observation.Check,
             Serial = observation.Serial,
             Unreached = [.. observation.Unreached],
@@ -203,8 +203,8 @@ internal sealed partial class HeartbeatRegistry(
     /// <summary>Removes processes that have been silent for long, replaced ones earlier. Returns false if there are none.</summary>
     private bool ForgetSilent()
     {
-        TimeSpan old = TimeSpan.FromMilliseconds(2 * machine.State.NodeHealth.ForgetAfterMs);
-        TimeSpan gone = TimeSpan.FromMilliseconds(machine.State.NodeHealth.ChecksTimeoutMs);
+        TimeSpan old = TimeSpan.FromMilliseconds(2 * store.State.NodeHealth.ForgetAfterMs);
+        TimeSpan gone = TimeSpan.FromMilliseconds(store.State.NodeHealth.ChecksTimeoutMs);
         bool any = false;
         foreach (KeyValuePair<(string Node, ulong Instance), ReceivedHeartbeat> heard in _heard)
         {
@@ -224,7 +224,7 @@ internal sealed partial class HeartbeatRegistry(
         if (!replica.IsLeading)
             throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica is not the leader"));
         HeartbeatList list = new();
-        foreach (string node in machine.State.Nodes.Keys)
+        foreach (string node in store.State.Nodes.Keys)
         {
             NodeLiveness liveness = Liveness(node);
             NodeHeartbeats heartbeats = new()
@@ -252,7 +252,7 @@ internal sealed partial class HeartbeatRegistry(
         if (!_latest.TryGetValue(node, out ulong instance) || !_heard.TryGetValue((node, instance), out ReceivedHeartbeat? heard))
             return default;
         long age = (long)AgeOf(heard).TotalMilliseconds;
-        return age <= machine.State.NodeHealth.ChecksTimeoutMs
+        return age <= store.State.NodeHealth.ChecksTimeoutMs
             ? new NodeLiveness((uint)heard.Verdict.Passes, age, identity.Address, heard.Heartbeat.Detail)
             : default;
     }

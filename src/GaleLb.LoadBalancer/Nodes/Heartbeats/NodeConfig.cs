@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 /// versions of other replicas differ.
 /// </summary>
 /// <param name="readAllowed">Returns the networks in which nodes may be; null for all.</param>
-internal sealed class NodeConfig(ClusterMachine machine, Func<IReadOnlyCollection<IPNetwork>?>? readAllowed = null)
+internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNetwork>?>? readAllowed = null)
 {
     private readonly Lock _gate = new();
     private ClusterState? _described;
@@ -25,7 +25,7 @@ internal sealed class NodeConfig(ClusterMachine machine, Func<IReadOnlyCollectio
     {
         get
         {
-            ClusterState state = machine.State;
+            ClusterState state = store.State;
             lock (_gate)
             {
                 if (readAllowed?.Invoke() is var allowed && !ReferenceEquals(allowed, _allowed))

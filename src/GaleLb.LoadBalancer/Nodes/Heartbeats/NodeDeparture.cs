@@ -10,7 +10,7 @@ using ServingStatus = GaleLb.Decisions.Health.ServingStatus;
 namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 
 /// <summary>Tells a leaving node how many replicas still forward to it. The node stops its service when there are none.</summary>
-internal sealed class NodeDeparture(ClusterMachine machine, AppliedWait applied)
+internal sealed class NodeDeparture(StateStore store, AppliedWait applied)
 {
     /// <summary>
     /// Adds it to the answer to a heartbeat that says LEAVING. Nothing is added while some member may run a release that keeps datagrams at
@@ -18,7 +18,7 @@ internal sealed class NodeDeparture(ClusterMachine machine, AppliedWait applied)
     /// </summary>
     public void Complete(HeartbeatResponse answer, Heartbeat heard)
     {
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         if (heard.Status != ServingStatus.Leaving || state.StateVersion < StateVersions.LeavingNodes)
             return;
         answer.ReplicasBehind = state.FindNode(heard.Node) is { } node && node.Instance == heard.Description.Instance

@@ -16,11 +16,11 @@ namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 
 /// <summary>The gRPC service for nodes. It receives heartbeats and answers each of them.</summary>
 internal sealed class NodeService(
-    ClusterMachine machine, HeartbeatRegistry observations, LocalNodes localNodes, NodeDeparture departure, LeaderContact contact,
+    StateStore store, HeartbeatRegistry registry, LocalNodes localNodes, NodeDeparture departure, LeaderContact contact,
     EarlierNodeWarnings earlier, NodeAccess access, SecondAddresses seconds, RefusedNodes refused) : Rpc.V1.NodeService.NodeServiceBase
 {
-    private readonly NodeConfig _config = new(machine, () => seconds.Allowed);
-    private readonly ReportedFaults _faults = new(machine);
+    private readonly NodeConfig _config = new(store, () => seconds.Allowed);
+    private readonly ReportedFaults _faults = new(store);
 
     public IEnumerable<Finding> Findings => earlier.Findings;
 
@@ -29,7 +29,7 @@ internal sealed class NodeService(
 
     public override Task<GetConfigResponse> GetConfig(GetConfigRequest request, ServerCallContext context)
     {
-        if (contact.Lost.IsCancellationRequested || !machine.State.IsBootstrapped)
+        if (contact.Lost.IsCancellationRequested || !store.State.IsBootstrapped)
             throw NoLeader();
         return Task.FromResult(_config.Current);
     }
@@ -49,7 +49,7 @@ internal sealed class NodeService(
             await foreach (HeartbeatRequest request in requests.ReadAllAsync(ended.Token))
             {
                 Heartbeat heard = Hear(request, source, filter, ref name);
-                HeartbeatResponse answer = observations.Answer(heard, request.Sequence);
+                HeartbeatResponse answer = registry.Answer(heard, request.Sequence);
                 if (answer.State == Rpc.V1.NodeState.Refused)
                     ReportRefusal(heard, answer.Reason);
                 faults.Take(request, answer);
@@ -57,7 +57,7 @@ internal sealed class NodeService(
                     earlier.Take(request, config = current);
                 answer.ConfigVersion = current.ConfigVersion;
                 departure.Complete(answer, heard);
-                filter.Complete(answer, heard, machine.State);
+                filter.Complete(answer, heard, store.State);
                 // A write that is cancelled resets the stream, and its status is lost.
                 ended.Token.ThrowIfCancellationRequested();
                 await responses.WriteAsync(answer, ended.Token);
@@ -82,8 +82,8 @@ internal sealed class NodeService(
     {
         try
         {
-            Heartbeat heard = filter.Filter(Validate(request, source, ref name), request.SecondIsAutomatic, machine.State);
-            observations.Hear(heard);
+            Heartbeat heard = filter.Filter(Validate(request, source, ref name), request.SecondIsAutomatic, store.State);
+            registry.Hear(heard);
             return heard;
         }
         catch (RpcException error)
@@ -98,8 +98,8 @@ internal sealed class NodeService(
         Node = heard.Node,
         Instance = heard.Description.Instance,
         // A successor waits until its predecessor has been silent for checks_timeout. An election can start that time again.
-        Grace = TimeSpan.FromMilliseconds(2.0 * machine.State.NodeHealth.ChecksTimeoutMs),
-        Interval = TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs),
+        Grace = TimeSpan.FromMilliseconds(2.0 * store.State.NodeHealth.ChecksTimeoutMs),
+        Interval = TimeSpan.FromMilliseconds(store.State.NodeHealth.HeartbeatIntervalMs),
     });
 
     private Heartbeat Validate(HeartbeatRequest request, IPAddress source, ref string? name)
@@ -130,7 +130,7 @@ internal sealed class NodeService(
         ImmutableArray<string> notServing = NodeDescription.Canonical([.. request.NotServing]);
         if ((description.Check() ?? NodeDescription.CheckServices("not_serving", notServing)) is { } wrong)
             throw Invalid(wrong.Field, wrong.Message);
-        if (NameRules.CheckServicesAt(machine.State.StateVersion, description.Services) is { } tooLong)
+        if (NameRules.CheckServicesAt(store.State.StateVersion, description.Services) is { } tooLong)
             throw Invalid("services", tooLong);
         if (description.Address.IsIPv6LinkLocal)
         {
@@ -138,17 +138,17 @@ internal sealed class NodeService(
                 "address", $"{description.Address} is a link-local address, which is not unique; expected another address of the node");
         }
 
-        if (localNodes.FindObstacle(machine.State, request.Node, description) is { } obstacle)
+        if (localNodes.FindObstacle(store.State, request.Node, description) is { } obstacle)
             throw Invalid("address", obstacle);
         string warning = Admit(request.Node, description.Address, source);
         string detail = Cut(request.Detail.Length > 0 ? request.Detail : warning);
         return new Heartbeat(request.Node, description, (Decisions.Health.ServingStatus)request.Status, notServing, detail)
         {
             Second = ReadSecond(request),
-            Logins = LoginMessages.Read(request.Logins, machine.State),
+            Logins = LoginMessages.Read(request.Logins, store.State),
             Load = request.HasLoad ? request.Load : null,
             ChecksIndex = request.HasChecksIndex ? request.ChecksIndex : null,
-            PassedTrials = request.Trials is { } trials ? [.. trials.Passed.Where(machine.State.Services.ContainsKey).Distinct()] : null,
+            PassedTrials = request.Trials is { } trials ? [.. trials.Passed.Where(store.State.Services.ContainsKey).Distinct()] : null,
             Draining = notServing.IsEmpty ? [] : [.. notServing.Intersect(request.Draining)],
         };
     }
@@ -162,7 +162,7 @@ internal sealed class NodeService(
         // The access to the port has covered the source.
         if (address.Equals(source) || access.Allows(address))
             return "";
-        if (!address.Equals(machine.State.FindNode(node)?.Place?.Address))
+        if (!address.Equals(store.State.FindNode(node)?.Place?.Address))
             throw Invalid("address", access.Refusal(address));
         // This replica may be a witness without that IP version.
         bool lacksVersion = access.FollowsInterface && access.Allowed!.All(net => net.BaseAddress.AddressFamily != address.AddressFamily);

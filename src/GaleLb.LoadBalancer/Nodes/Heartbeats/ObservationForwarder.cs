@@ -20,7 +20,7 @@ namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 /// </summary>
 /// <param name="patience">How long delivery may fail before nodes are sent elsewhere; long enough to elect a new leader.</param>
 internal sealed class ObservationForwarder(
-    IReplica replica, PeerNetwork network, HeartbeatRegistry desk, SynchronizedHealthEvaluator health, TimeSpan patience, TimeProvider time,
+    IReplica replica, PeerNetwork network, HeartbeatRegistry registry, SynchronizedHealthEvaluator health, TimeSpan patience, TimeProvider time,
     ILogger<ObservationForwarder> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
@@ -56,7 +56,7 @@ internal sealed class ObservationForwarder(
             (_asked, _failingSince, _delivers) = (status.Leader, null, true);
         if (status.Role == RaftRole.Leader || network.Link(status.Leader) is not { } link)
             return;
-        (List<ReceivedHeartbeat> unsent, ulong digest) = desk.TakeUnsentWithDigest();
+        (List<ReceivedHeartbeat> unsent, ulong digest) = registry.TakeUnsentWithDigest();
         bool isEmpty = unsent.Count == 0 && digest == 0;
         if (isEmpty && network.TakesEmptyBatches(status.Leader))
         {
@@ -90,7 +90,7 @@ internal sealed class ObservationForwarder(
             // The leader died or stepped down. Its successor gets the heartbeats.
             _failingSince ??= begun;
             _delivers = Time.GetElapsedTime(_failingSince.Value) < patience;
-            desk.RequeueUnsent(unsent[sent..]);
+            registry.RequeueUnsent(unsent[sent..]);
             Close();
         }
     }
@@ -116,10 +116,10 @@ internal sealed class ObservationForwarder(
         if (!await call.ResponseStream.MoveNext())
             throw new RpcException(new Status(StatusCode.Unavailable, "the leader ended the stream of observations"));
         foreach (ObservationAnswer answer in call.ResponseStream.Current.Answers)
-            desk.Note((answer.Node, answer.Instance), Verdict(answer));
+            registry.Note((answer.Node, answer.Instance), Verdict(answer));
         health.Disagreements.Take([.. call.ResponseStream.Current.Disagreements]);
         if (batch.UnchangedChecks != 0 && !call.ResponseStream.Current.HasChecks)
-            desk.RepeatChecks();
+            registry.RepeatChecks();
     }
 
     /// <summary>Packs heartbeats from index <paramref name="start"/> on into one message, at least one.</summary>
@@ -161,7 +161,7 @@ internal sealed class ObservationForwarder(
             MaxConnections = description.MaxConnections,
             Status = (uint)heard.Heartbeat.Status,
             Detail = detail,
-            AgeMs = (uint)desk.AgeOf(heard).TotalMilliseconds,
+            AgeMs = (uint)registry.AgeOf(heard).TotalMilliseconds,
             Count = 1,
             Serial = heard.Heartbeat.Serial,
             RunsTrials = heard.Heartbeat.PassedTrials is not null,

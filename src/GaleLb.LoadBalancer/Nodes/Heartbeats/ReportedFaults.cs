@@ -10,7 +10,7 @@ using GaleLb.State.Services;
 namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 
 /// <summary>The faults that nodes report on their streams to this replica. Only a stream with faults has an entry. Thread-safe.</summary>
-internal sealed class ReportedFaults(ClusterMachine machine)
+internal sealed class ReportedFaults(StateStore store)
 {
     public const int PerNodeMax = 64;
     public const int DetailMax = 400;
@@ -22,7 +22,7 @@ internal sealed class ReportedFaults(ClusterMachine machine)
     {
         get
         {
-            ClusterState state = machine.State;
+            ClusterState state = store.State;
             return _reports.SelectMany(report => state.FindNode(report.Key.Node) is { } node && node.Instance == report.Key.Instance
                 ? report.Value.Where(fault => FindDirect(state, fault.Service)?.Includes(node) == true)
                 : []);
@@ -30,7 +30,7 @@ internal sealed class ReportedFaults(ClusterMachine machine)
     }
 
     /// <summary>Begins a stream. Disposing the result removes its faults.</summary>
-    public Reporter Open() => new(this, machine);
+    public Reporter Open() => new(this, store);
 
     private static ServiceDefinition? FindDirect(ClusterState state, string service) =>
         state.FindService(service)?.Definition is { Forwarding: not ForwardingMode.L4 } definition ? definition : null;
@@ -55,7 +55,7 @@ internal sealed class ReportedFaults(ClusterMachine machine)
         : string.Concat(detail.EnumerateRunes().Take(DetailMax).Select(rune => Rune.IsControl(rune) ? " " : rune.ToString()));
 
     /// <summary>One stream. Not thread-safe.</summary>
-    public sealed class Reporter(ReportedFaults all, ClusterMachine machine) : IDisposable
+    public sealed class Reporter(ReportedFaults all, StateStore store) : IDisposable
     {
         private KeyValuePair<(string, ulong), NodeFault[]>? _entry;
 
@@ -67,7 +67,7 @@ internal sealed class ReportedFaults(ClusterMachine machine)
                 Dispose();
             if (isRefused || request.Faults is null)
                 return;
-            NodeFault[] faults = Read(machine.State, request);
+            NodeFault[] faults = Read(store.State, request);
             _entry = new(process, faults);
             if (faults.Length > 0)
                 all._reports[process] = faults;

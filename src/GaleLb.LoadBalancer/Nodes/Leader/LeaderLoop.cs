@@ -24,7 +24,7 @@ namespace GaleLb.LoadBalancer.Nodes.Leader;
 /// harm.
 /// </summary>
 internal sealed class LeaderLoop(
-    IReplica replica, ClusterMachine machine, SynchronizedHealthEvaluator health, HeartbeatRegistry observations, CommandProposer proposer,
+    IReplica replica, StateStore store, SynchronizedHealthEvaluator health, HeartbeatRegistry registry, CommandProposer proposer,
     PeerNetwork network, FileSettings file, PeerHandshake introductions, StateVersionKeeper versions, ReplicaIdentity identity,
     TimeProvider time, ILogger<LeaderLoop> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
@@ -56,7 +56,7 @@ internal sealed class LeaderLoop(
         }
         if (_leads != status.Term && !await BecomeLeaderAsync(status.Term, stop))
             return;
-        if (!machine.State.IsBootstrapped)
+        if (!store.State.IsBootstrapped)
         {
             // A witness passes leadership on. Its file may lack the services.
             if (!identity.IsWitness)
@@ -65,27 +65,27 @@ internal sealed class LeaderLoop(
         }
         if (DueVersion(status) is { } version)
             await ProposeAsync(new RaiseStateVersion(version), stop);
-        if (!identity.IsWitness && machine.State.IsBootstrapIncomplete
-            && machine.State.StateVersion >= Math.Max(StateVersions.RepeatedBootstrap, file.Cluster.StateVersionMin))
+        if (!identity.IsWitness && store.State.IsBootstrapIncomplete
+            && store.State.StateVersion >= Math.Max(StateVersions.RepeatedBootstrap, file.Cluster.StateVersionMin))
         {
             await CompleteBootstrapAsync(stop);
         }
 
-        if (machine.State.Staged is { } staged && IsStagedEverywhere(status.Membership))
+        if (store.State.Staged is { } staged && IsStagedEverywhere(status.Membership))
             await SwitchAsync(staged.Index, stop);
-        observations.ConfirmChecks();
+        registry.ConfirmChecks();
         foreach (Command entry in Batch.Pack(health.Decide(status.Membership.Quorum)))
             await ProposeAsync(entry, stop);
     }
 
     private uint? DueVersion(ReplicaStatus status) => versions.Current.IsHeld ? null : SupportedVersions.Due(
-        machine.State, machine.VersionMax, status.Membership, status.Self, network.Directory,
+        store.State, store.VersionMax, status.Membership, status.Self, network.Directory,
         network.Directory.All.Where(peer => identity.Peers.Contains(peer.Address) && network.IsReachable(peer)));
 
     /// <summary>Proposes the next state version as a follower, if a leader of an earlier release would wait for a placeholder.</summary>
     private async Task RaiseThroughLeaderAsync(ReplicaStatus status, CancellationToken stop)
     {
-        if (!status.LeaderContact || !machine.State.IsBootstrapped || DueVersion(status) is not { } version)
+        if (!status.LeaderContact || !store.State.IsBootstrapped || DueVersion(status) is not { } version)
             return;
         if (!SupportedVersions.IsLeftToFollowers(status.Membership, status.Leader, network.Directory))
             return;
@@ -114,7 +114,7 @@ internal sealed class LeaderLoop(
 
     private async Task SwitchAsync(LogIndex staged, CancellationToken stop)
     {
-        ImmutableArray<ServiceDefinition> beside = [.. machine.State.Services.Values.Select(s => s.Definition)];
+        ImmutableArray<ServiceDefinition> beside = [.. store.State.Services.Values.Select(s => s.Definition)];
         if (_refused is { } refused && refused.Staged == staged && refused.Beside.SequenceEqual(beside))
             return;
         if (await SubmitAsync(new CommandEnvelope(new SwitchSettings(staged)), stop) is not { } answer)
@@ -148,7 +148,7 @@ internal sealed class LeaderLoop(
         IEnumerable<MemberId> otherMembers =
             replica.Status.Membership.Members.Where(m => m.Id != network.Self && !m.Vacant).Select(m => m.Id);
         health.BecomeLeader(
-            others.OfType<LastHeardResponse>().Append(observations.LastHeardHere()), complete: !others.Contains(null), otherMembers);
+            others.OfType<LastHeardResponse>().Append(registry.LastHeardHere()), complete: !others.Contains(null), otherMembers);
         _leads = term;
         return true;
     }
@@ -183,7 +183,7 @@ internal sealed class LeaderLoop(
         RandomNumberGenerator.Fill(random);
         ClusterId id = new(BinaryPrimitives.ReadUInt64LittleEndian(random) | 1);
         ulong seed = BinaryPrimitives.ReadUInt64LittleEndian(random[8..]);
-        uint version = machine.State.StateVersion;
+        uint version = store.State.StateVersion;
         bool isWhole = file.Cluster.StateVersionMin <= version;
         CommandEnvelope bootstrap = new(new Bootstrap(id, seed, file.Cluster.For(version)));
         await ProposeAsync(isWhole ? bootstrap : bootstrap with { Origin = Bootstrap.PartialOrigin }, stop);
@@ -191,7 +191,7 @@ internal sealed class LeaderLoop(
 
     private async Task CompleteBootstrapAsync(CancellationToken stop)
     {
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         if (_refusedBootstrap == state.SettingsLastChange)
             return;
         if (await SubmitAsync(new CommandEnvelope(new Bootstrap(state.ClusterId, state.HashSeed, file.Cluster)), stop)
@@ -201,7 +201,7 @@ internal sealed class LeaderLoop(
         }
 
         // An earlier attempt without an answer may have succeeded.
-        if (!machine.State.IsBootstrapIncomplete)
+        if (!store.State.IsBootstrapIncomplete)
             return;
         _refusedBootstrap = state.SettingsLastChange;
         Log.LogError(

@@ -17,7 +17,7 @@ namespace GaleLb.LoadBalancer.Nodes.Leader;
 /// <param name="lag">How far this process is behind with received data.</param>
 /// <param name="electionTimeout">The time after which a replica notices that it is cut off.</param>
 internal sealed class SynchronizedHealthEvaluator(
-    ClusterMachine machine, LogClock clock, DisagreementWarnings disagreements, Func<TimeSpan> lag, Func<TimeSpan> electionTimeout,
+    StateStore store, LogClock clock, DisagreementWarnings disagreements, Func<TimeSpan> lag, Func<TimeSpan> electionTimeout,
     TimeProvider time)
 {
     private static readonly TimeSpan DisagreementInterval = TimeSpan.FromMilliseconds(500);
@@ -38,7 +38,7 @@ internal sealed class SynchronizedHealthEvaluator(
     public DisagreementWarnings Disagreements => disagreements;
 
     /// <summary>The longest time between two batches of a follower.</summary>
-    public TimeSpan DeliveryInterval => TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs / 2.0);
+    public TimeSpan DeliveryInterval => TimeSpan.FromMilliseconds(store.State.NodeHealth.HeartbeatIntervalMs / 2.0);
 
     /// <summary>How far this replica is behind with heartbeats.</summary>
     public TimeSpan Lag => lag();
@@ -50,11 +50,11 @@ internal sealed class SynchronizedHealthEvaluator(
     /// answer, and a follower that is cut off sends its nodes away once it has noticed that.
     /// </summary>
     private TimeSpan Patience => Longer(
-        TimeSpan.FromMilliseconds(3.0 * machine.State.NodeHealth.HeartbeatIntervalMs), _hasRegisteredNodes ? CutOffTime : TimeSpan.Zero);
+        TimeSpan.FromMilliseconds(3.0 * store.State.NodeHealth.HeartbeatIntervalMs), _hasRegisteredNodes ? CutOffTime : TimeSpan.Zero);
 
     /// <summary>How long a follower may take to notice that it is cut off. Its file can have a longer failover_time.</summary>
     private TimeSpan CutOffTime =>
-        Longer(electionTimeout(), 2 * machine.State.FailoverTimes.InForce.ElectionTimeout) + ObservationForwarder.AnswerTimeout;
+        Longer(electionTimeout(), 2 * store.State.FailoverTimes.InForce.ElectionTimeout) + ObservationForwarder.AnswerTimeout;
 
     /// <summary>
     /// Records a heartbeat that the replica at <paramref name="via"/> received <paramref name="age"/> ago, and returns the answer to it.
@@ -66,7 +66,7 @@ internal sealed class SynchronizedHealthEvaluator(
             _hasRegisteredNodes |= !heartbeat.IsCheck;
             // A check can be quicker than the next round. Its result would not count, and the next report takes a whole interval.
             if (_leads && heartbeat.IsCheck)
-                _evaluator.NoteChanges(machine.State, _now.Time);
+                _evaluator.NoteChanges(store.State, _now.Time);
             _evaluator.Observe(heartbeat, _now.Time - age, time.GetElapsedTime(_startedAt) - age, via);
             return _evaluator.Verdict(heartbeat.Node, heartbeat.Description.Instance, _now.Time);
         }
@@ -78,7 +78,7 @@ internal sealed class SynchronizedHealthEvaluator(
         lock (_gate)
         {
             if (_leads)
-                _evaluator.NoteChanges(machine.State, _now.Time);
+                _evaluator.NoteChanges(store.State, _now.Time);
             return _evaluator.ObserveUnchanged(via, digest, _now.Time, time.GetElapsedTime(_startedAt));
         }
     }
@@ -127,7 +127,7 @@ internal sealed class SynchronizedHealthEvaluator(
     /// <summary>The answer to a heartbeat, from the replicated state and the leader's latest verdict.</summary>
     public HeartbeatResponse Answer(string node, HeartbeatVerdict verdict)
     {
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         HeartbeatAnswer answer = HeartbeatAnswer.Of(state, LogNow, node, verdict);
         return new HeartbeatResponse
         {
@@ -150,9 +150,9 @@ internal sealed class SynchronizedHealthEvaluator(
             [.. answers.SelectMany(a => a.Ages).Select(a => new HeardAge(a.Node, a.Instance, TimeSpan.FromMilliseconds(a.AgeMs)))];
         lock (_gate)
         {
-            _evaluator.BecomeLeader(machine.State, _now.Time);
+            _evaluator.BecomeLeader(store.State, _now.Time);
             _evaluator.ConsiderAges(ages, complete, _now.Time);
-            _hasRegisteredNodes = machine.State.Nodes.Values.Any(node => !node.IsDefined);
+            _hasRegisteredNodes = store.State.Nodes.Values.Any(node => !node.IsStatic);
             foreach (MemberId follower in followers)
                 _now.Expect(follower, DeliveryInterval, isBehind: false, Patience);
             _leads = true;
@@ -167,7 +167,7 @@ internal sealed class SynchronizedHealthEvaluator(
             _leads = false;
             _now.ExpectNothing();
             _now.Round();
-            _evaluator.Follow(machine.State, _now.Time);
+            _evaluator.Follow(store.State, _now.Time);
         }
     }
 
@@ -188,7 +188,7 @@ internal sealed class SynchronizedHealthEvaluator(
                 disagreements.Take(DisagreementWarnings.Describe(_evaluator.Disagreements(_now.Time)));
             }
 
-            return _evaluator.Decide(machine.State, LogNow, _now.Time);
+            return _evaluator.Decide(store.State, LogNow, _now.Time);
         }
     }
 

@@ -37,7 +37,7 @@ internal static class Metrics
     public static string Write(ReplicaParts parts, bool isReady, WatchHub watches, RestOptions options)
     {
         ReplicaStatus status = parts.Replica.Status;
-        ClusterState state = parts.Machine.State;
+        ClusterState state = parts.Store.State;
         TableView table = parts.Tables.View;
         DataPlaneStatus forwarding = parts.DataPlane.Status;
         StringBuilder text = new();

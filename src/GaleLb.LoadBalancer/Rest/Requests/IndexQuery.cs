@@ -21,12 +21,12 @@ internal static class IndexQuery
             : throw Problem.BadRequest($"a log index such as 42 expected, not \"{text}\"", key);
 
     /// <summary>Finds the state at an index that the query must contain.</summary>
-    public static ClusterState Find(HttpRequest request, string key, ClusterMachine machine) =>
-        Find(Read(request, key) ?? throw Problem.BadRequest("a log index such as 42 expected", key), key, machine);
+    public static ClusterState Find(HttpRequest request, string key, StateStore store) =>
+        Find(Read(request, key) ?? throw Problem.BadRequest("a log index such as 42 expected", key), key, store);
 
-    public static ClusterState Find(LogIndex index, string key, ClusterMachine machine)
+    public static ClusterState Find(LogIndex index, string key, StateStore store)
     {
-        StateHistory history = machine.History;
+        StateHistory history = store.History;
         return history.Find(index)
             ?? throw (index > history.Newest ? Problem.NotYet(index, history.Newest, key) : Problem.Gone(index, history.Oldest, key));
     }

@@ -28,7 +28,7 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
     {
         bool isLocal = Consistency.IsLocal(request);
         if (await ReadBarrier.PassAsync(parts.Replica, time, request.HttpContext.RequestAborted))
-            return await slow.RunAsync(request, _ => Save(parts.Machine.State));
+            return await slow.RunAsync(request, _ => Save(parts.Store.State));
 
         // After a start, a replica applies its log only when a leader has confirmed it. So its state may be empty, but its log is not.
         return isLocal && recovery is not null
@@ -54,7 +54,7 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
     {
         if (!state.IsBootstrapped || state.IsBootstrapIncomplete)
             return Nothing("the cluster is still being created");
-        LogTime now = LogTime.Later(state.LogTime, new LogTime(parts.Machine.LogTimeMs));
+        LogTime now = LogTime.Later(state.LogTime, new LogTime(parts.Store.LogTimeMs));
         return Results.Bytes(
             new Backup(state with { LogTime = now }, time.GetUtcNow().ToUnixTimeMilliseconds()).Encode(), Backup.MediaType);
     }
@@ -76,7 +76,7 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
 
         if (!await ReadBarrier.PassAsync(parts.Replica, time, request.HttpContext.RequestAborted))
             return Problem.NoLeader("No leader could confirm that this replica is up to date. Start a majority of the replicas first.");
-        ClusterState state = parts.Machine.State;
+        ClusterState state = parts.Store.State;
         if (!state.IsBootstrapped || state.IsBootstrapIncomplete)
             return Problem.NoLeader("The cluster is still being created; try again in a moment.");
         if (restore.Deflated.Length > RestoreState.DeflatedBytesMaxIn(state.StateVersion))

@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Events, earlier states, and the differences between two states.</summary>
 /// <remarks>Each replica keeps the newest states that it has applied since its start. All replicas answer the same for one index.</remarks>
-internal sealed class HistoryApi(ClusterMachine machine, StateReader states, EventStreamEndpoints watches, SlowReads slow)
+internal sealed class HistoryApi(StateStore store, StateReader states, EventStreamEndpoints watches, SlowReads slow)
 {
     public void Map(ApiRoutes routes)
     {
@@ -29,7 +29,7 @@ internal sealed class HistoryApi(ClusterMachine machine, StateReader states, Eve
     {
         LogIndex after = IndexQuery.Read(request, "after") ?? LogIndex.Zero;
         Func<StateEvent, bool> selects = ListFilter.OfEvents(request);
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         return Results.Json(
             states.Describe(state, new EventsDocument { Events = [.. state.EventsAfter(after).Where(selects).Select(EventDocuments.Of)] }),
             RestJson.Answers.EventsDocument);
@@ -39,20 +39,20 @@ internal sealed class HistoryApi(ClusterMachine machine, StateReader states, Eve
     private EventFeed BeginEvents(HttpRequest request, LogIndex? resumed)
     {
         LogIndex after = resumed ?? IndexQuery.Read(request, "after") ?? LogIndex.Zero;
-        if (EventFeed.Check(machine.State, after) is { } problem)
+        if (EventFeed.Check(store.State, after) is { } problem)
             throw problem;
-        return new EventFeed(machine, after, ListFilter.OfEvents(request));
+        return new EventFeed(store, after, ListFilter.OfEvents(request));
     }
 
     private IResult State(HttpRequest request)
     {
-        ClusterState state = request.Query.ContainsKey("index") ? IndexQuery.Find(request, "index", machine) : machine.State;
+        ClusterState state = request.Query.ContainsKey("index") ? IndexQuery.Find(request, "index", store) : store.State;
         return Results.Json(StateDocuments.Of(state, states.TableOf(state).Digest), RestJson.Answers.StateDocument);
     }
 
     private IResult Differences(HttpRequest request)
     {
-        ClusterState from = IndexQuery.Find(request, "from", machine), to = IndexQuery.Find(request, "to", machine);
+        ClusterState from = IndexQuery.Find(request, "from", store), to = IndexQuery.Find(request, "to", store);
         StateDifference difference = StateDifference.Between(from, to);
         return Results.Json(
             new DifferencesDocument

@@ -61,9 +61,9 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
     {
         if (IsWitness(member.Id))
             return Problem.Invalid("id", $"a replica that serves clients expected; {member.Id} at {member.Address} is a witness");
-        if (options.Force || parts.Machine.State.DrainedMembers.Contains(member.Id))
+        if (options.Force || parts.Store.State.DrainedMembers.Contains(member.Id))
             return null;
-        if (parts.Machine.State.Floating.FirstOrDefault(floating => WouldStay(floating, member.Id)) is { } staying)
+        if (parts.Store.State.Floating.FirstOrDefault(floating => WouldStay(floating, member.Id)) is { } staying)
         {
             return new Problem(
                 StatusCodes.Status409Conflict, "Refused",
@@ -87,7 +87,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
     /// <summary>Returns the other replicas that run, and may only lack their probes, routes or checks of floating addresses.</summary>
     private IEnumerable<Member> Candidates(MemberId leaving) => parts.Replica.Status.Membership.Members
-        .Where(other => other.Id != leaving && !IsWitness(other.Id) && !parts.Machine.State.DrainedMembers.Contains(other.Id))
+        .Where(other => other.Id != leaving && !IsWitness(other.Id) && !parts.Store.State.DrainedMembers.Contains(other.Id))
         .Where(other => fitness().Reported(other.Id).IsCurrent);
 
     /// <summary>Returns how much of the limit it has used.</summary>
@@ -109,7 +109,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
     private bool WouldStay(FloatingDefinition floating, MemberId member)
     {
-        (ClusterState state, FitnessView view) = (parts.Machine.State, fitness());
+        (ClusterState state, FitnessView view) = (parts.Store.State, fitness());
         bool isLastResort = view.OfferOf(member, floating).Suitability == Suitability.LastResort;
         Suitability needed = isLastResort ? Suitability.LastResort : Suitability.Passes;
         IEnumerable<MemberId> others = view.Others.Keys.Append(view.Self).Except([member, .. state.DrainedMembers]);
@@ -119,14 +119,14 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
     private bool HasSuccessor(MemberId member)
     {
-        FitnessView view = fitness() with { Drained = parts.Machine.State.DrainedMembers };
+        FitnessView view = fitness() with { Drained = parts.Store.State.DrainedMembers };
         ReplicaFitness leaving = view.Of(member);
         MemberId[] successors =
         [
             .. parts.Replica.Status.Membership.Members.Select(other => other.Id).Where(
                 other => other != member && view.Of(other).TakesAddresses && !leaving.Replaces(view.Of(other), leaving.Services.Keys)),
         ];
-        return successors.Length > 0 && ServiceAddresses.Of(parts.Machine.State).Values
+        return successors.Length > 0 && ServiceAddresses.Of(parts.Store.State).Values
             .Where(address => view.Networks.Serves(member, address))
             .All(address => successors.Any(other => view.Networks.Serves(other, address)));
     }
@@ -140,10 +140,10 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
         text += IsRouted ? ", and withdraw its routes" : $", and hand over {string.Join(", ", held)}";
         if (!HasSuccessor(member.Id))
             text += " once another replica is ready";
-        if (ServiceAddresses.Floating(parts.Machine.State).Any(address => held.Contains(address.ToString())))
+        if (ServiceAddresses.Floating(parts.Store.State).Any(address => held.Contains(address.ToString())))
             text += "; open connections to floating addresses would end";
-        bool isCopied = parts.Machine.State.Addresses.Values.Any(a => a.Home == member.Id);
-        return isCopied || parts.Machine.State.Services.IsEmpty
+        bool isCopied = parts.Store.State.Addresses.Values.Any(a => a.Home == member.Id);
+        return isCopied || parts.Store.State.Services.IsEmpty
             ? text
             : $"{text}; open L4 connections would end, because it has no source_addresses that move";
     }
@@ -168,7 +168,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
         FitnessView view = fitness();
         if (!command.IsDrained)
         {
-            bool lacksSource = parts.Machine.State.Addresses.Values.Any(a => a.Home == command.Member && a.Holder != a.Home);
+            bool lacksSource = parts.Store.State.Addresses.Values.Any(a => a.Home == command.Member && a.Holder != a.Home);
             return view.Reported(command.Member).TakesAddresses && !lacksSource ? null : "is not ready for clients yet";
         }
 
@@ -189,7 +189,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
     /// <summary>The log keeps the last holders of service addresses also when these do not move by ARP any more.</summary>
     private string[] AddressesToLeave(MemberId member)
     {
-        ClusterState state = parts.Machine.State;
+        ClusterState state = parts.Store.State;
         if (!IsLeased)
             return [];
         bool keepsSources = ServiceAddresses.NeedSourcesAtHome(state);

@@ -18,7 +18,7 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 /// <summary>Nodes and the blacklist.</summary>
 /// <param name="definitions">Reads the definitions of nodes that send no heartbeats.</param>
 internal sealed class NodeApi(
-    ClusterMachine machine, NodeRequestParser definitions, LeaderHeartbeats heartbeats, IDataPlane dataPlane, StateReader states,
+    StateStore store, NodeRequestParser definitions, LeaderHeartbeats heartbeats, IDataPlane dataPlane, StateReader states,
     EventStreamEndpoints watches, CommandRunner runner, ClusterTraffic traffic, NodeConnections connections)
 {
     /// <summary>Query parameters that a stream of changes cannot follow.</summary>
@@ -98,8 +98,8 @@ internal sealed class NodeApi(
         if (OfSingleReads.FirstOrDefault(request.Query.ContainsKey) is { } key)
             throw Problem.Invalid(key, $"{key} cannot be combined with watch=true");
         Func<NodeRecord, bool> selects = ListFilter.OfNodes(request, () => states.State);
-        ClusterState? sent = after is { } index ? IndexQuery.Find(index, "from", machine) : null;
-        return new NodeFeed(machine, sent, selects, heartbeats.RefreshAsync, Nodes, NodeChanges);
+        ClusterState? sent = after is { } index ? IndexQuery.Find(index, "from", store) : null;
+        return new NodeFeed(store, sent, selects, heartbeats.RefreshAsync, Nodes, NodeChanges);
     }
 
     private NodeDocument[] Describe(IEnumerable<NodeRecord> nodes, ClusterState state)
@@ -138,7 +138,7 @@ internal sealed class NodeApi(
             SecondAddress = node.SecondPlace?.Address.ToString(),
             SecondNotServing = node.SecondPlace is null ? null : node.SecondNotServing,
             Port = node.Port,
-            Defined = node.IsDefined,
+            Defined = node.IsStatic,
             State = Word(node.State),
             Suspect = node.IsSuspect,
             Weight = node.EffectiveWeight,

@@ -21,7 +21,7 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 /// own connections. For an earlier index only the forwarding table is known.
 /// </summary>
 internal sealed class PacketApi(
-    ClusterMachine machine, TableReconciler tables, StateReader states, IDataPlane dataPlane, DataPlaneOptions options,
+    StateStore store, TableReconciler tables, StateReader states, IDataPlane dataPlane, DataPlaneOptions options,
     CapacityMonitor capacity, SlowReads slow)
 {
     private const int ConnectionsDefault = 1000;
@@ -36,7 +36,7 @@ internal sealed class PacketApi(
     private IResult Connections(HttpRequest request)
     {
         int limit = TableQuery.Number(request, "limit", ConnectionsDefault, ConnectionsMax);
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         ForwardingTable table = states.TableOf(state);
         FlowFilter filter = Filter(request, table);
         ImmutableArray<FlowRow> flows = dataPlane.ListFlows(filter, limit);
@@ -103,7 +103,7 @@ internal sealed class PacketApi(
             return new Problem(StatusCodes.Status503ServiceUnavailable, "The kernel cannot evaluate the packet", error.Message);
         }
 
-        bool newest = view.InKernel && view.Index >= machine.State.AppliedIndex;
+        bool newest = view.InKernel && view.Index >= store.State.AppliedIndex;
         if (decision is null)
             return Answer(view.Table, newest, "table", model, decision);
         (PacketExplanation decided, string? lack) = CapacityExplanation.Add(
@@ -113,7 +113,7 @@ internal sealed class PacketApi(
 
     private IResult ExplainOfThen(HttpRequest request, IPEndPoint source, IPEndPoint destination, Protocol protocol)
     {
-        ForwardingTable table = states.TableOf(IndexQuery.Find(request, "index", machine));
+        ForwardingTable table = states.TableOf(IndexQuery.Find(request, "index", store));
         PacketExplanation trace = Trace(table, flow: null, [], source, destination, protocol);
         const string Then = "From the table of that index, not from the kernel: past connections and routes are not stored.";
         return Answer(table, inKernel: false, "table", trace with { Why = trace.Why.Insert(0, Then) }, decision: null);

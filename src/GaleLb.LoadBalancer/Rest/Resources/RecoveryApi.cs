@@ -86,7 +86,7 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
         // The replica stops for the recovery, so the answer has to leave first.
         response.OnCompleted(() =>
         {
-            recovery.Request(new LogTime(parts.Machine.LogTimeMs));
+            recovery.Request(new LogTime(parts.Store.LogTimeMs));
             return Task.CompletedTask;
         });
         return Results.Json(

@@ -42,9 +42,9 @@ internal sealed class ServiceNodeApi(
         CancellationToken aborted = request.HttpContext.RequestAborted;
         Task<NodeCounts> counting = CountAsync(service, aborted);
         Task<ReplicaAnswer<CheckList>[]> listing = checks.ListAsync(
-            new CheckListRequest { Service = name, Nodes = { page.Where(one => one.Node?.IsDefined == true).Select(one => one.Name) } },
+            new CheckListRequest { Service = name, Nodes = { page.Where(one => one.Node?.IsStatic == true).Select(one => one.Name) } },
             aborted);
-        if (page.Any(one => one is { Node.IsDefined: false, IsUnhealthy: true }))
+        if (page.Any(one => one is { Node.IsStatic: false, IsUnhealthy: true }))
             await heartbeats.RefreshAsync(aborted);
         NodeCounts counts = await counting;
         ReplicaAnswer<CheckList>[] results = await listing;
@@ -126,9 +126,9 @@ internal sealed class ServiceNodeApi(
         ServiceNodeDocument described = new()
         {
             Id = one.Name,
-            Defined = one.Node?.IsDefined == true,
+            Defined = one.Node?.IsStatic == true,
             State = one.State,
-            Reason = one is { Node.IsDefined: false, IsUnhealthy: true } && heartbeats.Of(one.Name).CheckFailure is { } failure
+            Reason = one is { Node.IsStatic: false, IsUnhealthy: true } && heartbeats.Of(one.Name).CheckFailure is { } failure
                 ? $"{one.Reason}: {failure}"
                 : one.Reason,
             Backup = one.IsBackup,

@@ -32,7 +32,7 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
 
     /// <summary>Describes an entry that this replica has applied.</summary>
     public ChangesDocument Of(CommandAnswer answer) =>
-        Of(answer, parts.Machine.History.Find(answer.Index.Previous()), parts.Machine.History.Find(answer.Index));
+        Of(answer, parts.Store.History.Find(answer.Index.Previous()), parts.Store.History.Find(answer.Index));
 
     public ChangesDocument OfDryRun(CommandAnswer answer, ClusterState before, ClusterState after)
     {

@@ -12,7 +12,7 @@ namespace GaleLb.LoadBalancer.Rest.Watching;
 /// begins with the oldest event.
 /// </summary>
 /// <param name="selects">Selects the events for this client.</param>
-internal sealed class EventFeed(ClusterMachine machine, LogIndex after, Func<StateEvent, bool> selects) : IWatchFeed
+internal sealed class EventFeed(StateStore store, LogIndex after, Func<StateEvent, bool> selects) : IWatchFeed
 {
     private LogIndex _sent = after;
 
@@ -30,7 +30,7 @@ internal sealed class EventFeed(ClusterMachine machine, LogIndex after, Func<Sta
 
     public IEnumerable<WatchMessage> Next()
     {
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         if (Check(state, _sent) is { } problem)
         {
             yield return WatchMessage.Of("gone", id: null, problem.Document, RestJson.Answers.ProblemDocument, endsStream: true);

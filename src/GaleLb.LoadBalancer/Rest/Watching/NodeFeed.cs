@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Rest.Watching;
 /// <param name="whole">Creates the response of a single read.</param>
 /// <param name="changes">Creates a message with new and changed nodes and the names of removed ones.</param>
 internal sealed class NodeFeed(
-    ClusterMachine machine, ClusterState? sent, Func<NodeRecord, bool> selects, Func<CancellationToken, ValueTask> refresh,
+    StateStore store, ClusterState? sent, Func<NodeRecord, bool> selects, Func<CancellationToken, ValueTask> refresh,
     Func<ClusterState, IEnumerable<NodeRecord>, NodesDocument> whole,
     Func<ClusterState, IEnumerable<NodeRecord>, IReadOnlyList<string>, NodeChangesDocument> changes) : IWatchFeed
 {
@@ -22,11 +22,11 @@ internal sealed class NodeFeed(
     public LogIndex? Reached => _sent?.AppliedIndex;
 
     public ValueTask PrepareAsync(CancellationToken left) =>
-        ReferenceEquals(_sent?.Nodes, machine.State.Nodes) ? ValueTask.CompletedTask : refresh(left);
+        ReferenceEquals(_sent?.Nodes, store.State.Nodes) ? ValueTask.CompletedTask : refresh(left);
 
     public IEnumerable<WatchMessage> Next()
     {
-        ClusterState state = machine.State;
+        ClusterState state = store.State;
         if (_sent is null)
         {
             yield return WatchMessage.Of(

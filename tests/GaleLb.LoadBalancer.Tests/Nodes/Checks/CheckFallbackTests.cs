@@ -226,7 +226,7 @@ public sealed class CheckFallbackTests : IAsyncLifetime
         using Socket closed = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
 
-        (await ServiceProbe.ConnectAsync((IPEndPoint)closed.LocalEndPoint!, [], CancellationToken.None)).IsRefusal.Should().BeTrue();
+        (await CheckRunner.ConnectAsync((IPEndPoint)closed.LocalEndPoint!, [], CancellationToken.None)).IsRefusal.Should().BeTrue();
     }
 
     private static ServiceDefinition Of(string kind, int number = 1)

@@ -68,7 +68,7 @@ public sealed class CheckReportTests : IAsyncDisposable
         _side.Replica.Apply(new DefineNode(new NodeDefinition("refusing", Refusing, 0, 100, ["web"]))).IsOk.Should().BeTrue();
         _side.Replica.Role = RaftRole.Follower;
         await using NodeChecker checker = new(
-            _side.Machine, _side.Observations, new ServiceProbe(new CheckSecrets("/nonexistent"), _side.Time), isAllowed, () => 0,
+            _side.Store, _side.Registry, new CheckRunner(new CheckSecrets("/nonexistent"), _side.Time), isAllowed, () => 0,
             () => TimeSpan.Zero, _side.Time, NullLogger<NodeChecker>.Instance);
 
         await checker.RunOnceAsync(CancellationToken.None);
@@ -77,14 +77,14 @@ public sealed class CheckReportTests : IAsyncDisposable
         await checker.RunOnceAsync(CancellationToken.None);
         for (HashSet<string> reported = []; reported.Count < 2;)
         {
-            reported.UnionWith(_side.Observations.TakeUnsent(2).Select(heard => heard.Heartbeat.Node));
+            reported.UnionWith(_side.Registry.TakeUnsent(2).Select(heard => heard.Heartbeat.Node));
             await Task.Yield();
         }
 
         // The first report may precede the result of the other node.
         _side.Time.Advance(TimeSpan.FromMilliseconds(_side.State.NodeHealth.HeartbeatIntervalMs));
         await checker.RunOnceAsync(CancellationToken.None);
-        _side.Observations.RepeatChecks();
-        return _side.Observations.TakeUnsent(2).ToDictionary(heard => heard.Heartbeat.Node, heard => heard.Heartbeat);
+        _side.Registry.RepeatChecks();
+        return _side.Registry.TakeUnsent(2).ToDictionary(heard => heard.Heartbeat.Node, heard => heard.Heartbeat);
     }
 }

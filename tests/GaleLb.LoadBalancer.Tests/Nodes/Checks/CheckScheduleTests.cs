@@ -69,7 +69,7 @@ public sealed class CheckScheduleTests : IAsyncDisposable
 
         await _side.Checker.RunOnceAsync(new CancellationToken(canceled: true));
 
-        _side.Observations.TakeUnsent(1).Should().BeEmpty();
+        _side.Registry.TakeUnsent(1).Should().BeEmpty();
     }
 
     [Fact]
@@ -109,13 +109,13 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     public async Task Node_IsDefinedAgain_StartsWithoutResults()
     {
         await RunAsync(2);
-        _side.Observations.TakeUnsent(1).Should().ContainSingle();
+        _side.Registry.TakeUnsent(1).Should().ContainSingle();
 
         _side.Apply(new RemoveNode("db", Force: true));
         _side.Apply(new DefineNode(Db));
         await RunAsync(1);
 
-        _side.Observations.TakeUnsent(1).Should().BeEmpty("one success is not enough");
+        _side.Registry.TakeUnsent(1).Should().BeEmpty("one success is not enough");
     }
 
     [Fact]
@@ -309,7 +309,7 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         await RunAsync(1);
         Abstains().Should().BeFalse();
 
-        bool Abstains() => _side.Observations.TakeUnsentWithDigest().Unsent.Single().Heartbeat.ForwardsNothing;
+        bool Abstains() => _side.Registry.TakeUnsentWithDigest().Unsent.Single().Heartbeat.ForwardsNothing;
     }
 
     [Fact]
@@ -350,11 +350,11 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         Failing().Should().Equal("default");
 
         await RunAsync(3);
-        _side.Observations.TakeUnsent(1).Should().BeEmpty();
+        _side.Registry.TakeUnsent(1).Should().BeEmpty();
 
         _result = _ => Task.FromResult(Refused with { Detail = "reset" });
         await RunAsync(1);
-        _side.Observations.TakeUnsent(1).Single().Heartbeat.Detail.Should().Be("reset");
+        _side.Registry.TakeUnsent(1).Single().Heartbeat.Detail.Should().Be("reset");
     }
 
     private async Task RefuseClientsAsync(ServiceDefinition service)
@@ -370,7 +370,7 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         _side.Node("db").Phase.Should().Be(NodePhase.Down);
     }
 
-    private string[] Failing() => [.. _side.Observations.TakeUnsent(1).Single().Heartbeat.NotServing];
+    private string[] Failing() => [.. _side.Registry.TakeUnsent(1).Single().Heartbeat.NotServing];
 
     /// <summary>Each round is so late that all checks are due.</summary>
     private async Task RunAsync(int rounds)

@@ -143,7 +143,7 @@ public sealed class CutOffCheckerTests
     }
 
     private static IEnumerable<string> Reports(Databases db) =>
-        db.Side.Observations.TakeUnsent(10).Select(heard => Describe(heard.Heartbeat)).Order(StringComparer.Ordinal);
+        db.Side.Registry.TakeUnsent(10).Select(heard => Describe(heard.Heartbeat)).Order(StringComparer.Ordinal);
 
     private static string Describe(Heartbeat report) =>
         $"{report.Node} {(report.NotServing.IsEmpty ? "passes" : "fails")}{(report.Unreached.IsEmpty ? "" : " without a vote")}";

@@ -65,8 +65,8 @@ public sealed class DisagreementWarningsTests
         ObservationAnswers answers = new();
         for (int second = 0; second < 10; second++)
         {
-            side.Observations.Hear(new Heartbeat("db", db, Decisions.Health.ServingStatus.Serving, [], "") { IsCheck = true });
-            answers = side.Observations.Receive(new MemberId(0x33), new ObservationBatch { Heartbeats = { rejected } });
+            side.Registry.Hear(new Heartbeat("db", db, Decisions.Health.ServingStatus.Serving, [], "") { IsCheck = true });
+            answers = side.Registry.Receive(new MemberId(0x33), new ObservationBatch { Heartbeats = { rejected } });
             await side.RunAsync(1);
         }
 

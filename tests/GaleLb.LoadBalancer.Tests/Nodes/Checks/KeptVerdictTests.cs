@@ -213,7 +213,7 @@ public sealed class KeptVerdictTests
 
         await db.AnswerAsync(Primary, Full, Primary);
 
-        db.Side.Observations.Liveness("a").CheckFailure.Should().Contain("waits while b is full");
+        db.Side.Registry.Liveness("a").CheckFailure.Should().Contain("waits while b is full");
         db.Side.Node("c").Passes("db").Should().BeTrue("it replaces nobody");
     }
 
@@ -225,5 +225,5 @@ public sealed class KeptVerdictTests
         (await db.AnswerAsync(Denied, Primary, Standby)).Should().Be("a b");
     }
 
-    private static Finding[] FindingsOf(Databases db) => [.. LoginFindings.Read(db.Side.Observations.BlockedLogins)];
+    private static Finding[] FindingsOf(Databases db) => [.. LoginFindings.Read(db.Side.Registry.BlockedLogins)];
 }

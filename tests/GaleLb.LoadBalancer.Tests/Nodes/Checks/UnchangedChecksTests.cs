@@ -29,7 +29,7 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
             {
                 _sent.AddRange(batch.Heartbeats.Select(result => result.Node));
                 _damage(batch);
-                await answers.WriteAsync(_leader.Observations.Receive(new MemberId(0x33), batch));
+                await answers.WriteAsync(_leader.Registry.Receive(new MemberId(0x33), batch));
             }
         };
         _follower = await NodeSide.LinkedToAsync(_port);
@@ -102,7 +102,7 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
     [Fact]
     public async Task Result_IsWithdrawn_IsNoLongerConfirmed()
     {
-        _follower.Observations.Withdraw("b");
+        _follower.Registry.Withdraw("b");
 
         await RunAsync(seconds: 8);
 
@@ -113,7 +113,7 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
     public async Task Node_IsRemoved_CausesNoRepetition()
     {
         _leader.Apply(new RemoveNode("b", Force: true));
-        _follower.Observations.Withdraw("b");
+        _follower.Registry.Withdraw("b");
 
         await RunAsync(seconds: 2);
 
@@ -123,7 +123,7 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
     private void Report(string node, params string[] failing)
     {
         NodeRecord record = _leader.Node(node);
-        _follower.Observations.Report(
+        _follower.Registry.Report(
             new Heartbeat(node, record.Definition!.Describe(record.Instance), Decisions.Health.ServingStatus.Serving, [.. failing], "")
             {
                 IsCheck = true,

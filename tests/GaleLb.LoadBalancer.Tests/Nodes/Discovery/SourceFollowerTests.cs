@@ -123,13 +123,13 @@ public sealed class SourceFollowerTests : IDisposable
         _dns.Set(Name, "10.98.2.11");
         await using NodeSide side = await FollowAsync(Dns(Name), side =>
             side.Replica.Apply(new DefineNode(Node("mine", 0) with { Address = IPAddress.Parse("10.98.2.11") })).IsOk.Should().BeTrue());
-        LogIndex index = side.Machine.AppliedIndex;
+        LogIndex index = side.Store.AppliedIndex;
 
         await side.ReadSourceAsync();
 
         side.Sources.Findings.Texts().Should().ContainSingle().Which
             .Should().StartWith("nodes db: nodes 'mine' and 'db-10.98.2.11' would both serve 'default'");
-        side.Machine.AppliedIndex.Should().Be(index, "each attempt is an entry of the log");
+        side.Store.AppliedIndex.Should().Be(index, "each attempt is an entry of the log");
     }
 
     [Fact]

@@ -15,7 +15,7 @@ public sealed class HeartbeatRegistryTests : IAsyncDisposable
 
     public HeartbeatRegistryTests() => _side.Replica.Role = RaftRole.Follower;
 
-    private HeartbeatRegistry Registry => _side.Observations;
+    private HeartbeatRegistry Registry => _side.Registry;
 
     public ValueTask DisposeAsync() => _side.DisposeAsync();
 
@@ -63,11 +63,11 @@ public sealed class HeartbeatRegistryTests : IAsyncDisposable
                 await answers.WriteAsync(new() { Answers = { answer } });
             }
         };
-        side.Observations.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { ChecksIndex = 9 });
+        side.Registry.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { ChecksIndex = 9 });
 
         await side.Forwarder.RunOnceAsync(CancellationToken.None);
 
         side.Hear("n1", "10.98.2.101");
-        side.Observations.TakeUnsent(1).Single().Verdict.Notice.Should().Be("index 9");
+        side.Registry.TakeUnsent(1).Single().Verdict.Notice.Should().Be("index 9");
     }
 }

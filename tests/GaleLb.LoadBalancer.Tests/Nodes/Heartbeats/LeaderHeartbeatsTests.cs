@@ -87,7 +87,7 @@ public sealed class LeaderHeartbeatsTests : IAsyncLifetime
         await leader.RunAsync(2, ("n1", "10.98.2.101"));
         leader.Health.Observe(NodeSide.Heartbeat("n1", "10.98.2.101"), TimeSpan.FromMilliseconds(40), Other);
 
-        leader.Observations.List().Nodes.Should().Equal(new NodeHeartbeats { Node = "n1", Passes = 3, AgeMs = 40, Replica = Other });
+        leader.Registry.List().Nodes.Should().Equal(new NodeHeartbeats { Node = "n1", Passes = 3, AgeMs = 40, Replica = Other });
     }
 
     [Fact]

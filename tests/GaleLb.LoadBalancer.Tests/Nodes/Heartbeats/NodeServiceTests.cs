@@ -89,7 +89,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
         HeartbeatRequest leaves = Beat(sequence: 2);
         leaves.Status = ServingStatus.Leaving;
         (await BeatAsync(leaves)).ReplicasBehind.Should().Be(1, "it is to be decided");
-        _side.KernelIndex = _side.Machine.AppliedIndex;
+        _side.KernelIndex = _side.Store.AppliedIndex;
         await _side.RoundAsync();
         (await BeatAsync(leaves)).ReplicasBehind.Should().Be(1, "the kernel forwards by the table before");
         _side.KernelIndex = null;
@@ -154,7 +154,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
 
         await BeatAsync(Beat(1, r => r.Address = "fd00::5%2"));
 
-        _side.Observations.TakeUnsent(1).Single().Heartbeat.Description.Address.Should().Be(IPAddress.Parse("fd00::5"));
+        _side.Registry.TakeUnsent(1).Single().Heartbeat.Description.Address.Should().Be(IPAddress.Parse("fd00::5"));
         _requests.Complete();
         await stream.WaitAsync(Patience);
     }
@@ -167,7 +167,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
 
         await BeatAsync(Beat(1, r => r.Detail = new string('x', 100_000)));
 
-        _side.Observations.TakeUnsent(1).Single().Heartbeat.Detail.Should().Be(new string('x', 1024));
+        _side.Registry.TakeUnsent(1).Single().Heartbeat.Detail.Should().Be(new string('x', 1024));
         _requests.Complete();
         await stream.WaitAsync(Patience);
     }
@@ -260,7 +260,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
 
         await Open(From("10.98.2.101"));
 
-        _side.Observations.TakeUnsent(1).Single().Heartbeat.Should()
+        _side.Registry.TakeUnsent(1).Single().Heartbeat.Should()
             .BeEquivalentTo(new { Load = 7u, ChecksIndex = 9ul, Detail = new string('x', 1023) });
     }
 
@@ -308,7 +308,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
 
         await Open(From("10.98.2.101"));
 
-        _side.Observations.TakeUnsent(9).Last().Heartbeat.Detail.Should().MatchRegex(detail);
+        _side.Registry.TakeUnsent(9).Last().Heartbeat.Detail.Should().MatchRegex(detail);
     }
 
     private static HeartbeatRequest Beat(ulong sequence, Action<HeartbeatRequest>? change = null)

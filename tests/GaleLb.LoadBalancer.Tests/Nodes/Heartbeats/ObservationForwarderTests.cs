@@ -53,7 +53,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
     [Fact]
     public async Task Round_Follower_HandsOverWhatWasHeardOnceAndTakesTheLeadersWord()
     {
-        _side.Observations.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { Load = 7 });
+        _side.Registry.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { Load = 7 });
         _side.Time.Advance(TimeSpan.FromMilliseconds(30));
 
         await RoundAsync();
@@ -61,7 +61,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
 
         _received.Should().ContainSingle().Which.Should().Match<HeartbeatObservation>(
             h => h.Node == "n1" && h.Address == "10.98.2.101" && h.AgeMs == 30 && h.Load == 7 && h.Status == (uint)ServingStatus.Serving);
-        _side.Observations.Liveness("n1").Passes.Should().Be(2);
+        _side.Registry.Liveness("n1").Passes.Should().Be(2);
     }
 
     /// <summary>Without them, the leader could not tell a silent node from a late follower.</summary>
@@ -149,15 +149,15 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
 
         for (int beat = 0; beat < 2; beat++)
         {
-            _side.Observations.Hear(holder);
-            _side.Observations.Hear(twin);
+            _side.Registry.Hear(holder);
+            _side.Registry.Hear(twin);
             await RoundAsync();
         }
 
         _received.Select(h => h.Instance).Should().BeEquivalentTo([1ul, 2ul, 1ul, 2ul]);
-        _side.Observations.Hear(holder);
-        _side.Observations.Answer(twin, sequence: 3).State.Should().Be(NodeState.Refused);
-        _side.Observations.Answer(holder, sequence: 3).State.Should().Be(NodeState.Probing);
+        _side.Registry.Hear(holder);
+        _side.Registry.Answer(twin, sequence: 3).State.Should().Be(NodeState.Refused);
+        _side.Registry.Answer(holder, sequence: 3).State.Should().Be(NodeState.Probing);
     }
 
     /// <summary>If a follower accepts an invalid node by mistake, the leader must still check the others.</summary>
@@ -178,7 +178,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         placed.Address = "nowhere";
         serving.Services.Add(new string('x', 5_000));
 
-        ObservationAnswers answers = _side.Observations.Receive(
+        ObservationAnswers answers = _side.Registry.Receive(
             _leader.Id, new ObservationBatch { Heartbeats = { named, placed, serving, good } });
 
         answers.Answers.Select(a => a.Refusal.Length > 0).Should().Equal(true, true, true, false);
@@ -190,12 +190,12 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
     {
         Heartbeat restarting = NodeSide.Heartbeat("n1", "10.98.2.101");
         for (ulong instance = 1; instance <= ForwardingTable.NodesMax; instance++)
-            _side.Observations.Hear(restarting with { Description = restarting.Description with { Instance = instance } });
+            _side.Registry.Hear(restarting with { Description = restarting.Description with { Instance = instance } });
         _side.Time.Advance(TimeSpan.FromSeconds(6));
 
         _side.Hear("n2", "10.98.2.102");
 
-        _side.Observations.LastHeardHere().Ages.Select(a => a.Node).Should().BeEquivalentTo("n1", "n2");
+        _side.Registry.LastHeardHere().Ages.Select(a => a.Node).Should().BeEquivalentTo("n1", "n2");
     }
 
     [Fact]
@@ -252,13 +252,13 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
     public void Returned_NewerHeardMeanwhile_IsNotReplacedByWhatCameBack()
     {
         _side.Hear("n1", "10.98.2.101", "old");
-        List<ReceivedHeartbeat> lost = _side.Observations.TakeUnsent(10);
+        List<ReceivedHeartbeat> lost = _side.Registry.TakeUnsent(10);
         _side.Time.Advance(TimeSpan.FromSeconds(1));
         _side.Hear("n1", "10.98.2.101", "new");
 
-        _side.Observations.RequeueUnsent(lost);
+        _side.Registry.RequeueUnsent(lost);
 
-        _side.Observations.TakeUnsent(10).Should().ContainSingle().Which.Heartbeat.Detail.Should().Be("new");
+        _side.Registry.TakeUnsent(10).Should().ContainSingle().Which.Heartbeat.Detail.Should().Be("new");
     }
 
     [Fact]
@@ -269,7 +269,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         {
             for (int i = 1; i <= 6; i++)
                 _side.Hear($"n{i}", $"10.98.2.{100 + i}");
-            sent.AddRange(_side.Observations.TakeUnsent(2).Select(heard => heard.Heartbeat.Node));
+            sent.AddRange(_side.Registry.TakeUnsent(2).Select(heard => heard.Heartbeat.Node));
         }
 
         sent.Should().Equal("n1", "n2", "n3", "n4", "n5", "n6");
@@ -355,7 +355,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         _side.Time.Advance(TimeSpan.FromSeconds(1));
 
         await round.WaitAsync(Patience);
-        _side.Observations.TakeUnsent(10).Should().ContainSingle();
+        _side.Registry.TakeUnsent(10).Should().ContainSingle();
     }
 
     private ObservationBatch? Leave(PeerDouble to)

@@ -16,7 +16,7 @@ public sealed class ReportedFaultsTests : IAsyncLifetime
     private readonly NodeSide _side = new();
     private readonly ReportedFaults _faults;
 
-    public ReportedFaultsTests() => _faults = new(_side.Machine);
+    public ReportedFaultsTests() => _faults = new(_side.Store);
 
     public async Task InitializeAsync()
     {

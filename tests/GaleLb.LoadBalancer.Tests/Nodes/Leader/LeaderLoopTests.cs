@@ -28,7 +28,7 @@ public sealed class LeaderLoopTests
 
         await side.RoundAsync();
 
-        side.Machine.AppliedIndex.Should().Be(LogIndex.Zero);
+        side.Store.AppliedIndex.Should().Be(LogIndex.Zero);
         side.Told.Lines.Should().BeEmpty("nothing was tried either");
     }
 
@@ -40,13 +40,13 @@ public sealed class LeaderLoopTests
         await side.RoundAsync();
         ClusterId founded = side.State.ClusterId;
         await side.RoundAsync();
-        LogIndex versionRaised = side.Machine.AppliedIndex;
+        LogIndex versionRaised = side.Store.AppliedIndex;
         await side.RoundAsync();
 
         side.State.IsBootstrapped.Should().BeTrue();
         side.State.NodeHealth.ChecksTimeoutMs.Should().Be(7000);
         side.State.ClusterId.Should().Be(founded);
-        side.Machine.AppliedIndex.Should().Be(versionRaised, "there is nothing more to say");
+        side.Store.AppliedIndex.Should().Be(versionRaised, "there is nothing more to say");
     }
 
     /// <summary>A new cluster begins with the first state version. That version cannot store whether a target port was set.</summary>
@@ -59,11 +59,11 @@ public sealed class LeaderLoopTests
         (side.State.IsBootstrapIncomplete, ClusterSettingsStatus.Of(side.State))
             .Should().Be((true, null), "no replica is to be refused for the rest of its file");
         await side.RoundAsync();
-        LogIndex done = side.Machine.AppliedIndex;
+        LogIndex done = side.Store.AppliedIndex;
         await side.RoundAsync();
 
         side.State.FindService("db")!.Definition.TargetPortSet.Should().BeTrue();
-        (side.State.IsBootstrapIncomplete, side.Machine.AppliedIndex).Should().Be((false, done));
+        (side.State.IsBootstrapIncomplete, side.Store.AppliedIndex).Should().Be((false, done));
     }
 
     [Fact]
@@ -98,9 +98,9 @@ public sealed class LeaderLoopTests
 
         for (int second = 0; second < 20; second++)
         {
-            side.Observations.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { Load = 50 });
-            side.Observations.Hear(NodeSide.Heartbeat("n2", "10.98.2.102") with { Load = 60 });
-            side.Observations.Receive(new MemberId(0x22), new ObservationBatch { Heartbeats = { slow } });
+            side.Registry.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { Load = 50 });
+            side.Registry.Hear(NodeSide.Heartbeat("n2", "10.98.2.102") with { Load = 60 });
+            side.Registry.Receive(new MemberId(0x22), new ObservationBatch { Heartbeats = { slow } });
             await side.RunAsync(1);
         }
 
@@ -188,14 +188,14 @@ public sealed class LeaderLoopTests
         const int nodes = 600;
         await using NodeSide side = new();
         await side.RoundAsync();
-        LogIndex before = side.Machine.AppliedIndex;
+        LogIndex before = side.Store.AppliedIndex;
         for (int i = 0; i < nodes; i++)
             side.Hear($"n{i}", $"10.99.{i / 250}.{i % 250 + 1}");
 
         await side.RoundAsync();
 
         side.State.Nodes.Should().HaveCount(nodes);
-        side.Machine.AppliedIndex.Value.Should().Be(before.Value + 3);
+        side.Store.AppliedIndex.Value.Should().Be(before.Value + 3);
     }
 
     [Fact]
@@ -203,19 +203,19 @@ public sealed class LeaderLoopTests
     {
         await using NodeSide side = new();
         await side.RoundAsync();
-        LogIndex before = side.Machine.AppliedIndex;
+        LogIndex before = side.Store.AppliedIndex;
         ImmutableArray<string> services =
             [.. Enumerable.Range(0, NodeDescription.ServicesMax).Select(n => $"{n:D3}".PadRight(NameRules.ShortNameMax, 'x'))];
         for (int i = 1; i <= 40; i++)
         {
             Heartbeat heard = NodeSide.Heartbeat($"n{i}", $"10.99.0.{i}");
-            side.Observations.Hear(heard with { Description = heard.Description with { Services = services } });
+            side.Registry.Hear(heard with { Description = heard.Description with { Services = services } });
         }
 
         await side.RoundAsync();
 
         side.State.Nodes.Should().HaveCount(40);
-        side.Machine.AppliedIndex.Value.Should().Be(before.Value + 2, "they take 1.3 MB");
+        side.Store.AppliedIndex.Value.Should().Be(before.Value + 2, "they take 1.3 MB");
     }
 
     [Theory]
@@ -277,9 +277,9 @@ public sealed class LeaderLoopTests
         ServiceDefinition service = side.File.Cluster.Services.Single();
         side.Replica.Apply(new AddService(service with { Name = "late" })).IsOk.Should().BeTrue("nothing is at that port yet");
         await side.RunAsync(1);
-        LogIndex refused = side.Machine.AppliedIndex;
+        LogIndex refused = side.Store.AppliedIndex;
         await side.RunAsync(1);
-        side.Machine.AppliedIndex.Should().Be(refused, "it would be refused again");
+        side.Store.AppliedIndex.Should().Be(refused, "it would be refused again");
         side.Told.Lines.Should().ContainSingle(line => line.Contains("cannot take effect") && line.Contains("'late'"));
 
         side.Replica.Apply(new RemoveService("late")).IsOk.Should().BeTrue();
@@ -294,7 +294,7 @@ public sealed class LeaderLoopTests
     {
         await using NodeSide side = new();
         await side.RunAsync(4, One, Two);
-        LogIndex steady = side.Machine.AppliedIndex;
+        LogIndex steady = side.Store.AppliedIndex;
 
         foreach (int days in new[] { 3650, -3650, 0 })
         {
@@ -302,7 +302,7 @@ public sealed class LeaderLoopTests
             await side.RunAsync(3, One, Two);
         }
 
-        side.Machine.AppliedIndex.Should().Be(steady, "nothing depends on the time of day");
+        side.Store.AppliedIndex.Should().Be(steady, "nothing depends on the time of day");
         side.Replica.Apply(new BanNode("n2", 10_000, "test", Force: false)).IsOk.Should().BeTrue();
         side.Time.SetWrong(TimeSpan.FromDays(1));
         await side.RunAsync(9, One, Two);
@@ -324,7 +324,7 @@ public sealed class LeaderLoopTests
 
         await side.RoundAsync();
 
-        side.Machine.AppliedIndex.Should().Be(LogIndex.Zero);
+        side.Store.AppliedIndex.Should().Be(LogIndex.Zero);
     }
 
     [Fact]

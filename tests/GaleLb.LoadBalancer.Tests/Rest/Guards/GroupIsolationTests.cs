@@ -171,7 +171,7 @@ public sealed class GroupIsolationTests
                 .. State.Retired.Values.Select(retired => new PlaceReleased(retired.Place.Index, retired.Place.Generation)),
                 .. State.Blacklist.Values.Select(entry => new BlacklistExpired(entry.Node, entry.LastChange)),
             ];
-            CommandEnvelope batch = new(new Batch([.. commands])) { LogTime = new LogTime(cluster.Api.Machine.LogTimeMs) };
+            CommandEnvelope batch = new(new Batch([.. commands])) { LogTime = new LogTime(cluster.Api.Store.LogTimeMs) };
             await cluster.Api.Replica.ProposeAsync(CommandCodec.Encode(batch, cluster.Api.State.StateVersion), CancellationToken.None);
             return string.Join(", ", commands.AsEnumerable());
         }

@@ -29,7 +29,7 @@ public sealed class HistoryTests : IAsyncLifetime
 
         past.Json.GetRawText().Should().Be(before.GetRawText());
         past["applied_index"].Should().Be($"{then}");
-        past["table_digest"].Should().Be(ForwardingTableBuilder.Derive(_api.Machine.History.Find(then)!).Digest);
+        past["table_digest"].Should().Be(ForwardingTableBuilder.Derive(_api.Store.History.Find(then)!).Digest);
         NodeState(past.Json, "node-2").Should().Be("routable");
         JsonElement now = (await _api.GetAsync("state")).Being(200).Json;
         NodeState(now, "node-2").Should().Be("draining");
@@ -63,7 +63,7 @@ public sealed class HistoryTests : IAsyncLifetime
     {
         for (int i = 0; i < StateHistory.StatesMax; i++)
             _api.Replica.Apply(new UndrainNode("node-1"));
-        LogIndex newest = _api.State.AppliedIndex, oldest = _api.Machine.History.Oldest;
+        LogIndex newest = _api.State.AppliedIndex, oldest = _api.Store.History.Oldest;
         path = path.Replace("=8", $"={newest}", StringComparison.Ordinal).Replace($"={newest}080", "=8080", StringComparison.Ordinal);
         string Of(object index) => path.Replace("{0}", $"{index}", StringComparison.Ordinal);
 

@@ -79,7 +79,7 @@ public sealed class WatchTests : IAsyncLifetime
 
         ApiAnswer gone = (await _api.GetAsync("nodes?watch=true&from=3")).Being(410);
 
-        gone["oldest_index"].Should().Be($"{_api.Machine.History.Oldest}");
+        gone["oldest_index"].Should().Be($"{_api.Store.History.Oldest}");
         for (int i = 0; i <= ClusterState.EventsMax / 2; i++)
         {
             _api.Replica.Apply(new DrainNode("node-1", Force: true));

@@ -4,14 +4,14 @@ using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 
-internal static class MachineExtensions
+internal static class StoreExtensions
 {
     /// <summary>Applies one command as the entry with the given index. The command must succeed.</summary>
-    public static void Apply(this ClusterMachine machine, ulong index, Command command)
+    public static void Apply(this StateStore store, ulong index, Command command)
     {
-        ReadOnlyMemory<byte> answer = machine.Apply(
+        ReadOnlyMemory<byte> answer = store.Apply(
             new Entry(new LogIndex(index), new Term(1), EntryKind.Command, CommandCodec.Encode(
-                new CommandEnvelope(command), machine.State.StateVersion)));
+                new CommandEnvelope(command), store.State.StateVersion)));
         CommandAnswerCodec.Decode(answer.Span).IsOk.Should().BeTrue();
     }
 }

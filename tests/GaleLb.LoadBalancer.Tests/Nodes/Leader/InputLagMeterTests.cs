@@ -3,7 +3,7 @@ using GaleLb.LoadBalancer.Tests.Support;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes.Leader;
 
-public sealed class InputProbeTests
+public sealed class InputLagMeterTests
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
@@ -11,7 +11,7 @@ public sealed class InputProbeTests
     public async Task Lag_AfterTheNextByteWasDue_IsTheTimeSinceThen()
     {
         ManualTime time = new();
-        await using InputProbe probe = new(() => Interval, time, new ToldLogger<InputProbe>());
+        await using InputLagMeter probe = new(() => Interval, time, new ToldLogger<InputLagMeter>());
         await probe.RunOnceAsync(CancellationToken.None);
 
         time.Advance(Interval);

@@ -8,7 +8,7 @@ namespace GaleLb.LoadBalancer.Nodes.Leader;
 /// heartbeat: the kernel, the event loop of the runtime, the thread pool and the thread of nodes. Everything that arrived before it was
 /// sent has been handled as well.
 /// </summary>
-internal sealed class InputProbe : PeriodicWork
+internal sealed class InputLagMeter : PeriodicWork
 {
     /// <summary>How often a heartbeat waits in the thread pool's queue between the event loop and <see cref="NodeService"/>.</summary>
     private const int Hops = 3;
@@ -23,7 +23,7 @@ internal sealed class InputProbe : PeriodicWork
     private Measurement _last;
 
     /// <param name="interval">The time between two bytes while the input is handled promptly.</param>
-    public InputProbe(Func<TimeSpan> interval, TimeProvider time, ILogger<InputProbe> log)
+    public InputLagMeter(Func<TimeSpan> interval, TimeProvider time, ILogger<InputLagMeter> log)
         : base(WorkThread.Interval, time, log, Work.Nodes)
     {
         _interval = interval;

@@ -6,14 +6,14 @@ using GaleLb.State.Services;
 namespace GaleLb.Checks.Protocols;
 
 /// <summary>Asks a name server one question (RFC 1035, section 4). It passes if the answer has no error and a record.</summary>
-internal static class DnsProbe
+internal static class DnsCheck
 {
     private const int HeaderBytes = 12;
     private const byte IsResponse = 0x80, IsTruncated = 0x02, WantsRecursion = 0x01;
 
     private static readonly string[] Codes = ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"];
 
-    public static async Task<CheckResult> RunAsync(ProbeTarget target, ProbeConnection connection)
+    public static async Task<CheckResult> RunAsync(CheckTarget target, CheckConnection connection)
     {
         byte[] query = Query(target.Check);
         if (connection.IsUdp)
@@ -52,7 +52,7 @@ internal static class DnsProbe
     private static byte[] Number(int value) => [(byte)(value >> 8), (byte)value];
 
     /// <returns>Null if the message is no answer to the query.</returns>
-    private static CheckResult? Judge(ProbeTarget target, ReadOnlySpan<byte> query, ReadOnlySpan<byte> answer)
+    private static CheckResult? Judge(CheckTarget target, ReadOnlySpan<byte> query, ReadOnlySpan<byte> answer)
     {
         if (answer.Length < HeaderBytes || !answer.StartsWith(query[..2]) || (answer[2] & IsResponse) == 0)
             return null;

@@ -5,9 +5,9 @@ using GaleLb.State.Services;
 namespace GaleLb.Checks.Protocols;
 
 /// <summary>Sends and expects texts or bytes, by TCP, TLS or UDP.</summary>
-internal static class DialogueProbe
+internal static class DialogueCheck
 {
-    public static async Task<CheckResult> RunAsync(ProbeTarget target, Credentials credentials, ProbeConnection connection)
+    public static async Task<CheckResult> RunAsync(CheckTarget target, Credentials credentials, CheckConnection connection)
     {
         ImmutableArray<CheckStep> steps = StepsOf(target.Check);
         connection.Text.Hide(credentials.Password);
@@ -49,7 +49,7 @@ internal static class DialogueProbe
     }
 
     /// <summary>Waits for these bytes. The next step sees only what follows them.</summary>
-    private static async Task<bool> ExpectAsync(ProbeConnection connection, byte[] expected)
+    private static async Task<bool> ExpectAsync(CheckConnection connection, byte[] expected)
     {
         int at;
         while ((at = connection.Received.IndexOf(expected)) < 0)
@@ -62,7 +62,7 @@ internal static class DialogueProbe
         return true;
     }
 
-    private static CheckResult Mismatch(ProbeTarget target, ProbeConnection connection, CheckStep step, string position)
+    private static CheckResult Mismatch(CheckTarget target, CheckConnection connection, CheckStep step, string position)
     {
         string expected = step.IsHex
             ? $"{AnswerText.Quote(step.Text)} (hexadecimal) was expected{position}"

@@ -7,7 +7,7 @@ using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Local;
 
-public sealed class ClusterMachineTests
+public sealed class StateStoreTests
 {
     [Fact]
     public async Task Apply_AVersionThatThisProgramLacks_ReportsAnErrorAndChangesNothing()
@@ -25,17 +25,17 @@ public sealed class ClusterMachineTests
     [Trait("Category", "Search")]
     public async Task History_WhileEntriesAreApplied_HasTheStateThatAReaderSaw()
     {
-        ClusterMachine machine = Rehearsing();
-        machine.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, new FileSettings(SampleOptions.Of()).Cluster));
+        StateStore store = Rehearsing();
+        store.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, new FileSettings(SampleOptions.Of()).Cluster));
         Task applying = Task.Run(() =>
         {
             for (uint index = 2; index <= 20_000; index++)
-                machine.Apply(index, new Batch([]));
+                store.Apply(index, new Batch([]));
         });
 
         int missed = 0;
         while (!applying.IsCompleted)
-            missed += machine.State.AppliedIndex > machine.History.Newest ? 1 : 0;
+            missed += store.State.AppliedIndex > store.History.Newest ? 1 : 0;
 
         await applying;
         missed.Should().Be(0);
@@ -44,13 +44,13 @@ public sealed class ClusterMachineTests
     [Fact]
     public void Apply_AVersionThatTheVariableWithholds_IsRefusedInItsName()
     {
-        ClusterMachine machine = Rehearsing();
-        machine.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, new FileSettings(SampleOptions.Of()).Cluster));
+        StateStore store = Rehearsing();
+        store.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, new FileSettings(SampleOptions.Of()).Cluster));
 
-        FluentActions.Invoking(() => machine.Apply(2, new RaiseStateVersion(2)))
+        FluentActions.Invoking(() => store.Apply(2, new RaiseStateVersion(2)))
             .Should().Throw<UnfitMachineException>().WithMessage(
                 "The cluster's state has version 2, but GALE_STATE_VERSION_MAX limits this replica to version 1. Unset it.");
-        FluentActions.Invoking(() => machine.Apply(2, new RaiseStateVersion(ClusterState.StateVersionMax + 1)))
+        FluentActions.Invoking(() => store.Apply(2, new RaiseStateVersion(ClusterState.StateVersionMax + 1)))
             .Should().Throw<UnfitMachineException>("unset, it could not either").WithMessage("*Install a newer release.");
     }
 
@@ -61,9 +61,9 @@ public sealed class ClusterMachineTests
         api.Replica.Apply(new RaiseStateVersion(2)).IsOk.Should().BeTrue();
         SnapshotMetadata metadata = new(api.State.AppliedIndex, Term.Zero, Membership.Empty);
 
-        Rehearsing().Invoking(m => m.Restore(metadata, api.Machine.Capture().Encode()))
+        Rehearsing().Invoking(m => m.Restore(metadata, api.Store.Capture().Encode()))
             .Should().Throw<UnfitMachineException>().WithMessage("*GALE_STATE_VERSION_MAX*");
     }
 
-    private static ClusterMachine Rehearsing() => new(new LogClock(new ManualTime()), versionMax: 1);
+    private static StateStore Rehearsing() => new(new LogClock(new ManualTime()), versionMax: 1);
 }

@@ -4,7 +4,7 @@ using GaleLb.State.Services;
 
 namespace GaleLb.Node.Tests.Checks;
 
-public sealed class HttpProbeTests : IDisposable
+public sealed class HttpCheckTests : IDisposable
 {
     private const string Ok = "HTTP/1.1 200 OK\r\n", Chunked = Ok + "Transfer-Encoding: chunked\r\n\r\n";
 

@@ -4,7 +4,7 @@ using GaleLb.State.Services;
 namespace GaleLb.Checks;
 
 /// <summary>One run of a check. Equal targets have equal results, so one run serves them all.</summary>
-public sealed record ProbeTarget(ServiceCheck Check, IPEndPoint EndPoint)
+public sealed record CheckTarget(ServiceCheck Check, IPEndPoint EndPoint)
 {
     /// <summary>Whether the server expects a PROXY protocol header. A check that only connects sends none.</summary>
     public bool ExpectsHeader { get; init; }

@@ -11,7 +11,7 @@ using GaleLb.State.Services;
 namespace GaleLb.Node.Tests.Checks;
 
 /// <summary>Plays a server. Each character stands for a byte. The guide of PgBouncer runs the check with real servers.</summary>
-public sealed class PostgreSqlProbeTests : IDisposable
+public sealed class PostgreSqlCheckTests : IDisposable
 {
     private const string Accepted = "R\0\0\0\0", Scram = "R\0\0\0\nSCRAM-SHA-256-PLUS\0SCRAM-SHA-256\0\0", Terminate = "X\0\0\0\u0004";
 
@@ -21,7 +21,7 @@ public sealed class PostgreSqlProbeTests : IDisposable
     private readonly ProbedServer _server = new();
     private SslStream? _secure;
 
-    public PostgreSqlProbeTests() => _server.WriteSecret("db", "pencil");
+    public PostgreSqlCheckTests() => _server.WriteSecret("db", "pencil");
 
     private Stream Wire => (Stream?)_secure ?? _server.Stream;
 
@@ -131,7 +131,7 @@ public sealed class PostgreSqlProbeTests : IDisposable
     [InlineData(CheckType.Https, "", "missing")]
     public async Task Run_FileIsMissing_CountsAsARefusalWhileThePortIsOpen(CheckType type, string password, string authority)
     {
-        ProbeTarget target = new(new ServiceCheck { Type = type, PasswordFile = password, CaFile = authority }, _server.EndPoint);
+        CheckTarget target = new(new ServiceCheck { Type = type, PasswordFile = password, CaFile = authority }, _server.EndPoint);
         using LocalPort closed = new();
 
         CheckResult open = await _server.Probe.RunAsync(target, CancellationToken.None);

@@ -9,7 +9,7 @@ using GaleLb.Testing;
 namespace GaleLb.Node.Tests.Checks;
 
 /// <summary>Plays a server, which verifies passwords from their stored hashes as real ones do. Each character stands for a byte.</summary>
-public sealed class MySqlProbeTests : IDisposable
+public sealed class MySqlCheckTests : IDisposable
 {
     private const string Nonce = "12345678abcdefghijkl", Ok = "\0\0\0\u0002\0\0\0", End = "\u00fe\0\0\u0002\0";
     private const string Native = "mysql_native_password", Sha2 = "caching_sha2_password";
@@ -21,7 +21,7 @@ public sealed class MySqlProbeTests : IDisposable
     private byte _sequence;
     private int _logins;
 
-    public MySqlProbeTests()
+    public MySqlCheckTests()
     {
         _server = new ProbedServer(_time);
         _server.WriteSecret("db", "mypass");

@@ -6,7 +6,7 @@ using GaleLb.State.Services;
 namespace GaleLb.Checks.Protocols;
 
 /// <summary>Logs in at PostgreSQL or PgBouncer by protocol 3.0, runs a query if the check has one, and logs out.</summary>
-internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credentials, ProbeConnection connection)
+internal sealed class PostgreSqlCheck(CheckTarget target, Credentials credentials, CheckConnection connection)
 {
     /// <summary>The codes with which a connection can begin.</summary>
     private const int Protocol3 = 196_608, CancelCode = 80_877_102, TlsCode = 80_877_103;
@@ -213,7 +213,7 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
         while (true)
         {
             int length = await connection.ReceiveAsync(5) ? BinaryPrimitives.ReadInt32BigEndian(connection.Received[1..]) : 0;
-            if (length is < 4 or >= ProbeConnection.AnswerBytesMax || !await connection.ReceiveAsync(1 + length))
+            if (length is < 4 or >= CheckConnection.AnswerBytesMax || !await connection.ReceiveAsync(1 + length))
                 throw NoMessage();
             (char type, byte[] body) = ((char)connection.Received[0], connection.Received[5..(1 + length)].ToArray());
             connection.Consume(1 + length);

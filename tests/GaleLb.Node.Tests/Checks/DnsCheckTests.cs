@@ -6,7 +6,7 @@ using GaleLb.State.Services;
 
 namespace GaleLb.Node.Tests.Checks;
 
-public sealed class DnsProbeTests : IDisposable
+public sealed class DnsCheckTests : IDisposable
 {
     private const string Question = "0161" + "0474657374" + "00" + "0006" + "0001";
 
@@ -27,7 +27,7 @@ public sealed class DnsProbeTests : IDisposable
     {
         using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
         IPEndPoint target = (IPEndPoint)server.Client.LocalEndPoint!;
-        Task<CheckResult> check = _server.Probe.RunAsync(new ProbeTarget(Soa, target), CancellationToken.None);
+        Task<CheckResult> check = _server.Probe.RunAsync(new CheckTarget(Soa, target), CancellationToken.None);
 
         UdpReceiveResult query = await server.ReceiveAsync();
         byte[] id = query.Buffer[..2], otherId = [id[0], (byte)~id[1]];

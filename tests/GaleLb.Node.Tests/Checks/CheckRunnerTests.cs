@@ -8,12 +8,12 @@ using GaleLb.State.Services;
 namespace GaleLb.Node.Tests.Checks;
 
 /// <summary>Checks servers of this process on loopback.</summary>
-public sealed class ServiceProbeTests : IDisposable
+public sealed class CheckRunnerTests : IDisposable
 {
     private readonly TcpListener _server = new(IPAddress.Loopback, 0);
-    private readonly ServiceProbe _probe = new(new CheckSecrets("/nonexistent"), TimeProvider.System);
+    private readonly CheckRunner _probe = new(new CheckSecrets("/nonexistent"), TimeProvider.System);
 
-    public ServiceProbeTests() => _server.Start();
+    public CheckRunnerTests() => _server.Start();
 
     private IPEndPoint Target => (IPEndPoint)_server.LocalEndpoint;
 
@@ -67,7 +67,7 @@ public sealed class ServiceProbeTests : IDisposable
         IPEndPoint server = urls.Serve("up");
 
         CheckResult result = await _probe.RunAsync(
-            new ProbeTarget(new ServiceCheck { Type = CheckType.Https, Verify = verify }, server), CancellationToken.None);
+            new CheckTarget(new ServiceCheck { Type = CheckType.Https, Verify = verify }, server), CancellationToken.None);
 
         urls.Fetches.Should().Be(0);
         result.Outcome.Should().Be(verify ? CheckOutcome.Failed : CheckOutcome.Passed);
@@ -83,7 +83,7 @@ public sealed class ServiceProbeTests : IDisposable
         int unseen = 0;
         for (int n = 0; n < 20; n++)
         {
-            (await _probe.RunAsync(new ProbeTarget(ServiceCheck.Default, Target) { ExpectsHeader = expectsHeader }, CancellationToken.None))
+            (await _probe.RunAsync(new CheckTarget(ServiceCheck.Default, Target) { ExpectsHeader = expectsHeader }, CancellationToken.None))
                 .Should().Be(CheckResult.Passed);
             if (_server.Pending())
                 (await _server.AcceptSocketAsync()).Dispose();
@@ -100,7 +100,7 @@ public sealed class ServiceProbeTests : IDisposable
         using LocalPort port = new();
         IPEndPoint closed = new(IPAddress.Loopback, port.Number);
 
-        CheckResult result = await _probe.RunAsync(new ProbeTarget(ServiceCheck.Default, closed), CancellationToken.None);
+        CheckResult result = await _probe.RunAsync(new CheckTarget(ServiceCheck.Default, closed), CancellationToken.None);
 
         result.Outcome.Should().Be(CheckOutcome.Failed);
     }
@@ -111,7 +111,7 @@ public sealed class ServiceProbeTests : IDisposable
     public async Task Run_NoAnswerToTheRequest_EndsAtTheTimeoutAndHasReachedTheMachine(CheckType type)
     {
         using CancellationTokenSource timeout = new();
-        Task<CheckResult> check = _probe.RunAsync(new ProbeTarget(new ServiceCheck { Type = type }, Target), timeout.Token);
+        Task<CheckResult> check = _probe.RunAsync(new CheckTarget(new ServiceCheck { Type = type }, Target), timeout.Token);
         using Socket accepted = await _server.AcceptSocketAsync();
         await accepted.ReceiveAsync(new byte[1]);
 
@@ -131,7 +131,7 @@ public sealed class ServiceProbeTests : IDisposable
         await served;
     }
 
-    private Task<CheckResult> RunAsync(ServiceCheck check) => _probe.RunAsync(new ProbeTarget(check, Target), CancellationToken.None);
+    private Task<CheckResult> RunAsync(ServiceCheck check) => _probe.RunAsync(new CheckTarget(check, Target), CancellationToken.None);
 
     /// <summary>Answers one request, and returns it.</summary>
     private async Task<string> ServeAsync(string answer)

@@ -7,7 +7,7 @@ namespace GaleLb.Checks;
 
 /// <summary>The connection of one check, by TCP or UDP, with what it has received and not used yet.</summary>
 /// <param name="timeout">Ends the check.</param>
-internal sealed class ProbeConnection(Socket socket, CancellationToken timeout) : IDisposable
+internal sealed class CheckConnection(Socket socket, CancellationToken timeout) : IDisposable
 {
     /// <summary>An answer that is not complete after this many bytes is wrong. Any datagram fits.</summary>
     public const int AnswerBytesMax = 64 * 1024;

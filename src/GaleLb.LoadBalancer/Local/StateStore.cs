@@ -11,28 +11,28 @@ namespace GaleLb.LoadBalancer.Local;
 /// <summary>
 /// The replicated state machine: the consensus engine applies entries to it, and the rest of the program reads its state.
 /// </summary>
-internal sealed class ClusterMachine : IReplicatedStateMachine
+internal sealed class StateStore : IReplicatedStateMachine
 {
     /// <summary>
     /// If set, a replica behaves like an older release that supports state versions up to this one. Tests use it to rehearse upgrades.
     /// </summary>
     public const string RehearsalVariable = "GALE_STATE_VERSION_MAX";
 
-    private readonly ClusterStateMachine _machine;
+    private readonly ClusterStateMachine _stateMachine;
     private volatile ListedSettings _baseline = new(ClusterState.Empty.Baseline);
     private volatile StateHistory _history = StateHistory.Empty;
     private Action _changed = static () => { };
 
     /// <param name="clock">Follows the times in the log.</param>
     /// <param name="versionMax">The highest state version that this replica supports and advertises.</param>
-    public ClusterMachine(LogClock clock, uint versionMax = ClusterState.StateVersionMax)
+    public StateStore(LogClock clock, uint versionMax = ClusterState.StateVersionMax)
     {
         (Clock, VersionMax) = (clock, versionMax);
-        _machine = new ClusterStateMachine(versionMax) { Prepare = ListSettings };
+        _stateMachine = new ClusterStateMachine(versionMax) { Prepare = ListSettings };
     }
 
     /// <summary>The state after the last applied entry. Immutable; safe on any thread.</summary>
-    public ClusterState State => _machine.Current;
+    public ClusterState State => _stateMachine.Current;
 
     /// <summary>The settings of the baseline, for messages. They change a moment before <see cref="State"/> does.</summary>
     public ImmutableArray<Setting> BaselineList => _baseline.List;
@@ -42,7 +42,7 @@ internal sealed class ClusterMachine : IReplicatedStateMachine
     /// <summary>This program supports a higher version than it may use (GALE_STATE_VERSION_MAX).</summary>
     public bool IsRehearsal => VersionMax < ClusterState.StateVersionMax;
 
-    public LogIndex AppliedIndex => _machine.AppliedIndex;
+    public LogIndex AppliedIndex => _stateMachine.AppliedIndex;
 
     public LogClock Clock { get; }
 
@@ -71,7 +71,7 @@ internal sealed class ClusterMachine : IReplicatedStateMachine
     {
         try
         {
-            ReadOnlyMemory<byte> answer = _machine.Apply(entry.Index, entry.Term, entry.Kind, entry.Payload);
+            ReadOnlyMemory<byte> answer = _stateMachine.Apply(entry.Index, entry.Term, entry.Kind, entry.Payload);
             Published(entry.Payload.Length);
             return answer;
         }
@@ -81,13 +81,13 @@ internal sealed class ClusterMachine : IReplicatedStateMachine
         }
     }
 
-    public IStateCapture Capture() => new StateCapture(_machine.Capture());
+    public IStateCapture Capture() => new StateCapture(_stateMachine.Capture());
 
     public void Restore(SnapshotMetadata metadata, ReadOnlyMemory<byte> state)
     {
         try
         {
-            _machine.Restore(metadata.Index, state.Span);
+            _stateMachine.Restore(metadata.Index, state.Span);
         }
         catch (UnsupportedStateVersionException error)
         {

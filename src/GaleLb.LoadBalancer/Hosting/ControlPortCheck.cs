@@ -6,7 +6,7 @@ using GaleLb.Rpc.Server;
 namespace GaleLb.LoadBalancer.Hosting;
 
 /// <summary>Checks that the control ports are free before the packet programs are attached.</summary>
-internal static class PortProbe
+internal static class ControlPortCheck
 {
     /// <exception cref="StartException">A port is in use, or the kernel refused. The message names the key.</exception>
     public static void Check(string key, IEnumerable<IPEndPoint> endpoints)

@@ -3,28 +3,28 @@ using GaleLb.Checks;
 namespace GaleLb.Node.Checks;
 
 /// <summary>Lets checks go on beyond their interval, so that a slow server does not delay the checks of the other services.</summary>
-internal sealed class SlowProbes(ServiceProbe probe, TimeSpan interval, TimeSpan timeout, TimeProvider time)
+internal sealed class SlowChecks(CheckRunner probe, TimeSpan interval, TimeSpan timeout, TimeProvider time)
 {
-    private readonly Dictionary<ProbeTarget, Task<CheckResult>> _running = [];
+    private readonly Dictionary<CheckTarget, Task<CheckResult>> _running = [];
 
     /// <summary>Starts the checks that are not running, and waits for at most an interval.</summary>
     /// <returns>The result of each target; null if its check goes on.</returns>
-    public async Task<CheckResult?[]> RunAsync(ProbeTarget[] targets, CancellationToken stop)
+    public async Task<CheckResult?[]> RunAsync(CheckTarget[] targets, CancellationToken stop)
     {
-        foreach (ProbeTarget target in targets.Where(target => !_running.ContainsKey(target)))
+        foreach (CheckTarget target in targets.Where(target => !_running.ContainsKey(target)))
             _running[target] = StartAsync(target);
         Task all = Task.WhenAll(_running.Values);
         await all.WaitAsync(interval, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return await Task.WhenAll(targets.Select(TakeAsync));
     }
 
-    private async Task<CheckResult> StartAsync(ProbeTarget target)
+    private async Task<CheckResult> StartAsync(CheckTarget target)
     {
         using CancellationTokenSource limit = new(timeout, time);
         return await probe.RunAsync(target, limit.Token);
     }
 
-    private async Task<CheckResult?> TakeAsync(ProbeTarget target)
+    private async Task<CheckResult?> TakeAsync(CheckTarget target)
     {
         Task<CheckResult> check = _running[target];
         if (!check.IsCompleted)

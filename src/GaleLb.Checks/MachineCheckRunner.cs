@@ -4,7 +4,7 @@ using System.ComponentModel;
 namespace GaleLb.Checks;
 
 /// <summary>Checks of this machine that use no network. <see cref="CheckOutcome.Unreached"/> says that one could not run.</summary>
-public sealed class MachineProbe(string processes = "/proc", string systemctl = "/bin/systemctl")
+public sealed class MachineCheckRunner(string processes = "/proc", string systemctl = "/bin/systemctl")
 {
     /// <summary>The kernel keeps so many characters of a process's name.</summary>
     private const int NameMax = 15;

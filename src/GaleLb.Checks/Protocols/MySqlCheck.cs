@@ -8,7 +8,7 @@ namespace GaleLb.Checks.Protocols;
 /// Logs in at MySQL or MariaDB, runs a query if the check has one, and logs out. These servers count connections that end otherwise, and
 /// block the address after some of them.
 /// </summary>
-internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, ProbeConnection connection, MySqlProgress progress)
+internal sealed class MySqlCheck(CheckTarget target, Credentials credentials, CheckConnection connection, MySqlProgress progress)
 {
     /// <summary>CLIENT_LONG_PASSWORD, CLIENT_PROTOCOL_41, CLIENT_SECURE_CONNECTION and CLIENT_PLUGIN_AUTH.</summary>
     private const uint Capabilities = 0x1 | 0x200 | 0x8000 | 0x80000;
@@ -74,7 +74,7 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
         string method = TextAt(greeting, at + 44) == MySqlPassword.CachingSha2 ? MySqlPassword.CachingSha2 : MySqlPassword.Native;
         byte[] proof = Prove(method, nonce), head = new byte[32];
         BinaryPrimitives.WriteUInt32LittleEndian(head, Capabilities);
-        BinaryPrimitives.WriteUInt32LittleEndian(head.AsSpan(4), ProbeConnection.AnswerBytesMax);
+        BinaryPrimitives.WriteUInt32LittleEndian(head.AsSpan(4), CheckConnection.AnswerBytesMax);
         head[8] = Utf8Mb4;
         byte[] user = Encoding.UTF8.GetBytes(target.Check.User);
         await SendAsync([.. head, .. user, 0, (byte)proof.Length, .. proof, .. Encoding.ASCII.GetBytes(method), 0]);
@@ -187,7 +187,7 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
     private async Task<byte[]> ReadAsync()
     {
         int length = await connection.ReceiveAsync(4) ? BinaryPrimitives.ReadInt32LittleEndian(connection.Received) & 0xFFFFFF : 0;
-        if (length is 0 or > ProbeConnection.AnswerBytesMax || !await connection.ReceiveAsync(4 + length))
+        if (length is 0 or > CheckConnection.AnswerBytesMax || !await connection.ReceiveAsync(4 + length))
             throw connection.HasTimedOut ? new OperationCanceledException() : Unexpected(connection.Received);
 
         _sequence = (byte)(connection.Received[3] + 1);

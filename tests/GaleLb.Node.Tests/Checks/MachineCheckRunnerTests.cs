@@ -3,7 +3,7 @@ using GaleLb.Node.Checks;
 
 namespace GaleLb.Node.Tests.Checks;
 
-public sealed class MachineProbeTests : IDisposable
+public sealed class MachineCheckRunnerTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("galelb-probe-").FullName;
 
@@ -13,7 +13,7 @@ public sealed class MachineProbeTests : IDisposable
     [InlineData("/bin/true -phunter2", "/bin/true… does not exist*")]
     [InlineData("PGPASSWORD=hunter2", "PGPASSWORD… does not exist*")]
     public async Task Exec_CommandLineInPlaceOfTheProgram_QuotesOnlyItsFirstWord(string program, string detail) =>
-        (await MachineProbe.ExecAsync([program], CancellationToken.None)).Detail.Should().Match(detail).And.NotContain("hunter2");
+        (await MachineCheckRunner.ExecAsync([program], CancellationToken.None)).Detail.Should().Match(detail).And.NotContain("hunter2");
 
     [Theory]
     [InlineData("1", "(nginx) S 0", "nginx", CheckOutcome.Passed)]
@@ -26,7 +26,7 @@ public sealed class MachineProbeTests : IDisposable
     {
         File.WriteAllText(Path.Combine(Directory.CreateDirectory($"{_folder}/{id}").FullName, "stat"), $"{id} {stat}");
 
-        new MachineProbe(_folder).FindProcess(name).Outcome.Should().Be(outcome);
+        new MachineCheckRunner(_folder).FindProcess(name).Outcome.Should().Be(outcome);
     }
 
     [Theory]
@@ -38,14 +38,14 @@ public sealed class MachineProbeTests : IDisposable
     {
         await WriteSystemctlAsync($"if [ \"$*\" = 'is-active -- web' ]; then {isActive}; else echo LoadState={load}; fi");
 
-        CheckResult result = await new MachineProbe(systemctl: $"{_folder}/systemctl").UnitAsync("web", CancellationToken.None);
+        CheckResult result = await new MachineCheckRunner(systemctl: $"{_folder}/systemctl").UnitAsync("web", CancellationToken.None);
 
         $"{result.Outcome} {result.Detail}".Should().Match(expected);
     }
 
     [Fact]
     public async Task Unit_WithoutSystemd_CannotRun() =>
-        (await new MachineProbe(systemctl: $"{_folder}/none").UnitAsync("web", default)).Outcome.Should().Be(CheckOutcome.Unreached);
+        (await new MachineCheckRunner(systemctl: $"{_folder}/none").UnitAsync("web", default)).Outcome.Should().Be(CheckOutcome.Unreached);
 
     [Fact]
     public async Task Node_SystemdFallsSilent_KeepsAnActiveUnitForTenChecks()

@@ -7,9 +7,9 @@ using GaleLb.State.Services;
 namespace GaleLb.Checks.Protocols;
 
 /// <summary>Sends one request of HTTP/1.1 (RFC 9112), and judges the status and the body of the answer.</summary>
-internal static class HttpProbe
+internal static class HttpCheck
 {
-    public static async Task<CheckResult> RunAsync(ProbeTarget target, Credentials credentials, ProbeConnection connection)
+    public static async Task<CheckResult> RunAsync(CheckTarget target, Credentials credentials, CheckConnection connection)
     {
         ServiceCheck check = target.Check;
         string url = $"{check.TypeName}://{target.EndPoint}{InlineSecrets.Mask(check.Path)}";
@@ -50,12 +50,12 @@ internal static class HttpProbe
         string found = body.Length == 0 ? "no body" : $"the body {connection.Text.Quote(body.ToArray())}";
         return CheckResult.Failed(
             $"{url} answered {status} with {found}{(connection.HasTimedOut ? " until the timeout" : "")}; "
-            + $"{AnswerText.Quote(check.Expect)} was expected{(body.Length >= ProbeConnection.AnswerBytesMax ? " within 64 KiB" : "")}");
+            + $"{AnswerText.Quote(check.Expect)} was expected{(body.Length >= CheckConnection.AnswerBytesMax ? " within 64 KiB" : "")}");
 
         // Adds so many bytes to the body, or fewer if it has the expected text before.
         async Task<bool> FindAsync(long count)
         {
-            while (count > 0 && body.Length < ProbeConnection.AnswerBytesMax && await connection.ReceiveAsync(1))
+            while (count > 0 && body.Length < CheckConnection.AnswerBytesMax && await connection.ReceiveAsync(1))
             {
                 int part = (int)Math.Min(count, connection.Received.Length), from = (int)Math.Max(0, body.Length - expected.Length);
                 body.Write(connection.Received[..part]);
@@ -75,7 +75,7 @@ internal static class HttpProbe
             {
                 if (await FindAsync(size))
                     return true;
-                if (body.Length >= ProbeConnection.AnswerBytesMax || await ReadLineAsync(connection) is not "")
+                if (body.Length >= CheckConnection.AnswerBytesMax || await ReadLineAsync(connection) is not "")
                     break;
             }
 
@@ -83,7 +83,7 @@ internal static class HttpProbe
         }
     }
 
-    private static string Request(ProbeTarget target, Credentials credentials, AnswerText answers)
+    private static string Request(CheckTarget target, Credentials credentials, AnswerText answers)
     {
         (ServiceCheck check, IPEndPoint server) = target;
         // An address of IPv6 has brackets, and the default port is omitted (RFC 9110).
@@ -113,7 +113,7 @@ internal static class HttpProbe
     }
 
     /// <summary>Returns null if the next line is no status line. That line stays unread.</summary>
-    private static async Task<ushort?> ReadStatusAsync(ProbeConnection connection)
+    private static async Task<ushort?> ReadStatusAsync(CheckConnection connection)
     {
         int length = await FindLineEndAsync(connection);
         if (length < 0 && connection.HasTimedOut)
@@ -131,7 +131,7 @@ internal static class HttpProbe
     }
 
     /// <summary>Reads the headers up to the empty line, and returns how the body ends.</summary>
-    private static async Task<(long Length, bool IsChunked)> ReadHeadersAsync(ProbeConnection connection)
+    private static async Task<(long Length, bool IsChunked)> ReadHeadersAsync(CheckConnection connection)
     {
         (long length, bool isChunked) = (long.MaxValue, false);
         while (await ReadLineAsync(connection) is { Length: > 0 } line)
@@ -147,7 +147,7 @@ internal static class HttpProbe
     }
 
     /// <summary>Returns the next line, which may end without a carriage return; null if none arrives.</summary>
-    private static async Task<string?> ReadLineAsync(ProbeConnection connection)
+    private static async Task<string?> ReadLineAsync(CheckConnection connection)
     {
         int length = await FindLineEndAsync(connection);
         if (length < 0)
@@ -158,7 +158,7 @@ internal static class HttpProbe
     }
 
     /// <summary>Waits for a line feed, and returns its position; -1 if none arrives.</summary>
-    private static async Task<int> FindLineEndAsync(ProbeConnection connection)
+    private static async Task<int> FindLineEndAsync(CheckConnection connection)
     {
         int at;
         while ((at = connection.Received.IndexOf((byte)'\n')) < 0)

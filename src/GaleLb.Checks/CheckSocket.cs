@@ -3,7 +3,7 @@ using System.Net.Sockets;
 namespace GaleLb.Checks;
 
 /// <summary>Creates the sockets of checks.</summary>
-public static class ProbeSocket
+public static class CheckSocket
 {
     /// <summary>TCP_QUICKACK and TCP_USER_TIMEOUT of Linux.</summary>
     private const int QuickAck = 12, UserTimeout = 18;

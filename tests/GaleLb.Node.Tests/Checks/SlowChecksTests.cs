@@ -8,7 +8,7 @@ using GaleLb.Rpc.V1;
 
 namespace GaleLb.Node.Tests.Checks;
 
-public sealed class SlowProbesTests
+public sealed class SlowChecksTests
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -63,8 +63,8 @@ public sealed class SlowProbesTests
     {
         using ProbedServer server = new();
         ManualTime time = new();
-        SlowProbes probes = new(server.Probe, Interval, 1.5 * Interval, time);
-        ProbeTarget[] targets = [new(new() { Expect = "+" }, server.EndPoint)];
+        SlowChecks probes = new(server.Probe, Interval, 1.5 * Interval, time);
+        CheckTarget[] targets = [new(new() { Expect = "+" }, server.EndPoint)];
 
         Task<CheckResult?[]> round = probes.RunAsync(targets, CancellationToken.None);
         time.Advance(Interval);

@@ -8,7 +8,7 @@ using GaleLb.State.Services;
 namespace GaleLb.Checks;
 
 /// <summary>Runs the check of a service at one address.</summary>
-public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
+public sealed class CheckRunner(CheckSecrets secrets, TimeProvider time)
 {
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(5);
 
@@ -27,12 +27,12 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
     /// <param name="timeout">Ends the check. Never throws because of it.</param>
     public static async Task<CheckResult> ConnectAsync(IPEndPoint target, ImmutableArray<IPAddress> own, CancellationToken timeout)
     {
-        using Socket socket = ProbeSocket.CreateUnseen(target.AddressFamily);
+        using Socket socket = CheckSocket.CreateUnseen(target.AddressFamily);
         return await ConnectAsync(socket, target, own, timeout);
     }
 
     /// <param name="timeout">Ends the check. Never throws because of it.</param>
-    public async Task<CheckResult> RunAsync(ProbeTarget target, CancellationToken timeout)
+    public async Task<CheckResult> RunAsync(CheckTarget target, CancellationToken timeout)
     {
         if (target.Check is { Type: CheckType.Tcp, Send: "", Expect: "", Steps.IsEmpty: true })
             return await ConnectAsync(target.EndPoint, Own, timeout);
@@ -51,7 +51,7 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         bool isMySql = target.Check.Type == CheckType.MySql;
         if (isMySql && _logins.FindWithheld(target, credentials) is { } withheld)
             return withheld.Login == LoginOutcome.Refused ? await VerifyAsync(withheld) : withheld;
-        Socket? socket = ProbeSocket.Create(target.EndPoint.AddressFamily, target.UsesUdp);
+        Socket? socket = CheckSocket.Create(target.EndPoint.AddressFamily, target.UsesUdp);
         try
         {
             if (await ConnectAsync(socket, target.EndPoint, Own, timeout) is { Outcome: not CheckOutcome.Passed } failure)
@@ -75,16 +75,16 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
     /// <summary>Runs a check by UDP, and returns the address from which the answer comes, whatever it says; null without one.</summary>
     /// <param name="source">The address of this machine from which to ask.</param>
     /// <param name="timeout">Ends the check. Never throws because of it.</param>
-    public async Task<IPAddress?> FindAnswerAddressAsync(ProbeTarget target, IPAddress source, CancellationToken timeout)
+    public async Task<IPAddress?> FindAnswerAddressAsync(CheckTarget target, IPAddress source, CancellationToken timeout)
     {
         try
         {
-            using Socket socket = ProbeSocket.Create(source.AddressFamily, isUdp: true);
-            using ProbeConnection connection = new(socket, timeout) { Destination = target.EndPoint };
+            using Socket socket = CheckSocket.Create(source.AddressFamily, isUdp: true);
+            using CheckConnection connection = new(socket, timeout) { Destination = target.EndPoint };
             socket.Bind(new IPEndPoint(source, 0));
             await (target.Check.Type == CheckType.Dns
-                ? DnsProbe.RunAsync(target, connection)
-                : DialogueProbe.RunAsync(target, Secrets.For(target.Check), connection));
+                ? DnsCheck.RunAsync(target, connection)
+                : DialogueCheck.RunAsync(target, Secrets.For(target.Check), connection));
             return connection.Sender;
         }
         catch (Exception error) when (error is SocketException or CheckSecretException or OperationCanceledException)
@@ -97,10 +97,10 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
     /// <summary>Closes the socket in the end.</summary>
     /// <param name="login">Only for MySQL.</param>
     private async Task<CheckResult> TalkAsync(
-        ProbeTarget target, Credentials credentials, Socket socket, MySqlProgress? login, CancellationToken timeout)
+        CheckTarget target, Credentials credentials, Socket socket, MySqlProgress? login, CancellationToken timeout)
     {
-        ProbeConnection connection = new(socket, timeout);
-        PostgreSqlProbe? postgreSql = target.Check.Type == CheckType.PostgreSql ? new(target, credentials, connection) : null;
+        CheckConnection connection = new(socket, timeout);
+        PostgreSqlCheck? postgreSql = target.Check.Type == CheckType.PostgreSql ? new(target, credentials, connection) : null;
         try
         {
             if (target.ExpectsHeader && !connection.IsUdp)
@@ -109,11 +109,11 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
                 await connection.EncryptAsync(TlsOptions.For(target, credentials));
             return await (target.Check.Type switch
             {
-                CheckType.Http or CheckType.Https => HttpProbe.RunAsync(target, credentials, connection),
-                CheckType.Dns => DnsProbe.RunAsync(target, connection),
-                CheckType.MySql => new MySqlProbe(target, credentials, connection, login!).RunAsync(),
+                CheckType.Http or CheckType.Https => HttpCheck.RunAsync(target, credentials, connection),
+                CheckType.Dns => DnsCheck.RunAsync(target, connection),
+                CheckType.MySql => new MySqlCheck(target, credentials, connection, login!).RunAsync(),
                 CheckType.PostgreSql => postgreSql!.RunAsync(),
-                _ => DialogueProbe.RunAsync(target, credentials, connection),
+                _ => DialogueCheck.RunAsync(target, credentials, connection),
             });
         }
         catch (SocketException error)
@@ -140,18 +140,18 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
     /// PostgreSQL goes on with a query whose client has left, so checks that wait for a lock would use up its connections. PgBouncer passes
     /// the request on only while the client is connected.
     /// </summary>
-    private async Task CancelAndCloseAsync(ProbeTarget target, Credentials credentials, byte[] request, ProbeConnection waiting)
+    private async Task CancelAndCloseAsync(CheckTarget target, Credentials credentials, byte[] request, CheckConnection waiting)
     {
         try
         {
             using CancellationTokenSource limit = new(CancelTimeout, time);
-            using Socket socket = ProbeSocket.Create(target.EndPoint.AddressFamily, isUdp: false);
+            using Socket socket = CheckSocket.Create(target.EndPoint.AddressFamily, isUdp: false);
             if (await ConnectAsync(socket, target.EndPoint, Own, limit.Token) != CheckResult.Passed)
                 return;
-            using ProbeConnection second = new(socket, limit.Token);
+            using CheckConnection second = new(socket, limit.Token);
             if (target.ExpectsHeader)
                 await second.SendAsync(ProxyHeader.Local);
-            await new PostgreSqlProbe(target, credentials, second).CancelAsync(request);
+            await new PostgreSqlCheck(target, credentials, second).CancelAsync(request);
         }
         catch (Exception error)
             when (error is IOException or SocketException or OperationCanceledException or AuthenticationException or InvalidDataException)

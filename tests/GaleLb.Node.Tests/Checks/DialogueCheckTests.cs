@@ -6,7 +6,7 @@ using GaleLb.State.Services;
 
 namespace GaleLb.Node.Tests.Checks;
 
-public sealed class DialogueProbeTests : IDisposable
+public sealed class DialogueCheckTests : IDisposable
 {
     private const string Password = "k9!Xq7-Zr2w";
 
@@ -22,7 +22,7 @@ public sealed class DialogueProbeTests : IDisposable
 
     private readonly ProbedServer _server = new();
 
-    public DialogueProbeTests() => _server.WriteSecret("redis", Password + "\n");
+    public DialogueCheckTests() => _server.WriteSecret("redis", Password + "\n");
 
     public void Dispose() => _server.Dispose();
 
@@ -245,7 +245,7 @@ public sealed class DialogueProbeTests : IDisposable
     public async Task Run_UdpAtAPortWithProxyProtocol_SendsNoHeader()
     {
         using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
-        ProbeTarget target = new(new ServiceCheck { Type = CheckType.Udp, Send = "ping" }, (IPEndPoint)server.Client.LocalEndPoint!);
+        CheckTarget target = new(new ServiceCheck { Type = CheckType.Udp, Send = "ping" }, (IPEndPoint)server.Client.LocalEndPoint!);
         Task<CheckResult> check = _server.Probe.RunAsync(target with { ExpectsHeader = true, AsksByTcp = true }, CancellationToken.None);
 
         UdpReceiveResult request = await server.ReceiveAsync();
@@ -256,5 +256,5 @@ public sealed class DialogueProbeTests : IDisposable
     }
 
     private Task<CheckResult> RunUdpAsync(Socket server, ServiceCheck check, CancellationToken timeout) =>
-        _server.Probe.RunAsync(new ProbeTarget(check with { Type = CheckType.Udp }, (IPEndPoint)server.LocalEndPoint!), timeout);
+        _server.Probe.RunAsync(new CheckTarget(check with { Type = CheckType.Udp }, (IPEndPoint)server.LocalEndPoint!), timeout);
 }
