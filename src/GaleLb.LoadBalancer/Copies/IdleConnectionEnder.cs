@@ -5,7 +5,6 @@ using GaleLb.DataPlane.Layout;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
 using Google.Protobuf;
@@ -141,8 +140,7 @@ internal sealed class IdleConnectionEnder(
             return null;
         try
         {
-            IdleTimes answer = await Time.CallAsync(
-                AnswerTimeout, ended => link.Client.ReadIdleTimesAsync(query, network.CallerHeader, cancellationToken: ended), stop);
+            IdleTimes answer = await link.CallAsync((peer, options) => peer.ReadIdleTimesAsync(query, options), AnswerTimeout, Time, stop);
             if (answer.IdleMs.Count == count)
                 return answer;
             Log.LogError("Replica {Peer} sent {Sent} idle times; expected {Count}", member, answer.IdleMs.Count, count);

@@ -10,6 +10,8 @@ using PeerServiceClient = GaleLb.Rpc.V1.PeerService.PeerServiceClient;
 
 namespace GaleLb.LoadBalancer.Peers;
 
+internal delegate AsyncUnaryCall<T> PeerCall<T>(PeerServiceClient peer, CallOptions options);
+
 /// <summary>
 /// The connections to the replica at one address. It repeats the introduction periodically and carries Raft messages while both
 /// replicas accept each other. Messages that cannot be sent at once are dropped; Raft sends them again. Small messages of Raft
@@ -72,6 +74,11 @@ internal sealed class PeerLink : IAsyncDisposable
 
     /// <summary>Begins the introductions. Returns at once.</summary>
     public void Start() => _introducing = IntroduceForeverAsync(_stop.Token);
+
+    /// <summary>Calls the peer in the name of this member, and returns its answer.</summary>
+    /// <exception cref="RpcException">The call has failed, or has taken longer than <paramref name="timeout"/>.</exception>
+    public Task<T> CallAsync<T>(PeerCall<T> call, TimeSpan timeout, TimeProvider time, CancellationToken cancellation) =>
+        time.CallAsync(timeout, ended => call(Client, new CallOptions(_network.CallerHeader, cancellationToken: ended)), cancellation);
 
     /// <summary>The peer has called this replica. If it could not be reached before, the next attempt follows at once.</summary>
     public void Returned()

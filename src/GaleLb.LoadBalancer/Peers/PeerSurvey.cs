@@ -1,9 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.Platform;
-using GaleLb.Rpc.Client;
 using GaleLb.State.Log;
 using Grpc.Core;
-using static GaleLb.Rpc.V1.PeerService;
 
 namespace GaleLb.LoadBalancer.Peers;
 
@@ -20,8 +18,6 @@ internal sealed class PeerSurvey(IReplica replica, PeerNetwork network, TimeProv
 {
     private const string Silent = "does not answer";
 
-    public delegate AsyncUnaryCall<T> Call<T>(PeerServiceClient peer, CallOptions options);
-
     /// <summary>Returns what each member has last reported, without asking it.</summary>
     public Dictionary<MemberId, ReplicaProgress> ReadProgress(ReplicaProgress own) =>
         replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member => member.Id).ToDictionary(
@@ -29,19 +25,19 @@ internal sealed class PeerSurvey(IReplica replica, PeerNetwork network, TimeProv
             id => id == replica.Self ? own : new ReplicaProgress(network.KernelIndexOf(id, replica), network.Directory.IsWitness(id)));
 
     /// <param name="here">Returns the answer of this replica.</param>
-    public Task<ReplicaAnswer<T>[]> AskAsync<T>(Func<Task<T>> here, Call<T> there, TimeSpan timeout, CancellationToken cancellation)
+    public Task<ReplicaAnswer<T>[]> AskAsync<T>(Func<Task<T>> here, PeerCall<T> there, TimeSpan timeout, CancellationToken cancellation)
         where T : class =>
         AskAllAsync(async self => new ReplicaAnswer<T>(self, await here(), null), there, timeout, cancellation);
 
     /// <summary>Treats this replica like the others: it is missing if it fails or takes too long.</summary>
     /// <param name="here">Returns the answer of this replica. Its token is cancelled when nobody waits for it any more.</param>
     public Task<ReplicaAnswer<T>[]> AskAlikeAsync<T>(
-        Func<CancellationToken, Task<T>> here, Call<T> there, TimeSpan timeout, CancellationToken cancellation)
+        Func<CancellationToken, Task<T>> here, PeerCall<T> there, TimeSpan timeout, CancellationToken cancellation)
         where T : class =>
         AskAllAsync(self => AskSelfAsync(self, here, timeout, cancellation), there, timeout, cancellation);
 
     private Task<ReplicaAnswer<T>[]> AskAllAsync<T>(
-        Func<Member, Task<ReplicaAnswer<T>>> here, Call<T> there, TimeSpan timeout, CancellationToken cancellation)
+        Func<Member, Task<ReplicaAnswer<T>>> here, PeerCall<T> there, TimeSpan timeout, CancellationToken cancellation)
         where T : class =>
         Task.WhenAll(replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member => member.Id == replica.Self
             ? here(member)
@@ -62,16 +58,14 @@ internal sealed class PeerSurvey(IReplica replica, PeerNetwork network, TimeProv
         }
     }
 
-    private async Task<ReplicaAnswer<T>> AskAsync<T>(Member member, Call<T> call, TimeSpan timeout, CancellationToken cancellation)
+    private async Task<ReplicaAnswer<T>> AskAsync<T>(Member member, PeerCall<T> call, TimeSpan timeout, CancellationToken cancellation)
         where T : class
     {
         if (network.LinkIfReachable(member.Id) is not { } link)
             return new ReplicaAnswer<T>(member, null, Silent);
         try
         {
-            T answer = await time.CallAsync(
-                timeout, ended => call(link.Client, new CallOptions(network.CallerHeader, cancellationToken: ended)), cancellation);
-            return new ReplicaAnswer<T>(member, answer, null);
+            return new ReplicaAnswer<T>(member, await link.CallAsync(call, timeout, time, cancellation), null);
         }
         catch (RpcException error)
         {

@@ -4,7 +4,6 @@ using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -91,9 +90,8 @@ internal sealed class NodeUseSurveyor(
             return (null, false);
         try
         {
-            return (await time.CallAsync(
-                ReadTimeout, ended => link.Client.ReadNodeUseAsync(new NodeUseRequest(), network.CallerHeader, cancellationToken: ended),
-                stop), false);
+            NodeUseRequest request = new();
+            return (await link.CallAsync((peer, options) => peer.ReadNodeUseAsync(request, options), ReadTimeout, time, stop), false);
         }
         catch (RpcException error)
         {

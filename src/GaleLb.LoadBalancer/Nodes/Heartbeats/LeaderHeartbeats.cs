@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
 using Grpc.Core;
@@ -38,10 +37,8 @@ internal sealed class LeaderHeartbeats(IReplica replica, PeerNetwork network, He
             return;
         try
         {
-            HeartbeatList list = await time.CallAsync(
-                ReadTimeout,
-                ended => link.Client.ListHeartbeatsAsync(new HeartbeatListRequest(), network.CallerHeader, cancellationToken: ended),
-                cancellation);
+            HeartbeatList list = await link.CallAsync(
+                (peer, options) => peer.ListHeartbeatsAsync(new HeartbeatListRequest(), options), ReadTimeout, time, cancellation);
             _last = new Answer(leader, time.GetTimestamp(), list.Nodes.ToFrozenDictionary(node => node.Node, StringComparer.Ordinal));
         }
         catch (RpcException)

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using Grpc.Core;
 
@@ -44,8 +43,7 @@ internal sealed class ConnectSurvey(
     {
         try
         {
-            return await time.CallAsync(
-                timeout, ended => link.Client.ConnectAsync(request, network.CallerHeader, cancellationToken: ended), stop);
+            return await link.CallAsync((peer, options) => peer.ConnectAsync(request, options), timeout, time, stop);
         }
         catch (RpcException error)
         {

@@ -144,7 +144,7 @@ internal sealed class LeaderLoop(
             // No majority answered in time. The next round tries again.
             return false;
         }
-        LastHeardResponse?[] others = await AskOthersAsync(term, stop);
+        LastHeardResponse?[] others = await Task.WhenAll(network.Links.Select(link => AskLastHeardAsync(link, term, stop)));
         IEnumerable<MemberId> otherMembers =
             replica.Status.Membership.Members.Where(m => m.Id != network.Self && !m.Vacant).Select(m => m.Id);
         health.BecomeLeader(
@@ -153,25 +153,21 @@ internal sealed class LeaderLoop(
         return true;
     }
 
-    private async Task<LastHeardResponse?[]> AskOthersAsync(Term term, CancellationToken stop)
+    /// <summary>Asks a replica when it last received a heartbeat of each node. Returns null if it does not answer.</summary>
+    private async Task<LastHeardResponse?> AskLastHeardAsync(PeerLink link, Term term, CancellationToken stop)
     {
-        return await Task.WhenAll(network.Links.Select<PeerLink, Task<LastHeardResponse?>>(async link =>
+        LastHeardRequest request = new() { Term = term.Value };
+        try
         {
-            try
-            {
-                return await Time.CallAsync(
-                    LastHeardTimeout,
-                    ended => link.Client.LastHeardAsync(
-                        new LastHeardRequest { Term = term.Value }, network.CallerHeader, cancellationToken: ended), stop);
-            }
-            catch (RpcException error)
-            {
-                // Its nodes get a full checks_timeout instead.
-                Log.LogInformation(
-                    "Replica {Address} did not report the heartbeats that it received: {Status}", link.Address, error.Status.Describe());
-                return null;
-            }
-        }));
+            return await link.CallAsync((peer, options) => peer.LastHeardAsync(request, options), LastHeardTimeout, Time, stop);
+        }
+        catch (RpcException error)
+        {
+            // Its nodes get a full checks_timeout instead.
+            Log.LogInformation(
+                "Replica {Address} did not report the heartbeats that it received: {Status}", link.Address, error.Status.Describe());
+            return null;
+        }
     }
 
     /// <summary>

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using Grpc.Core;
 
@@ -80,8 +79,7 @@ internal sealed class UnansweredNodeMonitor(
     private Task<UnansweredResponse> ReportAsync(PeerLink link, string[] nodes, CancellationToken stop)
     {
         UnansweredReport report = new() { Nodes = { nodes } };
-        return Time.CallAsync(
-            ReportTimeout, ended => link.Client.ReportUnansweredAsync(report, network.CallerHeader, cancellationToken: ended), stop);
+        return link.CallAsync((peer, options) => peer.ReportUnansweredAsync(report, options), ReportTimeout, Time, stop);
     }
 
     private bool IsDue(string node) => !_checkedAt.TryGetValue(node, out long at) || Time.GetElapsedTime(at) >= CheckInterval;
