@@ -19,6 +19,8 @@ internal sealed class AddressLeader(
     Func<FitnessView>? fitness = null)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(1);
+    private static readonly DecisionTexts Texts =
+        new("Assignments of service addresses were not committed", "an assignment of a service address had no effect");
 
     /// <summary>How often the leader looks for replicas that serve an address better than its holder, and at their files.</summary>
     private static readonly TimeSpan ComparisonInterval = TimeSpan.FromMilliseconds(500);
@@ -150,7 +152,7 @@ internal sealed class AddressLeader(
             _isProposing = false;
     }
 
-    /// <summary>Logs failures, and never throws.</summary>
+    /// <summary>Proposes the commands within one common deadline, until an entry is not committed. It never throws.</summary>
     private async Task ProposeAsync(ImmutableArray<Command> decided)
     {
         try
@@ -158,19 +160,8 @@ internal sealed class AddressLeader(
             using CancellationTokenSource timeout = new(ProposalTimeout, time);
             foreach (Command entry in Batch.Pack(decided))
             {
-                ProposalResult result = await proposer.ProposeHereAsync(proposer.Encode(new CommandEnvelope(entry)), timeout.Token);
-                if (result.Outcome != ProposalOutcome.Committed)
-                {
-                    log.LogWarning("Assignments of service addresses were not committed ({Outcome}); retrying", result.Outcome);
+                if (await proposer.ProposeDecisionAsync(new CommandEnvelope(entry), Texts, log, timeout.Token) is null)
                     return;
-                }
-
-                CommandAnswer answer = CommandAnswerCodec.Decode(result.Answer.Span);
-                foreach (CommandAnswer refused in answer.Items.Append(answer).Where(a => !a.IsOk))
-                {
-                    log.LogInformation(
-                        "Entry {Index}: an assignment of a service address had no effect: {Reason}", answer.Index, refused.Message);
-                }
             }
         }
         catch (Exception error)

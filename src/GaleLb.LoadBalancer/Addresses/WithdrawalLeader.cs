@@ -2,7 +2,6 @@ using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
@@ -18,7 +17,7 @@ internal sealed class WithdrawalLeader(
     IReplica replica, StateStore store, CommandProposer proposer, TimeProvider time, ILogger<WithdrawalLeader> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log)
 {
-    private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
+    private static readonly DecisionTexts Texts = new("A decision about withdrawn addresses was not committed", NoEffect: null);
 
     private Dictionary<SetWithdrawal, (long Since, TimeSpan Hold)> _waiting = [];
     private ClusterState? _seen;
@@ -35,12 +34,7 @@ internal sealed class WithdrawalLeader(
             Follow(state);
         IEnumerable<SetWithdrawal> due = _waiting.Where(w => Time.GetElapsedTime(w.Value.Since) >= w.Value.Hold).Select(w => w.Key);
         foreach (Command entry in Batch.Pack([.. due]))
-        {
-            using TimeLimit timeout = new(ProposalTimeout, Time, stop);
-            ProposalResult result = await proposer.ProposeHereAsync(proposer.Encode(new CommandEnvelope(entry)), timeout.Token);
-            if (result.Outcome != ProposalOutcome.Committed)
-                Log.LogWarning("A decision about withdrawn addresses was not committed ({Outcome}); retrying", result.Outcome);
-        }
+            await proposer.ProposeDecisionAsync(new CommandEnvelope(entry), Texts, Log, stop);
     }
 
     private void Follow(ClusterState state)

@@ -1,6 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.Platform;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -26,6 +27,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
     private const int ReservedBytesMax = 128 << 10;
 
     private static readonly TimeSpan NoLeaderRetry = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan DecisionTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Encodes a command so that all members can read it.</summary>
     public byte[] Encode(CommandEnvelope envelope) => CommandCodec.Encode(envelope, store.State.StateVersion);
@@ -76,6 +78,26 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
         return new CommandResult(null, failure, Unknown: false);
+    }
+
+    /// <summary>Proposes a decision of this leader once, and logs its failures. It never passes the decision to another leader.</summary>
+    /// <returns>Null if the decision was not committed in time, as far as is known. The caller then decides again.</returns>
+    public async Task<CommandAnswer?> ProposeDecisionAsync(
+        CommandEnvelope decision, DecisionTexts texts, ILogger log, CancellationToken cancellation)
+    {
+        using TimeLimit timeout = new(DecisionTimeout, time, cancellation);
+        ProposalResult result = await ProposeHereAsync(Encode(decision), timeout.Token);
+        if (result.Outcome != ProposalOutcome.Committed)
+        {
+            log.LogWarning("{NotCommitted} ({Outcome}); retrying", texts.NotCommitted, result.Outcome);
+            return null;
+        }
+        CommandAnswer answer = CommandAnswerCodec.Decode(result.Answer.Span);
+        if (texts.NoEffect is null)
+            return answer;
+        foreach (CommandAnswer refused in answer.Items.Append(answer).Where(item => !item.IsOk))
+            log.LogInformation("Entry {Index}: {NoEffect}: {Reason}", answer.Index, texts.NoEffect, refused.Message);
+        return answer;
     }
 
     /// <summary>Proposes an encoded command on this replica, with the leader's times.</summary>

@@ -3,7 +3,6 @@ using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
@@ -19,8 +18,6 @@ internal sealed class FindingLeader(
 {
     private const int BypassesPerRoundMax = 64;
 
-    private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
-
     private readonly FindingEvents _events = new();
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
@@ -34,7 +31,7 @@ internal sealed class FindingLeader(
         LogTime now = new(store.Clock.NowMs);
         IEnumerable<SetBypass> bypasses = DecideBypasses(state, found, now).Take(BypassesPerRoundMax);
         foreach (Command entry in Batch.Pack([.. _events.Decide(found, now), .. bypasses]))
-            await ProposeAsync(entry, stop);
+            await proposer.ProposeDecisionAsync(new CommandEnvelope(entry), DecisionTexts.General, Log, stop);
     }
 
     private static IEnumerable<SetBypass> DecideBypasses(ClusterState state, FindingsView found, LogTime now)
@@ -55,19 +52,5 @@ internal sealed class FindingLeader(
             state = CommandRules.Apply(state, state.AppliedIndex.Next(), new CommandEnvelope(command) { LogTime = now }).State;
             yield return command;
         }
-    }
-
-    private async Task ProposeAsync(Command command, CancellationToken stop)
-    {
-        using TimeLimit timeout = new(ProposalTimeout, Time, stop);
-        ProposalResult result = await proposer.ProposeHereAsync(proposer.Encode(new CommandEnvelope(command)), timeout.Token);
-        if (result.Outcome != ProposalOutcome.Committed)
-        {
-            Log.LogWarning("A decision was not committed ({Outcome}); retrying", result.Outcome);
-            return;
-        }
-        CommandAnswer answer = CommandAnswerCodec.Decode(result.Answer.Span);
-        foreach (CommandAnswer refused in answer.Items.Append(answer).Where(item => !item.IsOk))
-            Log.LogInformation("Entry {Index}: a decision had no effect: {Reason}", answer.Index, refused.Message);
     }
 }

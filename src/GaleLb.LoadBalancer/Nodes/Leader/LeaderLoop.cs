@@ -31,6 +31,7 @@ internal sealed class LeaderLoop(
 {
     private static readonly TimeSpan LastHeardTimeout = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
+    private static readonly DecisionTexts WithoutRejections = DecisionTexts.General with { NoEffect = null };
 
     /// <summary>The term for which this replica has become leader here; null while it follows.</summary>
     private Term? _leads;
@@ -64,7 +65,7 @@ internal sealed class LeaderLoop(
             return;
         }
         if (DueVersion(status) is { } version)
-            await ProposeAsync(new RaiseStateVersion(version), stop);
+            await proposer.ProposeDecisionAsync(new CommandEnvelope(new RaiseStateVersion(version)), DecisionTexts.General, Log, stop);
         if (!identity.IsWitness && store.State.IsBootstrapIncomplete
             && store.State.StateVersion >= Math.Max(StateVersions.RepeatedBootstrap, file.Cluster.StateVersionMin))
         {
@@ -75,7 +76,10 @@ internal sealed class LeaderLoop(
             await SwitchAsync(staged.Index, stop);
         registry.ConfirmChecks();
         foreach (Command entry in Batch.Pack(health.Decide(status.Membership.Quorum)))
-            await ProposeAsync(entry, stop);
+        {
+            if (await proposer.ProposeDecisionAsync(new CommandEnvelope(entry), DecisionTexts.General, Log, stop) is null)
+                health.Lost(entry is Batch batch ? batch.Commands : [entry]);
+        }
     }
 
     private uint? DueVersion(ReplicaStatus status) => versions.Current.IsHeld ? null : SupportedVersions.Due(
@@ -117,7 +121,8 @@ internal sealed class LeaderLoop(
         ImmutableArray<ServiceDefinition> beside = [.. store.State.Services.Values.Select(s => s.Definition)];
         if (_refused is { } refused && refused.Staged == staged && refused.Beside.SequenceEqual(beside))
             return;
-        if (await SubmitAsync(new CommandEnvelope(new SwitchSettings(staged)), stop) is not { } answer)
+        CommandEnvelope change = new(new SwitchSettings(staged));
+        if (await proposer.ProposeDecisionAsync(change, WithoutRejections, Log, stop) is not { } answer)
             return;
         if (answer.IsOk)
         {
@@ -180,9 +185,10 @@ internal sealed class LeaderLoop(
         ClusterId id = new(BinaryPrimitives.ReadUInt64LittleEndian(random) | 1);
         ulong seed = BinaryPrimitives.ReadUInt64LittleEndian(random[8..]);
         uint version = store.State.StateVersion;
-        bool isWhole = file.Cluster.StateVersionMin <= version;
         CommandEnvelope bootstrap = new(new Bootstrap(id, seed, file.Cluster.For(version)));
-        await ProposeAsync(isWhole ? bootstrap : bootstrap with { Origin = Bootstrap.PartialOrigin }, stop);
+        if (file.Cluster.StateVersionMin > version)
+            bootstrap = bootstrap with { Origin = Bootstrap.PartialOrigin };
+        await proposer.ProposeDecisionAsync(bootstrap, DecisionTexts.General, Log, stop);
     }
 
     private async Task CompleteBootstrapAsync(CancellationToken stop)
@@ -190,11 +196,9 @@ internal sealed class LeaderLoop(
         ClusterState state = store.State;
         if (_refusedBootstrap == state.SettingsLastChange)
             return;
-        if (await SubmitAsync(new CommandEnvelope(new Bootstrap(state.ClusterId, state.HashSeed, file.Cluster)), stop)
-            is not { IsOk: false } answer)
-        {
+        CommandEnvelope bootstrap = new(new Bootstrap(state.ClusterId, state.HashSeed, file.Cluster));
+        if (await proposer.ProposeDecisionAsync(bootstrap, WithoutRejections, Log, stop) is not { IsOk: false } answer)
             return;
-        }
 
         // An earlier attempt without an answer may have succeeded.
         if (!store.State.IsBootstrapIncomplete)
@@ -202,30 +206,5 @@ internal sealed class LeaderLoop(
         _refusedBootstrap = state.SettingsLastChange;
         Log.LogError(
             "The cluster has only some of the services in this replica's file, and the others cannot be added: {Reason}", answer.Message);
-    }
-
-    private Task ProposeAsync(Command command, CancellationToken stop) => ProposeAsync(new CommandEnvelope(command), stop);
-
-    private async Task ProposeAsync(CommandEnvelope envelope, CancellationToken stop)
-    {
-        Command command = envelope.Command;
-        if (await SubmitAsync(envelope, stop) is not { } answer)
-        {
-            health.Lost(command is Batch batch ? batch.Commands : [command]);
-            return;
-        }
-        foreach (CommandAnswer refused in answer.Items.Append(answer).Where(a => !a.IsOk))
-            Log.LogInformation("Entry {Index}: a decision had no effect: {Reason}", answer.Index, refused.Message);
-    }
-
-    /// <summary>Returns null if the command was not committed, as far as is known. The next round then decides again.</summary>
-    private async Task<CommandAnswer?> SubmitAsync(CommandEnvelope envelope, CancellationToken stop)
-    {
-        using TimeLimit timeout = new(ProposalTimeout, Time, stop);
-        ProposalResult result = await proposer.ProposeHereAsync(proposer.Encode(envelope), timeout.Token);
-        if (result.Outcome == ProposalOutcome.Committed)
-            return CommandAnswerCodec.Decode(result.Answer.Span);
-        Log.LogWarning("A decision was not committed ({Outcome}); retrying", result.Outcome);
-        return null;
     }
 }
