@@ -14,10 +14,19 @@ using Grpc.Core;
 namespace GaleLb.LoadBalancer.Nodes.Leader;
 
 /// <summary>
-/// The periodic work of the leader. It bootstraps the state of a new cluster, raises the state version once all members support it, and
-/// proposes the decisions about nodes. Safety does not depend on it: each command is checked again when it is applied, so two leaders do no
-/// harm.
+/// Proposes the leader's decisions about nodes, such as registering or blacklisting one. <see cref="SynchronizedHealthEvaluator"/> makes
+/// them. Each round first lets <see cref="ClusterUpkeep"/> propose what concerns the whole cluster.
 /// </summary>
+/// <remarks>
+/// The loop runs on every replica, in one of these states:
+/// <list type="bullet">
+/// <item>Following: this replica does not lead. <see cref="_leads"/> is null, and the loop decides nothing about nodes.</item>
+/// <item>Taking over: it leads in another term than <see cref="_leads"/>. Its state may be old, so the loop proposes nothing.</item>
+/// <item>Bootstrapping: it has taken over, but the cluster has no settings yet. The loop proposes only the bootstrap.</item>
+/// <item>Leading: it has applied all entries of earlier leaders, and has asked the other replicas for their last heartbeats.</item>
+/// </list>
+/// Each command is checked again when it is applied, so two replicas that both act as the leader do no harm.
+/// </remarks>
 internal sealed class LeaderLoop(
     IReplica replica, StateStore store, SynchronizedHealthEvaluator health, HeartbeatRegistry registry, CommandProposer proposer,
     PeerNetwork network, ClusterUpkeep upkeep, TimeProvider time, ILogger<LeaderLoop> log)
@@ -47,8 +56,14 @@ internal sealed class LeaderLoop(
             return;
         }
         await upkeep.AdvanceAsync(status, stop);
+        await DecideAboutNodesAsync(status.Membership.Quorum, stop);
+    }
+
+    /// <summary>Proposes the changes of nodes that are due. The next round decides again about those that were not committed.</summary>
+    private async ValueTask DecideAboutNodesAsync(int quorum, CancellationToken stop)
+    {
         registry.ConfirmChecks();
-        foreach (Command entry in Batch.Pack(health.Decide(status.Membership.Quorum)))
+        foreach (Command entry in Batch.Pack(health.Decide(quorum)))
         {
             if (await proposer.ProposeDecisionAsync(new CommandEnvelope(entry), DecisionTexts.General, Log, stop) is null)
                 health.Lost(entry is Batch batch ? batch.Commands : [entry]);
@@ -56,6 +71,7 @@ internal sealed class LeaderLoop(
     }
 
     /// <summary>Waits until this leader has applied all entries of earlier ones, then starts to decide about nodes.</summary>
+    /// <returns>False if no majority has confirmed that this replica leads in <paramref name="term"/>.</returns>
     private async Task<bool> BecomeLeaderAsync(Term term, CancellationToken stop)
     {
         using TimeLimit timeout = new(BarrierTimeout, Time, stop);
