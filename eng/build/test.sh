@@ -93,7 +93,7 @@ verb_test() { # [NAME...] [--all | --rest] [--filter FILTER] [--shuffle]
 	fi
 	# The packet tests have the check of gale-lb, and are built much sooner.
 	local check=tests/GaleLb.Bpf.Tests/bin/Release/net10.0
-	if ((EUID == 0)) && [[ src/GaleLb.DataPlane/Kernel/HostRequirements.cs -nt $check/GaleLb.DataPlane.dll ]]; then
+	if ((EUID == 0)) && [[ src/GaleLb.DataPlane/Programs/HostRequirements.cs -nt $check/GaleLb.DataPlane.dll ]]; then
 		build_tests tests/GaleLb.Bpf.Tests
 	fi
 	if ! may_forward dotnet "$check/GaleLb.Bpf.Tests.dll"; then

@@ -94,7 +94,7 @@ public sealed record DataPlaneOptions : ForwardingOptions
     internal bool IsPrivateHeaderless { get; init; }
 
     /// <summary>Read from the interfaces at the start, not configured.</summary>
-    internal Kernel.PrivateSubnet PrivateSubnet { get; init; }
+    internal Netlink.PrivateSubnet PrivateSubnet { get; init; }
 
     /// <summary>Service addresses (failover = "arp") or NAT source addresses move between replicas.</summary>
     public bool MovesAddresses { get; init; }

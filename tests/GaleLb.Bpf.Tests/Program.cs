@@ -3,7 +3,7 @@ using GaleLb.Bpf.Tests.Bare;
 using GaleLb.Bpf.Tests.Fuzz;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane;
-using GaleLb.DataPlane.Kernel;
+using GaleLb.DataPlane.Programs;
 
 // Runs the fuzzer of tests/fuzz/packets.sh or, with "kernel" or "load DIRECTORY...", the checks of e2e/kernels. A test runner uses this
 // assembly as a normal test assembly. "--check-machine" is that of gale-lb, which many tests do not build.

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Machine;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 

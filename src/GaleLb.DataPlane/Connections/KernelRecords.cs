@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Flows;
-using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
 using GaleLb.DataPlane.Planning;
 using GaleLb.State.Forwarding;
 

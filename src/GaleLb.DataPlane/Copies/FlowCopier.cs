@@ -3,9 +3,10 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Flows;
-using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
+using GaleLb.DataPlane.Programs;
 
 namespace GaleLb.DataPlane.Copies;
 

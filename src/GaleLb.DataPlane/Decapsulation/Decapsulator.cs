@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Pins;
+using GaleLb.DataPlane.Programs;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Decapsulation;

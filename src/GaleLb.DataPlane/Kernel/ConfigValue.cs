@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Programs;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Kernel;

@@ -1,5 +1,6 @@
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Maps;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Kernel;

@@ -1,5 +1,7 @@
 using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
+using GaleLb.DataPlane.Programs;
 
 namespace GaleLb.DataPlane.Kernel;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Machine;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Netlink;
 
 namespace GaleLb.DataPlane.Kernel;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Probes;

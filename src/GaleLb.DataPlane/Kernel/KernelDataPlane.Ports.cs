@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.State.Forwarding;
 

@@ -1,5 +1,6 @@
 using GaleLb.DataPlane.Connections;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
 
 namespace GaleLb.DataPlane.Kernel;
 

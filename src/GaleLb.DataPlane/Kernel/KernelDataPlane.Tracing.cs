@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Programs;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Forwarding;
 

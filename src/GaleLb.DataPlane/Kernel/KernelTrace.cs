@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Programs;
 using GaleLb.DataPlane.Tracing;
 
 namespace GaleLb.DataPlane.Kernel;

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Pins;
+using GaleLb.DataPlane.Programs;
 
 namespace GaleLb.DataPlane.Machine;
 

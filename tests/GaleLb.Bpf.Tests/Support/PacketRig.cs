@@ -2,8 +2,8 @@ using System.Runtime.InteropServices;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
-using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using GaleLb.DataPlane;
-using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Programs;
 
 namespace GaleLb.Bpf.Tests.Support;
 

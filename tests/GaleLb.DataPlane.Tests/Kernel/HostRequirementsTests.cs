@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Programs;
 
 namespace GaleLb.DataPlane.Tests.Kernel;
 

@@ -1,5 +1,5 @@
-using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Programs;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Tests.Kernel;

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Programs;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Forwarding;

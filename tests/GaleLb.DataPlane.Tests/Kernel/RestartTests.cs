@@ -4,6 +4,8 @@ using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
+using GaleLb.DataPlane.Programs;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
 

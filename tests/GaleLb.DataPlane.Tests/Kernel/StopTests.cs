@@ -2,6 +2,7 @@ using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Programs;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
 

@@ -2,6 +2,8 @@ using System.Net.Sockets;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Maps;
+using GaleLb.DataPlane.Pins;
 using GaleLb.DataPlane.Routing;
 using GaleLb.DataPlane.Tests.Support;
 

@@ -24,7 +24,7 @@ internal sealed class SparePrograms : IDisposable
         _kind = kind;
         foreach (FileInfo pin in new DirectoryInfo(directory).GetFiles())
         {
-            if (pin.Name.StartsWith(DataPlane.Kernel.TcSlot.LinkPrefix, StringComparison.Ordinal))
+            if (pin.Name.StartsWith(DataPlane.Programs.TcSlot.LinkPrefix, StringComparison.Ordinal))
                 continue;
             if (pin.Name.StartsWith("loaded-", StringComparison.Ordinal))
                 _programs[pin.Name] = BpfProgram.OpenPinned(pin.FullName);

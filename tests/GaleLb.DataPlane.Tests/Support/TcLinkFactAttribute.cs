@@ -1,4 +1,4 @@
-using GaleLb.DataPlane.Kernel;
+using GaleLb.DataPlane.Programs;
 using Xunit.Sdk;
 
 namespace GaleLb.DataPlane.Tests.Support;

@@ -1,6 +1,7 @@
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>The place of one program in TC: a filter, or a pinned TCX link once <see cref="ProgramOrder"/> has moved it.</summary>
 internal sealed record TcSlot(PinDirectory Pins, TcHook Hook, uint Handle, uint Priority)

@@ -1,4 +1,4 @@
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Pins;
 
 /// <summary>Undoes the steps of a failed start in reverse order. After a successful start it does nothing.</summary>
 internal sealed class Rollback : IDisposable

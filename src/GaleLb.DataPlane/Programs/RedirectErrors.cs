@@ -1,9 +1,11 @@
 using System.Runtime.CompilerServices;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Pins;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
 /// Counts frames that XDP redirected from the public interface but that were not transmitted, since this process started.

@@ -3,9 +3,11 @@ using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Machine;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>The loaded programs and maps of one replica. The maps are pinned: created, or taken over from the last process.</summary>
 internal sealed class ProgramSet(

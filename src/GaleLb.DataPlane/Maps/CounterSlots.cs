@@ -3,7 +3,7 @@ using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Planning;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Maps;
 
 /// <summary>
 /// Keeps totals correct when numbers of services and nodes are reused. The counters of a new owner begin at zero, and counts

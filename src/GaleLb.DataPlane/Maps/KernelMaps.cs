@@ -6,10 +6,11 @@ using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.NextHops;
+using GaleLb.DataPlane.Pins;
 using GaleLb.DataPlane.Planning;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Maps;
 
 /// <summary>Typed access to the maps of the loaded programs. Executes plans and reads back the content of the maps.</summary>
 internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable

@@ -1,8 +1,9 @@
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Pins;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
 /// An XDP program on one interface. A pinned link keeps it attached after the process ends; without a pin, it is detached then.

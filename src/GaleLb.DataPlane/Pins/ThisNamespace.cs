@@ -1,4 +1,4 @@
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Pins;
 
 /// <summary>The network namespace of this thread.</summary>
 public static class ThisNamespace

@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Maps;
 
 /// <summary>
 /// Per-CPU counters that take memory only for the pages in use. Each page has its own pin, because opening an inner map by its id needs

@@ -4,7 +4,7 @@ using GaleLb.DataPlane.Native;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Maps;
 
 /// <summary>Sums the per-CPU counters of the packet programs.</summary>
 internal static class CounterReader

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Pins;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
 /// Finds interfaces through which nodes are reached and to which XDP may have to redirect. If such an interface cannot transmit

@@ -2,7 +2,7 @@ using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 internal sealed record TcPlacement(Link Device, TcSlot Slot, BpfProgram Program);
 

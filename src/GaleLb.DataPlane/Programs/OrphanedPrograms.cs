@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Machine;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Pins;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
 /// Finds and removes programs that are still attached without a running gale-lb: after a crash, or after a stop unless on_exit

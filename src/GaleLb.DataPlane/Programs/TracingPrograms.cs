@@ -1,10 +1,11 @@
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
 /// The packet programs compiled with tracing, on the same maps. They are loaded only for a trace, so that tracing costs nothing

@@ -4,7 +4,7 @@ using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Maps;
 
 /// <summary>
 /// What the programs know of services without looking them up: their idle timeouts and their ports. The order in which they change

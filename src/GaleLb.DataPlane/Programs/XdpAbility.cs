@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>The XDP features of a NIC's driver.</summary>
 /// <param name="Driver">The name of the driver.</param>

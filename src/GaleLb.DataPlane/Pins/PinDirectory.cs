@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using GaleLb.DataPlane.Native;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Pins;
 
 /// <summary>
 /// The directory on a bpffs with everything that outlives this process: maps, links and programs. Marks are empty

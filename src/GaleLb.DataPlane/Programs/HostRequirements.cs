@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>Checks whether this kernel and this process can load the packet programs.</summary>
 public static class HostRequirements

@@ -1,7 +1,7 @@
 using GaleLb.DataPlane.Netlink;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>The mode of all public interfaces, and the reason for it.</summary>
 /// <param name="Mode">Native, Generic or Tc.</param>

@@ -1,9 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane.Layout;
-using GaleLb.DataPlane.Netlink;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Netlink;
 
 /// <summary>The IPv6 subnet whose clients get their answers on the private interface. The default value contains no client.</summary>
 internal readonly record struct PrivateSubnet(GaleAddress Address, GaleAddress Mask)

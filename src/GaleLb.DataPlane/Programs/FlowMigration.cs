@@ -1,9 +1,11 @@
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Pins;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
 /// Moves the flows of an earlier process to a new table, because that process had another size or was an earlier release. Packets are

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Native;
-using GaleLb.DataPlane.Netlink;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Netlink;
 
 /// <summary>Rules for the list of public interfaces.</summary>
 internal static class PublicLinks

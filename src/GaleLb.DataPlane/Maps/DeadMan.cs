@@ -1,7 +1,7 @@
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Maps;
 
 /// <summary>Controls whether the packet programs open new flows: until a deadline that the control plane renews, or not at all.</summary>
 /// <param name="limit">dead_man: how long new flows are opened without a renewal. Null for always.</param>

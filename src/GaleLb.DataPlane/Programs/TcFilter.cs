@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Pins;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
 /// A program at the ingress of the interfaces of one side: on each a <see cref="TcSlot"/> with a fixed handle and priority, which is

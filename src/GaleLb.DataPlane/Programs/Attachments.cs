@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Pins;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>The packet programs, by where they are attached.</summary>
 /// <param name="TcBehind">The program in TC on the public interface, after <paramref name="Public"/> in XDP; null if there is none.</param>

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Maps;
 
 /// <summary>The memory of <see cref="GaleSmallTables"/>. Each field has one writer. Must not be used during its disposal.</summary>
 internal sealed class SmallTables : IDisposable

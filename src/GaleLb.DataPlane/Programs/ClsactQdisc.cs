@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Pins;
 
-namespace GaleLb.DataPlane.Kernel;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
 /// The clsact qdisc that holds the TC filters of an interface. Adding or removing it interrupts transmission for a moment and
