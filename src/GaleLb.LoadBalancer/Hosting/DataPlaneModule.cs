@@ -3,6 +3,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Kernel;
+using GaleLb.DataPlane.Programs;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Records;

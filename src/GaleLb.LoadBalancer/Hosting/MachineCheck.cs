@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
-using GaleLb.DataPlane.Kernel;
+using GaleLb.DataPlane.Programs;
 
 namespace GaleLb.LoadBalancer.Hosting;
 

@@ -1,5 +1,5 @@
 using System.IO.Hashing;
-using GaleLb.DataPlane.Kernel;
+using GaleLb.DataPlane.Pins;
 using GaleLb.Rpc.V1;
 
 namespace GaleLb.LoadBalancer.Local;
