@@ -78,7 +78,7 @@ public sealed record DataPlaneOptions : ForwardingOptions
     /// <summary>The source port of probes: a control port that nodes may reach, or one below 1024.</summary>
     public ushort ProbePort { get; init; } = 255;
 
-    /// <summary>Whether the flows can be copied between replicas (<see cref="IDataPlane.Copier"/>).</summary>
+    /// <summary>Whether the flows can be copied between replicas (<see cref="IFlowCopying.Copier"/>).</summary>
     public bool CopyFlows { get; init; }
 
     /// <summary>The directory of this replica's pins.</summary>

@@ -1,8 +1,13 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.DataPlane.Connections;
+using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.NextHops;
 using GaleLb.DataPlane.Planning;
+using GaleLb.DataPlane.Probes;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
@@ -50,8 +55,8 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
         }
     }
 
-    public ImmutableArray<System.Net.IPAddress> SelfAddresses =>
-        options.SelfAddresses.IsEmpty ? [System.Net.IPAddress.Loopback] : options.SelfAddresses;
+    public ImmutableArray<IPAddress> SelfAddresses =>
+        options.SelfAddresses.IsEmpty ? [IPAddress.Loopback] : options.SelfAddresses;
 
     /// <summary>Never completes.</summary>
     public Task<string> Fatal { get; } = new TaskCompletionSource<string>().Task;
@@ -106,12 +111,12 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public ImmutableArray<FlowRow> ListFlows(FlowFilter filter, int limit) => [];
 
-    public PacketDecision? Explain(Protocol protocol, System.Net.IPEndPoint client, System.Net.IPEndPoint service, bool opening) => null;
+    public PacketDecision? Explain(Protocol protocol, IPEndPoint client, IPEndPoint service, bool opening) => null;
 
     public IPacketTrace? TryTrace(PacketFilter wanted) => throw new DataPlaneException(
         $"{(options.IsWitness ? "this replica is a witness" : "xdp_mode is off")}: there are no packets to trace");
 
-    public FlowRow? FindFlow(Protocol protocol, System.Net.IPEndPoint client, System.Net.IPEndPoint service) => null;
+    public FlowRow? FindFlow(Protocol protocol, IPEndPoint client, IPEndPoint service) => null;
 
     public void ConfirmControl()
     {
@@ -133,7 +138,7 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
     /// <summary>The same for routed addresses.</summary>
     public IReadOnlyCollection<ServiceAddressLease> Routed { get; private set; } = [];
 
-    public ImmutableArray<System.Net.IPAddress> HeldAddresses =>
+    public ImmutableArray<IPAddress> HeldAddresses =>
         [.. Leases.Concat(Routed).Where(l => l.Until > LeaseClock).Select(l => l.Address)];
 
     public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases) => Leases = leases;
@@ -146,6 +151,49 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
     public void ExpectCopies() => ExpectsCopies = true;
 
     public Netlink.BgpSockets ReadBgpSockets() => new(Listens: false, Connections: 0);
+
+    public (bool Attached, string? Obstacle) Attachment => (Status.Attached, Status.Obstacle);
+
+    public bool IsOwnAddress(IPAddress address) => SelfAddresses.Contains(address);
+
+    public ImmutableArray<SourceAddressPorts> SourcePorts => [];
+
+    public int CountSourcePorts(NodeIndex node) => 0;
+
+    public void FollowReplicas(Func<OtherReplicas> read)
+    {
+    }
+
+    public string? L2Obstacle => null;
+
+    public ImmutableArray<string> ReadUnansweredNodes(TimeSpan silence) => [];
+
+    public IPathObserver? Paths => null;
+
+    public IReadOnlyDictionary<string, NodeActivity> ReadActivity(IReadOnlySet<string> nodes) =>
+        ImmutableDictionary<string, NodeActivity>.Empty;
+
+    public FlowCensus CountFlows(FlowFilter filter, int clientsMax) => FlowCensus.Empty;
+
+    public IReadOnlyDictionary<string, long> CountDirectConnections() => ImmutableDictionary<string, long>.Empty;
+
+    public long EndFlows(FlowFilter filter) => 0;
+
+    public IConnectionRecords? ConnectionRecords => null;
+
+    public IIdleFlows? Idle => null;
+
+    public IFlowCopier? Copier => null;
+
+    public IDirectCopier? DirectCopier => null;
+
+    public KeptClient? FindClient(string service, IPAddress client) => null;
+
+    public IPublicObserver? Public => null;
+
+    public string? FenceFloating() => null;
+
+    public ImmutableArray<AddressConflict> AddressConflicts => [];
 
     public void Stop() => Dispose();
 

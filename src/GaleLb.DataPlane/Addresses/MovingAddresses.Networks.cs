@@ -32,7 +32,7 @@ internal sealed partial class MovingAddresses
     /// <summary>Whether service addresses move on more than one interface.</summary>
     private bool HasSeveral => _public.Length > 1 && !_flags.HasFlag(GaleLeaseFlag.Routed);
 
-    /// <inheritdoc cref="IDataPlane.ReadPublicNetworks"/>
+    /// <inheritdoc cref="IServiceAddresses.ReadPublicNetworks"/>
     public PublicNetworks? ReadNetworks(bool evenOne)
     {
         _needsRoutes = evenOne && !_flags.HasFlag(GaleLeaseFlag.Routed);

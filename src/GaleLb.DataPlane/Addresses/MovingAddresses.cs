@@ -206,7 +206,7 @@ internal sealed partial class MovingAddresses : IDisposable
             && _private.Own.Any(own => own.HasInSubnet(address));
     }
 
-    /// <inheritdoc cref="IDataPlane.ExpectCopies"/>
+    /// <inheritdoc cref="IServiceAddresses.ExpectCopies"/>
     public void ExpectCopies()
     {
         lock (_gate)

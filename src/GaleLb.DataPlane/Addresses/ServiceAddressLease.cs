@@ -3,7 +3,7 @@ using System.Net;
 namespace GaleLb.DataPlane.Addresses;
 
 /// <summary>An address that moves between replicas, and until when this one may use it.</summary>
-/// <param name="Until">On the clock of <see cref="IDataPlane.LeaseClock"/>; zero: another replica holds it, or none.</param>
+/// <param name="Until">On the clock of <see cref="IServiceAddresses.LeaseClock"/>; zero: another replica holds it, or none.</param>
 /// <param name="IsSource">A NAT source address, to which nodes answer. Otherwise a service address.</param>
 /// <param name="Epoch">Another one each time when a replica gets the address.</param>
 public readonly record struct ServiceAddressLease(IPAddress Address, TimeSpan Until, bool IsSource = false, ulong Epoch = 0)

@@ -6,6 +6,8 @@ using GaleLb.DataPlane.Connections;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.NextHops;
+using GaleLb.DataPlane.Probes;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
@@ -150,6 +152,39 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
     public bool TakesNewFlows => inner.TakesNewFlows;
 
     public void RefuseNewFlows(bool on) => inner.RefuseNewFlows(on);
+
+    public (bool Attached, string? Obstacle) Attachment => (Status.Attached, Status.Obstacle);
+
+    public ImmutableArray<SourceAddressPorts> SourcePorts => [];
+
+    public void WhenNetworkChanged(Action changed)
+    {
+    }
+
+    public void FollowReplicas(Func<OtherReplicas> read)
+    {
+    }
+
+    public string? L2Obstacle => null;
+
+    public ImmutableArray<string> ReadUnansweredNodes(TimeSpan silence) => [];
+
+    public IPathObserver? Paths => null;
+
+    public IReadOnlyDictionary<string, NodeActivity> ReadActivity(IReadOnlySet<string> nodes) =>
+        ImmutableDictionary<string, NodeActivity>.Empty;
+
+    public IIdleFlows? Idle => null;
+
+    public IDirectCopier? DirectCopier => null;
+
+    public KeptClient? FindClient(string service, IPAddress client) => null;
+
+    public IPublicObserver? Public => null;
+
+    public string? FenceFloating() => null;
+
+    public ImmutableArray<AddressConflict> AddressConflicts => [];
 
     public void Stop() => inner.Stop();
 
