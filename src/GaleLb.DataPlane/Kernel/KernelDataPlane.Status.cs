@@ -5,7 +5,7 @@ using static GaleLb.DataPlane.DataPlaneWarning;
 
 namespace GaleLb.DataPlane.Kernel;
 
-/// <content>The status, and the warnings of all parts.</content>
+/// <content>Collects the status and the warnings of all parts.</content>
 public sealed partial class KernelDataPlane
 {
     public DataPlaneStatus Status
@@ -17,31 +17,35 @@ public sealed partial class KernelDataPlane
             string? obstacle = Obstacle;
             DataPlaneWarning[] failures =
             [
-                .. Each(WarningKind.Failure, _moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure),
-                .. Each(WarningKind.Failure, _traceFailure, _routedSources?.Failure, _clientRoutes.Failure, _records.Failure),
-                .. Each(WarningKind.Failure, _programs.Maps.Traffic.Failure, _programs.Maps.Blocked.Failure),
-                .. Each(WarningKind.Failure, _machineWarnings),
-                .. Each(WarningKind.Interface, [.. _moving?.SubnetWarnings ?? [], .. LinkWarnings(interfaces)]),
+                .. Each(WarningKind.Failure, _leased.Moving?.Failure, _leased.Routed?.Failure),
+                .. Each(WarningKind.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure),
+                .. Each(WarningKind.Failure, _tracer.Failure, _leased.Sources?.Failure, _sockets.ClientRoutes.Failure, _records.Failure),
+                .. Each(WarningKind.Failure, _setup.Maps.Traffic.Failure, _setup.Maps.Blocked.Failure),
+                .. Each(WarningKind.Failure, _machine.Warnings),
+                .. Each(WarningKind.Interface, [.. _leased.Moving?.SubnetWarnings ?? [], .. _linkWriter.LinkWarnings(interfaces)]),
                 // Lost frames count since the start, so their cause may be gone.
                 .. Each(obstacle is null ? WarningKind.Remark : WarningKind.Obstacle, obstacle ?? _redirectErrors?.Warning),
             ];
             DataPlaneStatus status;
             ForwardingTable? table;
-            lock (_gate)
+            lock (_state.Gate)
             {
-                table = _table;
+                table = _state.Table;
                 status = new DataPlaneStatus(
                     isAttached,
                     interfaces[0].Mode,
                     interfaces,
-                    _table?.Index,
-                    _table?.Digest,
+                    table?.Index,
+                    table?.Digest,
                     [],
-                    [.. _startWarnings, .. _hostWarnings, .. _orderWarnings, .. Each(WarningKind.ServiceLeftOut, _unserved), .. failures])
+                    [
+                        .. _startWarnings, .. _host.Warnings, .. _machine.OrderWarnings,
+                        .. Each(WarningKind.ServiceLeftOut, _tables.Unserved), .. failures,
+                    ])
                 {
                     Obstacle = obstacle,
-                    IsMachineShared = _isShared,
-                    LocalSources = table is null || _disposed ? [] : LocalSources(table),
+                    IsMachineShared = _machine.IsShared,
+                    LocalSources = table is null || _state.IsDisposed ? [] : _localTraffic.LocalSources(table),
                 };
             }
 
@@ -50,7 +54,7 @@ public sealed partial class KernelDataPlane
             IEnumerable<DataPlaneWarning> unreached = table is null || L2Obstacle is not null ? [] : L2Warnings.Of(table, hops);
             if (table is not null)
                 unreached = unreached.Concat(Each(WarningKind.AllBeyondL2, ServicesWithoutL2(table)));
-            IEnumerable<DataPlaneWarning> local = Each(WarningKind.ServiceLeftOut, LoopbackWarnings(table));
+            IEnumerable<DataPlaneWarning> local = Each(WarningKind.ServiceLeftOut, _localTraffic.LoopbackWarning(table));
             return status with { NextHops = hops, Warnings = [.. status.Warnings, .. unreached, .. local] };
         }
     }
@@ -60,4 +64,13 @@ public sealed partial class KernelDataPlane
     private string? Obstacle => _attachments.Obstacle(_redirectErrors) is { } obstacle
         ? $"{obstacle}; no packets reach the nodes; xdp_mode = \"auto\" forwards them in TC"
         : null;
+
+    private ImmutableArray<InterfaceStatus> ReadInterfaces() =>
+        [.. _attachments.Status().Select(side => side with { HasLink = _linkWriter.Network.Find(side.Ifindex) is { HasCarrier: true } })];
+
+    /// <summary>Names the services that this replica cannot forward, though other replicas or an earlier private interface could.</summary>
+    private IEnumerable<string> ServicesWithoutL2(ForwardingTable next) => L2Obstacle is { } obstacle
+        ? next.Services.Where(s => s.Forwarding == ForwardingMode.L2)
+            .Select(s => $"service {s.Name} receives no packets on this replica: {obstacle}")
+        : [];
 }

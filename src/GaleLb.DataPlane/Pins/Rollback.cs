@@ -8,6 +8,14 @@ internal sealed class Rollback : IDisposable
 
     public void OnFailure(Action undo) => _steps.Push(undo);
 
+    /// <summary>Returns an object, and disposes of it if the start fails.</summary>
+    public T DisposeOnFailure<T>(T item)
+        where T : IDisposable
+    {
+        _steps.Push(() => item.Dispose());
+        return item;
+    }
+
     /// <summary>Disposes of an object that the steps need: after the steps, or at the end of a successful start.</summary>
     public void DisposeAfter(IDisposable item) => _needed.Push(item);
 

@@ -27,7 +27,7 @@ public sealed class RoutedSourcesTests : IDisposable
 
         _lab.Balancer.Do(() => plane.HoldAddresses(Leases(TimeSpan.FromHours(1), Own, Taken)));
 
-        plane.SourcesFor(new NodeIndex(1), Lab.NodeOne).Should().Equal(usesBgp && hasKey ? [Own, Taken] : [Own]);
+        plane.Paths.SourcesFor(new NodeIndex(1), Lab.NodeOne).Should().Equal(usesBgp && hasKey ? [Own, Taken] : [Own]);
     }
 
     [RootFact]

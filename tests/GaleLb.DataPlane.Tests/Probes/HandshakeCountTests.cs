@@ -35,10 +35,10 @@ public sealed class HandshakeCountTests
         Take(plane).Should().Be(new Handshakes(Begun: 3, Answered: 3, Completed: 3));
 
         for (int read = 0; read <= HandshakeReader.IdleReadsMax; read++)
-            plane.TakeHandshakes().Should().BeEmpty();
+            plane.Paths.TakeHandshakes().Should().BeEmpty();
         lab.StartDatagramServers();
         lab.EchoDatagrams(Lab.VipOne, 1);
-        plane.TakeHandshakes().Should().Equal(
+        plane.Paths.TakeHandshakes().Should().Equal(
             new PathHandshakes(new ServiceId(8), new NodeIndex(3), new(Begun: 1, Answered: 1), Lab.ClientOne) { ServicePackets = 21 });
 
         ProbeTests.Drop(lab.Client, "meta l4proto tcp");
@@ -93,12 +93,12 @@ public sealed class HandshakeCountTests
             using TcpClient connection = lab.Client.Do(() => new TcpClient(new IPEndPoint(client, 0)));
             Task connected = connection.ConnectAsync(service, Lab.ServicePort);
             Wait.Until(
-                () => plane.FindReturnObstacle(service, client) == obstacle && connected.IsCompletedSuccessfully == obstacle is null,
+                () => plane.Paths.FindReturnObstacle(service, client) == obstacle && connected.IsCompletedSuccessfully == obstacle is null,
                 $"via {via}: {obstacle}");
         }
 
-        plane.FindReturnObstacle(service, gateway).Should().BeNull();
-        plane.FindReturnObstacle(service, service).Should().BeNull();
+        plane.Paths.FindReturnObstacle(service, gateway).Should().BeNull();
+        plane.Paths.FindReturnObstacle(service, service).Should().BeNull();
     }
 
     private static KernelDataPlane Start(Lab lab, XdpMode mode, params ServiceRow[] services)
@@ -111,7 +111,7 @@ public sealed class HandshakeCountTests
     }
 
     private static Handshakes Sum(KernelDataPlane plane) =>
-        plane.TakeHandshakes().Aggregate(new Handshakes(), (sum, path) => sum.Plus(path.Counts));
+        plane.Paths.TakeHandshakes().Aggregate(new Handshakes(), (sum, path) => sum.Plus(path.Counts));
 
     /// <summary>On a busy machine, any client may repeat its SYN.</summary>
     private static Handshakes Take(KernelDataPlane plane) => Sum(plane) with { Repeated = 0 };

@@ -30,16 +30,16 @@ public sealed class ProbeTests
 
         foreach (NodeProbe probe in Direct)
         {
-            plane.SourcesFor(probe.Node, probe.Address).Should().ContainSingle().Which.Should().BeNull();
+            plane.Paths.SourcesFor(probe.Node, probe.Address).Should().ContainSingle().Which.Should().BeNull();
             Until(plane, probe, ProbeAnswer.Accepted);
             Until(plane, probe with { Port = 9 }, ProbeAnswer.Refused);
         }
 
-        (await plane.ProbeAsync(Direct[0] with { Port = 7 })).Answer.Should().Be(ProbeAnswer.Silent);
-        (await plane.ProbeAsync(Direct[0] with { Node = new NodeIndex(5) })).Answer.Should().Be(ProbeAnswer.Unresolved);
+        (await plane.Paths.ProbeAsync(Direct[0] with { Port = 7 })).Answer.Should().Be(ProbeAnswer.Silent);
+        (await plane.Paths.ProbeAsync(Direct[0] with { Node = new NodeIndex(5) })).Answer.Should().Be(ProbeAnswer.Unresolved);
         Wait.Until(() => Count(lab.Nodes[0], "TcpExtEmbryonicRsts") >= 2, "the node has got the resets");
         Count(lab.Nodes[0], "TcpPassiveOpens").Should().Be(0);
-        plane.TakeHandshakes().Should().BeEmpty();
+        plane.Paths.TakeHandshakes().Should().BeEmpty();
     }
 
     [RootFact]
@@ -85,7 +85,7 @@ public sealed class ProbeTests
         lab.Switch.Ip("link set node1 mtu 1400");
         NodeProbe fitting = Direct[1] with { ServiceAddress = Lab.VipOne, IsTunneled = true, PaddedForMss = 1320 };
         Until(plane, fitting, ProbeAnswer.Accepted);
-        (await plane.ProbeAsync(fitting with { PaddedForMss = 1330 })).Should().Be(new ProbeResult(ProbeAnswer.Silent, Length: 1410));
+        (await plane.Paths.ProbeAsync(fitting with { PaddedForMss = 1330 })).Should().Be(new ProbeResult(ProbeAnswer.Silent, Length: 1410));
         lab.Switch.Ip("link set lb mtu 1400");
         Until(plane, Direct[0] with { PaddedForMss = 1360 }, ProbeAnswer.Accepted);
         await AreSilentAsync(plane, [Direct[0] with { PaddedForMss = 1460 }]);
@@ -103,13 +103,13 @@ public sealed class ProbeTests
 
         foreach ((NodeProbe probe, IPAddress source) in new[] { local, remote }.Zip(SharedLab.Sources))
         {
-            lab.Plane.SourcesFor(probe.Node, probe.Address).Should().Equal(source);
+            lab.Plane.Paths.SourcesFor(probe.Node, probe.Address).Should().Equal(source);
             Until(lab.Plane, probe with { Source = source }, ProbeAnswer.Accepted);
         }
 
-        (await lab.Plane.ProbeAsync(local)).Answer.Should().Be(ProbeAnswer.Unknown);
+        (await lab.Plane.Paths.ProbeAsync(local)).Answer.Should().Be(ProbeAnswer.Unknown);
         lab.Hold(false);
-        Wait.Until(() => lab.Plane.SourcesFor(remote.Node, remote.Address).IsEmpty, "no source address is left");
+        Wait.Until(() => lab.Plane.Paths.SourcesFor(remote.Node, remote.Address).IsEmpty, "no source address is left");
     }
 
     internal static void Drop(NetworkNamespace space, string packets) => space.Run(
@@ -129,13 +129,13 @@ public sealed class ProbeTests
     private static ProbeResult Until(KernelDataPlane plane, NodeProbe probe, ProbeAnswer expected)
     {
         ProbeResult result = default;
-        Wait.Until(() => (result = plane.ProbeAsync(probe).Result).Answer != ProbeAnswer.Silent, $"an answer to {probe}");
+        Wait.Until(() => (result = plane.Paths.ProbeAsync(probe).Result).Answer != ProbeAnswer.Silent, $"an answer to {probe}");
         result.Answer.Should().Be(expected);
         return result;
     }
 
     private static async Task AreSilentAsync(KernelDataPlane plane, IEnumerable<NodeProbe> probes) =>
-        (await Task.WhenAll(probes.Select(plane.ProbeAsync))).Should().OnlyContain(result => result.Answer == ProbeAnswer.Silent);
+        (await Task.WhenAll(probes.Select(plane.Paths.ProbeAsync))).Should().OnlyContain(result => result.Answer == ProbeAnswer.Silent);
 
     private static int Count(NetworkNamespace space, string counter) => int.Parse(
         space.Run("nstat", "-asz", counter).Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], provider: null);

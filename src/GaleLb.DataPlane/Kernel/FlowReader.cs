@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Maps;
@@ -5,22 +8,51 @@ using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Kernel;
 
-/// <content>Finds out whether nodes are still in use.</content>
-public sealed partial class KernelDataPlane
+/// <summary>Reads the table of L4 flows. A pass over it holds no lock, so it does not delay a forwarding table.</summary>
+internal sealed class FlowReader(KernelSetup setup, DataPlaneState state, LeasedAddresses leased, FlowCopier? copier)
 {
+    /// <summary>Maps the flow table. The caller disposes of it soon, because mapped pages count as memory of this process.</summary>
+    public FlowTable OpenFlows()
+    {
+        lock (state.Gate)
+        {
+            state.ThrowIfDisposed();
+            return FlowTable.OpenPinned(setup.Pins.Root, setup.FlowSeed);
+        }
+    }
+
+    public ImmutableArray<FlowRow> ListFlows(FlowFilter filter, int limit)
+    {
+        using FlowTable flows = OpenFlows();
+        return FlowListing.Read(flows, filter, limit, MonotonicClock.Milliseconds(setup.Time));
+    }
+
+    public FlowCensus CountFlows(FlowFilter filter, int clientsMax)
+    {
+        using FlowTable flows = OpenFlows();
+        return FlowCensus.Take(flows, filter, clientsMax, leased.Held, copier?.AllSources ?? []);
+    }
+
+    public FlowRow? FindFlow(Protocol protocol, IPEndPoint client, IPEndPoint service)
+    {
+        using FlowTable flows = OpenFlows();
+        return FlowListing.Find(flows, protocol, client, service, MonotonicClock.Milliseconds(setup.Time));
+    }
+
+    /// <inheritdoc cref="IFlowAccess.ReadActivity"/>
     public IReadOnlyDictionary<string, NodeActivity> ReadActivity(IReadOnlySet<string> nodes)
     {
         NodeRow[] rows;
         NodeActivity[] activity;
-        lock (_gate)
+        lock (state.Gate)
         {
-            ObjectDisposedException.ThrowIf(_disposed, this);
-            rows = [.. (_table?.Nodes ?? []).Where(row => nodes.Contains(row.Key))];
+            state.ThrowIfDisposed();
+            rows = [.. (state.Table?.Nodes ?? []).Where(row => nodes.Contains(row.Key))];
             activity = [.. rows.Select(row => new NodeActivity
             {
                 // Without counters, clients of L2 and L3 services would go unnoticed.
-                HasConnections = !_programs.Maps.Traffic.Counts(row.Index.Value),
-                Packets = CounterReader.ReadTraffic(_programs.Maps, row.Index).PacketsToNode,
+                HasConnections = !setup.Maps.Traffic.Counts(row.Index.Value),
+                Packets = CounterReader.ReadTraffic(setup.Maps, row.Index).PacketsToNode,
             })];
         }
 
@@ -32,11 +64,12 @@ public sealed partial class KernelDataPlane
                 one.HasConnections || other.HasConnections, one.HasDatagramFlows || other.HasDatagramFlows, one.Packets + other.Packets)));
     }
 
+    /// <summary>Notes in the activity of each row whether its node has open connections or UDP flows.</summary>
     private void FindFlows(NodeRow[] rows, NodeActivity[] activity)
     {
         Dictionary<(ushort Index, uint Generation), int> positions =
             rows.Index().ToDictionary(row => (row.Item.Index.Value, row.Item.Generation.Value), row => row.Index);
-        uint nowMs = MonotonicClock.Milliseconds(_time);
+        uint nowMs = MonotonicClock.Milliseconds(setup.Time);
         using FlowTable flows = OpenFlows();
         for (int set = 0; set < flows.Sets; set++)
         {
@@ -48,7 +81,7 @@ public sealed partial class KernelDataPlane
                     continue;
                 // As for max_connections, a half-closed connection that has long been silent is over.
                 bool isOpen = flow.State is GaleFlowState.SynReceived or GaleFlowState.Established
-                    || (flow.State == GaleFlowState.Fin && (int)(nowMs - flow.LastSeenMs) < _options.Timeouts.Fin.TotalMilliseconds);
+                    || (flow.State == GaleFlowState.Fin && (int)(nowMs - flow.LastSeenMs) < setup.Options.Timeouts.Fin.TotalMilliseconds);
                 if (isOpen)
                     activity[position] = activity[position] with { HasConnections = true };
                 if (flow.State == GaleFlowState.Udp)

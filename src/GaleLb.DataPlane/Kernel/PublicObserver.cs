@@ -7,40 +7,42 @@ using GaleLb.DataPlane.Probes;
 
 namespace GaleLb.DataPlane.Kernel;
 
-/// <content>Questions to the neighbours on the public interfaces.</content>
-public sealed partial class KernelDataPlane : IPublicObserver
+/// <summary>Asks the neighbours on the public interfaces, to find out whether clients can reach this replica.</summary>
+internal sealed class PublicObserver(
+    KernelSetup setup, DataPlaneState state, PathSockets sockets, IPathObserver paths, LeasedAddresses leased, ReplicaSource replicaSource,
+    ITrafficCounters counters) : IPublicObserver
 {
-    /// <summary>Of gateways, and of replicas, on one interface and in one IP version.</summary>
+    /// <summary>The most gateways, and the most replicas, that are asked on one interface and in one IP version.</summary>
     private const int NeighboursMax = 4;
 
-    /// <summary>After the question, and after its repetition.</summary>
+    /// <summary>How long to wait after the question, and after its repetition.</summary>
     private static readonly int[] AnswerWaitsMs = [100, 900];
 
-    private readonly Dictionary<string, (NeighbourSocket Socket, Link Link)> _neighbourSockets = new(StringComparer.Ordinal);
+    public ImmutableArray<IPAddress> HeldAddresses => leased.Held;
 
-    public IPublicObserver Public => this;
+    public ImmutableArray<ServiceCounter> ReadServiceCounters() => counters.ReadServiceCounters();
 
-    public string? InterfaceOf(IPAddress service) => _options.RoutesAddresses ? null : _moving?.InterfaceOf(service);
+    public string? InterfaceOf(IPAddress service) => setup.Options.RoutesAddresses ? null : leased.Moving?.InterfaceOf(service);
 
-    public void AnnounceAgain(IPAddress service) => _moving?.AnnounceAgain(service);
+    public void AnnounceAgain(IPAddress service) => leased.Moving?.AnnounceAgain(service);
 
     public bool HasRoute(IPAddress service, IPAddress client) =>
-        _clientRoutes.Find(service, client).Length > 0 || FindReturnObstacle(service, client) is null;
+        sockets.ClientRoutes.Find(service, client).Length > 0 || paths.FindReturnObstacle(service, client) is null;
 
     public ImmutableArray<PublicNeighbours> ReadNeighbours()
     {
         // The status says that the kernel refuses packet sockets.
-        if (_probes is null)
+        if (sockets.Probes is null)
             return [];
         using NetlinkSocket netlink = NetlinkSocket.OpenForChanges();
         NetworkSnapshot network = NetworkSnapshot.Read(netlink).WithoutMoving();
         ILookup<int, IPAddress> gateways = Gateways.Read().ToLookup(hop => hop.Ifindex, hop => hop.Gateway);
-        IPAddress[] replicas = [.. _readReplicas().Addresses.Select(replica => replica.Address).Except(_moving?.Known ?? [])];
-        Link[] links = [.. _publicLinks.Select(link => network.Find(link.Ifindex)).OfType<Link>().Where(link => !link.IsHeaderless)];
-        lock (_observing)
+        IPAddress[] replicas = [.. replicaSource.Read().Addresses.Select(replica => replica.Address).Except(leased.Moving?.Known ?? [])];
+        Link[] links = [.. setup.Links.Public.Select(link => network.Find(link.Ifindex)).OfType<Link>().Where(link => !link.IsHeaderless)];
+        lock (sockets.Gate)
         {
-            foreach (Link link in _disposed ? [] : links)
-                _neighbourSockets[link.Name] = (_neighbourSockets.GetValueOrDefault(link.Name).Socket ?? new(link.Ifindex), link);
+            foreach (Link link in state.IsDisposed ? [] : links)
+                sockets.Neighbours[link.Name] = (sockets.Neighbours.GetValueOrDefault(link.Name).Socket ?? new(link.Ifindex), link);
         }
 
         IEnumerable<IGrouping<AddressFamily, InterfaceAddress>> AddressesByFamily(Link link) =>
@@ -60,7 +62,7 @@ public sealed partial class KernelDataPlane : IPublicObserver
 
         IPAddress[] DefaultGateways(Link link, AddressFamily family) =>
         [
-            .. _clientRoutes.Find(service: null, IPublicObserver.Elsewhere(family)).Where(hop => hop.Link.Ifindex == link.Ifindex)
+            .. sockets.ClientRoutes.Find(service: null, IPublicObserver.Elsewhere(family)).Where(hop => hop.Link.Ifindex == link.Ifindex)
                 .Select(hop => hop.Gateway).OfType<IPAddress>(),
         ];
 
@@ -76,7 +78,7 @@ public sealed partial class KernelDataPlane : IPublicObserver
         foreach (int waitMs in AnswerWaitsMs.TakeWhile(_ => !answered.IsSupersetOf(questions)))
         {
             answered.UnionWith(questions.Except(answered).ToList().FindAll(question => !TrySend(question)));
-            await Task.Delay(TimeSpan.FromMilliseconds(waitMs), _time);
+            await Task.Delay(TimeSpan.FromMilliseconds(waitMs), setup.Time);
             answered.UnionWith(ReadAnswers());
         }
 
@@ -85,11 +87,11 @@ public sealed partial class KernelDataPlane : IPublicObserver
 
     private bool TrySend(NeighbourQuestion question)
     {
-        lock (_observing)
+        lock (sockets.Gate)
         {
-            if (_disposed || _moving?.MayClaim(question.From) == false)
+            if (state.IsDisposed || leased.Moving?.MayClaim(question.From) == false)
                 return false;
-            (NeighbourSocket socket, Link link) = _neighbourSockets[question.Interface];
+            (NeighbourSocket socket, Link link) = sockets.Neighbours[question.Interface];
             socket.Sender.Offer(Announcement.Question(question.Target, question.From, link.Mac));
             return true;
         }
@@ -97,11 +99,11 @@ public sealed partial class KernelDataPlane : IPublicObserver
 
     private NeighbourQuestion[] ReadAnswers()
     {
-        lock (_observing)
+        lock (sockets.Gate)
         {
-            return _disposed
+            return state.IsDisposed
                 ? []
-                : [.. _neighbourSockets.SelectMany(s => s.Value.Socket.Read(), (s, c) => new NeighbourQuestion(s.Key, c.To, c.Address))];
+                : [.. sockets.Neighbours.SelectMany(s => s.Value.Socket.Read(), (s, c) => new NeighbourQuestion(s.Key, c.To, c.Address))];
         }
     }
 }
