@@ -28,6 +28,7 @@ public static class Planner
 {
     private static readonly bool[] NoNode = new bool[ushort.MaxValue + 1];
 
+    /// <summary>Returns the steps that make the maps hold a table, in the order in which they must run.</summary>
     /// <exception cref="PlanException">The table does not fit into the maps. Nothing has been changed.</exception>
     /// <param name="image">The current content of the maps; not changed here.</param>
     /// <param name="nowMs">The current time, on the same clock as the retirement times in the image.</param>
@@ -57,20 +58,13 @@ public static class Planner
         Dictionary<RingId, RingSlot> slots = AssignRingSlots(image, rings, nowMs, graceMs, out List<WriteRing> newRings);
         ServiceKeys wanted = WantedServices(table, binding, seconds, slots);
 
-        List<int> changed = Differences(nodes, image.Nodes);
-        bool someHolderChanges = false;
-        foreach (int i in changed)
-            someHolderChanges |= image.Nodes[i] != default && nodes[i].IsOtherThan(image.Nodes[i]);
-        bool[] namedBefore = someHolderChanges ? NamedNodes(image) : NoNode;
-        bool[] namedAfter = someHolderChanges ? NamedNodes(rings.Select(r => r.Slots)) : NoNode;
-
+        // The steps in "before" end with the switch of the services. Those in "gone", "after" and "unblock" run later, in this order.
         (List<MapOperation> before, List<MapOperation> unblock) = PlanBlocks(image, table);
         if (table.HashSeed != image.HashSeed)
             before.Add(new WriteHashSeed(table.HashSeed));
         before.AddRange(newRings);
         List<MapOperation> after = [];
-        foreach (int i in changed)
-            PlanNode(new NodeIndex((ushort)i), image.Nodes[i], nodes[i], namedBefore[i], namedAfter[i], before, after);
+        PlanNodes(image, nodes, rings, before, after);
         PlanDepartures(image, table, before, after);
 
         HashSet<GaleAllowedKey> allowed = [.. table.Services.SelectMany(
@@ -90,6 +84,18 @@ public static class Planner
 
         List<MapOperation> gone = [];
         PlanRanges(image, wanted, before, gone);
+        PlanRemovedServices(image, wanted, before, gone);
+        gone.AddRange(image.Allowed.Where(key => !allowed.Contains(key)).Select(key => new RemoveAllowed(key)));
+
+        PlanRetiredRings(image, slots, after);
+        if (flowsFirst && !image.FlowsLookedForFirst)
+            after.Add(new LookForFlowsFirst(true));
+        return [.. before, .. gone, .. after, .. unblock];
+    }
+
+    /// <summary>Adds the steps that remove the entries of services which the table no longer has.</summary>
+    private static void PlanRemovedServices(MapImage image, ServiceKeys wanted, List<MapOperation> before, List<MapOperation> gone)
+    {
         List<RemoveServiceEntry> services = [.. image.Services.Keys.Where(key => !wanted.Services.ContainsKey(key))
             .Select(key => new RemoveServiceEntry(key))];
         // If old and new ones do not fit together, remove the old ones first.
@@ -97,20 +103,20 @@ public static class Planner
             before.InsertRange(0, services);
         else
             gone.AddRange(services);
-        gone.AddRange(image.Allowed.Where(key => !allowed.Contains(key)).Select(key => new RemoveAllowed(key)));
+    }
 
+    /// <summary>Adds the steps that retire the rings which no service will use.</summary>
+    private static void PlanRetiredRings(MapImage image, Dictionary<RingId, RingSlot> slots, List<MapOperation> after)
+    {
         HashSet<RingSlot> used = [.. slots.Values];
         foreach (RingSlot slot in image.Rings.Keys)
         {
             if (!used.Contains(slot))
                 after.Add(new RetireRing(slot));
         }
-
-        if (flowsFirst && !image.FlowsLookedForFirst)
-            after.Add(new LookForFlowsFirst(true));
-        return [.. before, .. gone, .. after, .. unblock];
     }
 
+    /// <summary>Returns the steps for blocked clients: those that begin the plan, and those that end it.</summary>
     private static (List<MapOperation> Block, List<MapOperation> Unblock) PlanBlocks(MapImage image, ForwardingTable table)
     {
         if (table.Blocks.Length > GaleLimit.BlocksMax)
@@ -142,12 +148,28 @@ public static class Planner
         return (block, unblock);
     }
 
+    /// <summary>Adds the steps for each index whose node differs from that in the map.</summary>
+    private static void PlanNodes(
+        MapImage image, ReadOnlySpan<GaleNode> nodes, RingRow[] rings, List<MapOperation> before, List<MapOperation> after)
+    {
+        List<int> changed = Differences(nodes, image.Nodes);
+        bool isAnyReplaced = false;
+        foreach (int i in changed)
+            isAnyReplaced |= image.Nodes[i] != default && nodes[i].IsOtherThan(image.Nodes[i]);
+        bool[] inOldRing = isAnyReplaced ? NodesInRings(image) : NoNode;
+        bool[] inNewRing = isAnyReplaced ? NodesInRings(rings.Select(r => r.Slots)) : NoNode;
+
+        foreach (int i in changed)
+            PlanNode(new NodeIndex((ushort)i), image.Nodes[i], nodes[i], inOldRing[i], inNewRing[i], before, after);
+    }
+
+    /// <summary>Adds the steps for one index, before or after the switch of the services, so that no packet reaches a wrong node.</summary>
     private static void PlanNode(
-        NodeIndex index, GaleNode present, GaleNode wanted, bool namedBefore, bool namedAfter, List<MapOperation> before,
+        NodeIndex index, GaleNode present, GaleNode wanted, bool inOldRing, bool inNewRing, List<MapOperation> before,
         List<MapOperation> after)
     {
-        bool otherHolder = present.IsOtherThan(wanted);
-        if (!otherHolder)
+        bool isReplaced = present.IsOtherThan(wanted);
+        if (!isReplaced)
         {
             // Write a stopping node only after the rings. Otherwise its UDP flows would follow the old ring back to it.
             (wanted.Flags.HasFlag(GaleNodeFlag.Leaving) ? after : before).Add(new WriteNode(index, wanted));
@@ -155,14 +177,17 @@ public static class Planner
         }
 
         bool gone = wanted == default;
-        List<MapOperation> phase = gone || namedBefore ? after : before;
-        if (namedBefore && namedAfter && !gone)
+        List<MapOperation> phase = gone || inOldRing ? after : before;
+        if (inOldRing && inNewRing && !gone)
             before.Add(new WriteNode(index, default));
         phase.Add(new ClearNextHop(index));
         phase.Add(new WriteNode(index, wanted));
     }
 
-    /// <summary>No ring may have a node that has left its service: such a node would lose each UDP flow with its next packet.</summary>
+    /// <summary>
+    /// Adds the steps that record which services a node has left. A departure is in the map only while no ring of that service has the
+    /// node, which would otherwise lose each UDP flow with its next packet.
+    /// </summary>
     private static void PlanDepartures(MapImage image, ForwardingTable table, List<MapOperation> before, List<MapOperation> after)
     {
         Dictionary<Generation, ImmutableArray<ServiceId>> wanted =
@@ -208,6 +233,7 @@ public static class Planner
         return slots;
     }
 
+    /// <summary>Returns the next ring index that is neither in use nor recently retired.</summary>
     private static RingSlot NextFree(MapImage image, ref int next, long nowMs, long graceMs)
     {
         for (; next < GaleLimit.RingsMax; next++)
@@ -230,6 +256,7 @@ public static class Planner
     public static ImmutableArray<string> Overlaps(ForwardingTable table, LocalBinding binding) =>
         [.. ServiceKeys.Of(table, binding, (_, _) => default).Warnings, .. new ServicePolicies(table).Warnings];
 
+    /// <summary>Computes the entries that the maps of services and port ranges should have.</summary>
     private static ServiceKeys WantedServices(
         ForwardingTable table, LocalBinding binding, SecondRings seconds, Dictionary<RingId, RingSlot> slots)
     {
@@ -242,10 +269,7 @@ public static class Planner
             Forwarding = row.Forwarding,
             Hash = row.Hash,
             Flags = FlagsOf(row),
-            Extras = (row.LogConnections ? GaleServiceExtra.Logs : GaleServiceExtra.None)
-                | (row.RoundRobin ? GaleServiceExtra.Turns : GaleServiceExtra.None)
-                | (row.Persistence is null ? GaleServiceExtra.None : GaleServiceExtra.Persistence)
-                | (row.PerDatagram ? GaleServiceExtra.PerDatagram : GaleServiceExtra.None),
+            Extras = ExtrasOf(row),
             FirstId = ids[row.Name].FirstOrDefault(),
             Persistence = Copies.ClientTable.TicksOf(row.Persistence),
             ClientBits = row.Persistence?.BitsOf(isIPv4: family == AddressFamily.InterNetwork) ?? 0,
@@ -275,6 +299,21 @@ public static class Planner
         return flags;
     }
 
+    private static GaleServiceExtra ExtrasOf(ServiceRow row)
+    {
+        GaleServiceExtra extras = GaleServiceExtra.None;
+        if (row.LogConnections)
+            extras |= GaleServiceExtra.Logs;
+        if (row.RoundRobin)
+            extras |= GaleServiceExtra.Turns;
+        if (row.Persistence is not null)
+            extras |= GaleServiceExtra.Persistence;
+        if (row.PerDatagram)
+            extras |= GaleServiceExtra.PerDatagram;
+        return extras;
+    }
+
+    /// <summary>Adds the steps for port ranges. The programs look into that map only while it has entries.</summary>
     private static void PlanRanges(MapImage image, ServiceKeys wanted, List<MapOperation> before, List<MapOperation> gone)
     {
         foreach ((GaleRangeKey key, ushort first) in wanted.Ranges)
@@ -291,6 +330,7 @@ public static class Planner
         gone.AddRange(image.Ranges.Keys.Where(key => !wanted.Ranges.ContainsKey(key)).Select(key => new RemoveRange(key)));
     }
 
+    /// <summary>Computes the content that the map of nodes should have.</summary>
     private static void FillWantedNodes(ForwardingTable table, Span<GaleNode> nodes)
     {
         nodes.Clear();
@@ -329,9 +369,10 @@ public static class Planner
         return indexes;
     }
 
-    private static bool[] NamedNodes(MapImage image)
+    /// <summary>Returns for each node index whether a ring in the maps may contain it.</summary>
+    private static bool[] NodesInRings(MapImage image)
     {
-        bool[] named = NamedNodes(image.Rings.Values);
+        bool[] named = NodesInRings(image.Rings.Values);
         if (!image.Rings.Values.Any(ring => ring.IsEmpty))
             return named;
         // A ring that this process may not read may contain any node.
@@ -340,7 +381,7 @@ public static class Planner
         return named;
     }
 
-    private static bool[] NamedNodes(IEnumerable<ImmutableArray<NodeIndex>> rings)
+    private static bool[] NodesInRings(IEnumerable<ImmutableArray<NodeIndex>> rings)
     {
         bool[] named = new bool[ushort.MaxValue + 1];
         foreach (ImmutableArray<NodeIndex> ring in rings)
