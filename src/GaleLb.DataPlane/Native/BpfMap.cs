@@ -52,7 +52,7 @@ public sealed partial class BpfMap : IDisposable
         where TKey : unmanaged
         where TValue : unmanaged
     {
-        CheckSizes(sizeof(TKey), sizeof(TValue), Info.ValueSize);
+        CheckSizes(sizeof(TKey), sizeof(TValue), UserValueSize);
         value = default;
         fixed (TKey* k = &key)
         fixed (TValue* v = &value)

@@ -41,6 +41,7 @@ public sealed class BpfMappedArray : SafeHandle
     /// </summary>
     public unsafe Span<byte> Element(int index)
     {
+        ObjectDisposedException.ThrowIf(IsClosed, this);
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((uint)index, (uint)Count, nameof(index));
         return new Span<byte>((void*)(handle + ((nint)Stride * index)), Stride);
     }

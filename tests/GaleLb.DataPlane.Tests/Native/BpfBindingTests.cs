@@ -55,6 +55,29 @@ public sealed class BpfBindingTests
     }
 
     [RootFact]
+    public void Element_AfterDisposal_WorksOnlyWhileTheMemoryIsHeld()
+    {
+        using BpfMap map = BpfMap.Create(BpfMapType.Array, "held", 4, 8, 1, BpfMap.Mmapable);
+        BpfMappedArray memory = map.MapMemory();
+        Func<int> length = () => memory.Element(0).Length;
+        using (memory.Hold())
+        {
+            memory.Dispose();
+            length().Should().Be(8);
+        }
+
+        length.Should().Throw<ObjectDisposedException>();
+    }
+
+    [RootFact]
+    public void TryLookUp_OneValueOfAPerCpuMap_IsRefused()
+    {
+        using BpfMap map = BpfMap.Create(BpfMapType.PerCpuArray, "per_cpu", 4, 4, 1, 0);
+        Action lookUp = () => map.TryLookUp(0u, out uint _);
+        lookUp.Should().Throw<InvalidOperationException>();
+    }
+
+    [RootFact]
     public void TestRun_WithRingAndReadOnly_SeesBoth()
     {
         using BpfObject obj = BpfObject.Open(Elf.Value, "binding");
