@@ -24,7 +24,7 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
     private static readonly TimeSpan NetworkInterval = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
-    private readonly List<ITimer> _followers = [];
+    private readonly List<ITimer> _networkTimers = [];
     private ForwardingTable? _table;
     private volatile bool _isShared = options.SharedMachines;
     private bool _disposed;
@@ -64,7 +64,7 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
     public void WhenNetworkChanged(Action changed)
     {
         lock (_gate)
-            _followers.Add(time.CreateTimer(_ => changed(), null, NetworkInterval, NetworkInterval));
+            _networkTimers.Add(time.CreateTimer(_ => changed(), null, NetworkInterval, NetworkInterval));
     }
 
     public void ShareMachine(bool isShared) => _isShared = isShared;
@@ -202,7 +202,7 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
         lock (_gate)
         {
             _disposed = true;
-            _followers.ForEach(timer => timer.Dispose());
+            _networkTimers.ForEach(timer => timer.Dispose());
         }
     }
 }

@@ -64,7 +64,7 @@ public sealed class DirectRecordTests(PacketRig rig) : IClassFixture<PacketRig>
     {
         using RecordRig log = new(rig, ForwardingMode.L2);
         log.Play("SA");
-        log.Follow(log.Table with { Nodes = log.Table.Nodes.SetItem(0, log.Table.Nodes[0] with { Flows = NodeFlows.Refuse }) });
+        log.SetTable(log.Table with { Nodes = log.Table.Nodes.SetItem(0, log.Table.Nodes[0] with { Flows = NodeFlows.Refuse }) });
         rig.Map("nodes").Update(0u, new GaleNode { Generation = 1, Flags = GaleNodeFlag.Valid | GaleNodeFlag.Refuse });
         rig.PutRing(0, _ => 1);
         log.Play("AAA");

@@ -93,7 +93,7 @@ public abstract class RecordTests(PacketRig rig)
     {
         using RecordRig log = new(rig);
         log.Play("SsADdDdDdDd");
-        log.Follow(log.Table with { Nodes = log.Table.Nodes.SetItem(0, log.Table.Nodes[0] with { Flows = NodeFlows.Refuse }) });
+        log.SetTable(log.Table with { Nodes = log.Table.Nodes.SetItem(0, log.Table.Nodes[0] with { Flows = NodeFlows.Refuse }) });
         rig.Map("nodes").Update(0u, new GaleNode { Generation = 1, Flags = GaleNodeFlag.Valid | GaleNodeFlag.Refuse });
         rig.PutRing(0, _ => 1);
 
@@ -110,7 +110,7 @@ public abstract class RecordTests(PacketRig rig)
     {
         using RecordRig log = new(rig);
         log.Play("SsA");
-        log.Follow(log.Table with { Nodes = [log.Table.Nodes[0] with { Flows = NodeFlows.Refuse, IsBanned = true }] });
+        log.SetTable(log.Table with { Nodes = [log.Table.Nodes[0] with { Flows = NodeFlows.Refuse, IsBanned = true }] });
         rig.Map("nodes").Update(0u, new GaleNode { Generation = 1, Flags = GaleNodeFlag.Valid | GaleNodeFlag.Refuse });
 
         log.Play("A");
@@ -160,7 +160,7 @@ public abstract class RecordTests(PacketRig rig)
     {
         using RecordRig log = new(rig);
         using BpfMappedArray state = rig.Map("log_state").MapMemory();
-        log.Follow(log.Table with { Services = [.. log.Table.Services.Select(row => row with { LogConnections = false })] });
+        log.SetTable(log.Table with { Services = [.. log.Table.Services.Select(row => row with { LogConnections = false })] });
         log.Play("SsAFf");
         log.Advance(TimeSpan.FromMinutes(1));
         log.Records.Expire();
@@ -174,7 +174,7 @@ public abstract class RecordTests(PacketRig rig)
     {
         using RecordRig log = new(rig);
         log.Play("SsA");
-        log.Follow(log.Table with { Services = [.. log.Table.Services.Select(row => row with { Id = new ServiceId(2), Name = "www" })] });
+        log.SetTable(log.Table with { Services = [.. log.Table.Services.Select(row => row with { Id = new ServiceId(2), Name = "www" })] });
         log.Advance(TimeSpan.FromMinutes(1));
         log.Records.Expire();
 

@@ -9,7 +9,7 @@ namespace GaleLb.DataPlane.Addresses;
 
 /// <summary>
 /// Finds other machines that answer for the addresses that this replica holds on one interface. It listens to announcements, and asks by
-/// ARP and neighbour discovery. Not thread-safe, but for <see cref="Conflicts"/> and <see cref="Follow"/>.
+/// ARP and neighbour discovery. Not thread-safe, but for <see cref="Conflicts"/> and <see cref="SetNetwork"/>.
 /// </summary>
 internal sealed class ConflictWatch : IDisposable
 {
@@ -34,7 +34,7 @@ internal sealed class ConflictWatch : IDisposable
     public ImmutableArray<AddressConflict> Conflicts => _conflicts;
 
     /// <param name="network">Without the addresses that move.</param>
-    public void Follow(NetworkSnapshot network) => _network = network;
+    public void SetNetwork(NetworkSnapshot network) => _network = network;
 
     /// <summary>Reads the frames that have arrived, and sends the questions that are due. Called often.</summary>
     /// <exception cref="BpfException">A question could not be sent.</exception>

@@ -170,10 +170,10 @@ internal sealed partial class MovingAddresses : IDisposable
 
     /// <summary>Uses the present MAC addresses and permanent addresses of the interfaces from now on.</summary>
     /// <param name="network">Without the addresses that move.</param>
-    public void Follow(NetworkSnapshot network)
+    public void SetNetwork(NetworkSnapshot network)
     {
         foreach (Segment segment in _segments)
-            segment.Follow(network);
+            segment.SetNetwork(network);
         _hasNetworkChanged = true;
     }
 

@@ -21,6 +21,6 @@ internal sealed class PrivateSegment(int ifindex)
     }
 
     /// <param name="network">Without the addresses that move.</param>
-    public void Follow(NetworkSnapshot network) => _subnets = _subnets.Union(
+    public void SetNetwork(NetworkSnapshot network) => _subnets = _subnets.Union(
         network.AddressesOf(ifindex).Where(a => a.IsGlobal).Select(a => new IPNetwork(a.Address, a.PrefixLength)));
 }

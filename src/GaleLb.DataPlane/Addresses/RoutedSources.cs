@@ -29,7 +29,7 @@ internal sealed class RoutedSources : IDisposable
     {
         _own = own;
         _segment = new PrivateSegment(privateLink.Ifindex);
-        _segment.Follow(network);
+        _segment.SetNetwork(network);
         _routed = new RoutedAddresses(RoutedAddresses.LifetimeWithSources + extension);
     }
 
@@ -38,8 +38,8 @@ internal sealed class RoutedSources : IDisposable
 
     public ImmutableArray<IPAddress> Announced => _routed.InUse;
 
-    /// <inheritdoc cref="PrivateSegment.Follow"/>
-    public void Follow(NetworkSnapshot network) => _segment.Follow(network);
+    /// <inheritdoc cref="PrivateSegment.SetNetwork"/>
+    public void SetNetwork(NetworkSnapshot network) => _segment.SetNetwork(network);
 
     /// <param name="held">The addresses that this replica uses, with a lease or without one.</param>
     public void Apply(IEnumerable<ServiceAddressLease> leases, ImmutableArray<IPAddress> held)

@@ -5,7 +5,7 @@ using GaleLb.DataPlane.Netlink;
 
 namespace GaleLb.DataPlane.Addresses;
 
-/// <summary>An interface on which moving addresses are announced and watched. Only <see cref="Follow"/> is thread-safe.</summary>
+/// <summary>An interface on which moving addresses are announced and watched. Only <see cref="SetNetwork"/> is thread-safe.</summary>
 internal sealed class Segment : IDisposable
 {
     private readonly FrameSocket? _frames;
@@ -18,7 +18,7 @@ internal sealed class Segment : IDisposable
     public Segment(Link link, NetworkSnapshot network, bool isWatched)
     {
         _link = link;
-        Follow(network);
+        SetNetwork(network);
         if (link.IsHeaderless)
             return;
         _frames = FrameSocket.Open(link.Ifindex);
@@ -48,12 +48,12 @@ internal sealed class Segment : IDisposable
     public IReadOnlyList<InterfaceAddress> Own => _own;
 
     /// <param name="network">Without the addresses that move.</param>
-    public void Follow(NetworkSnapshot network)
+    public void SetNetwork(NetworkSnapshot network)
     {
         Link? present = network.Find(Ifindex);
         (_link, _exists) = (present ?? _link, present is not null);
         _own = [.. network.AddressesOf(Ifindex)];
-        Watch?.Follow(network);
+        Watch?.SetNetwork(network);
     }
 
     /// <summary>Asks the kernel, which may send the notification of a lost link a second late.</summary>

@@ -56,7 +56,7 @@ internal sealed class KernelRecords(
     private Span<byte> Logs => MemoryMarshal.AsRef<GaleLogState>(_state!.Bytes).Logs;
 
     /// <summary>Takes a table before the programs get it. What fails here must not hold the table up; the next one tries again.</summary>
-    public void Follow(ForwardingTable table, LocalBinding binding)
+    public void SetTable(ForwardingTable table, LocalBinding binding)
     {
         ServiceRow[] rows = [.. table.Services.Where(row => row.LogConnections)];
         lock (_gate)

@@ -54,7 +54,7 @@ internal sealed class FlowEnder : IDisposable
     public void Start() => _thread.Start();
 
     /// <summary>Has the flows ended that a table does not let continue. The table is in the maps.</summary>
-    public void Follow(ForwardingTable table, LocalBinding binding)
+    public void QueueTable(ForwardingTable table, LocalBinding binding)
     {
         _tables.Enqueue((table, binding, MonotonicClock.Milliseconds(_time)));
         _wake.Set();
@@ -119,7 +119,7 @@ internal sealed class FlowEnder : IDisposable
             try
             {
                 flows ??= _open();
-                FollowTables(flows);
+                EndUnserved(flows);
                 _notices?.Send(flows);
                 _failure = null;
             }
@@ -132,7 +132,7 @@ internal sealed class FlowEnder : IDisposable
         flows?.Dispose();
     }
 
-    private void FollowTables(FlowTable flows)
+    private void EndUnserved(FlowTable flows)
     {
         List<(UnservedFlows Flows, uint AppliedMs)> tables = [];
         for (int left = _tables.Count; left > 0 && _tables.TryDequeue(out var next); left--)

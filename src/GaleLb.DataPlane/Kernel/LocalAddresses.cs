@@ -49,7 +49,7 @@ internal sealed class LocalAddresses
     /// <summary>Returns the binding for a state of the network, without the addresses that move between replicas.</summary>
     public LocalBinding Bind(NetworkSnapshot network, MovingAddresses? moving) => new(
         _options.SelfAddresses.IsEmpty
-            ? _own.Follow(FixedPublicAddresses(network, moving), NowMs())
+            ? _own.Update(FixedPublicAddresses(network, moving), NowMs())
             : _options.SelfAddresses)
     {
         HostAddresses =

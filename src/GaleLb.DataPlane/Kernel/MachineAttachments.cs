@@ -113,7 +113,7 @@ internal sealed class MachineAttachments(
     private void PrepareSharing()
     {
         filters.AttachShared(requests);
-        _groups.Follow(leased.Moving?.Interfaces ?? []);
+        _groups.SetAddresses(leased.Moving?.Interfaces ?? []);
     }
 
     /// <summary>
@@ -130,7 +130,7 @@ internal sealed class MachineAttachments(
         if (_isShared)
             leased.Moving?.ShareMachine(true);
         else
-            _groups.Follow([]);
+            _groups.SetAddresses([]);
         int? localIfindex = _isShared ? setup.Links.Private.Ifindex : null;
         nextHops.SetLocalIfindex(localIfindex);
         clientRoutes.ShareMachine(_isShared);

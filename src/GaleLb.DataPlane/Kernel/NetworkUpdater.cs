@@ -36,8 +36,8 @@ internal sealed class NetworkUpdater(
                 state.RequireRestart($"interface {link.Name} was recreated and has no packet programs; restart gale-lb to attach them");
         }
 
-        leased.Moving?.Follow(network);
-        leased.Sources?.Follow(network);
+        leased.Moving?.SetNetwork(network);
+        leased.Sources?.SetNetwork(network);
 
         // Addresses can change at any time, through router advertisements or DHCP. Services of self use all of them.
         lock (state.Gate)
@@ -65,7 +65,7 @@ internal sealed class NetworkUpdater(
         // The first one of a family is the source of tunnels, so the order must last. Flows may still use an address that is missing.
         ImmutableArray<IPAddress> next = ConfigValue.LimitSources(
             [.. local.PrivateSources.Intersect(present), .. present.Except(local.PrivateSources),
-                .. _ownPrivate.Follow(present, setup.NowMs()).Except(present)]);
+                .. _ownPrivate.Update(present, setup.NowMs()).Except(present)]);
         if (next.IsEmpty || next.SequenceEqual(local.PrivateSources))
             return;
         setup.Maps.ChangeConfig(config => setup.Options.CopyFlows

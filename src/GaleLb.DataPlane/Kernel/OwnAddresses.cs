@@ -18,7 +18,7 @@ internal sealed class OwnAddresses
     private readonly Dictionary<IPAddress, long> _seenMs = [];
 
     /// <param name="present">The current addresses of the interface.</param>
-    public ImmutableArray<IPAddress> Follow(IEnumerable<IPAddress> present, long nowMs)
+    public ImmutableArray<IPAddress> Update(IEnumerable<IPAddress> present, long nowMs)
     {
         foreach (IPAddress address in present)
             _seenMs[address] = nowMs;

@@ -64,7 +64,7 @@ internal sealed class TableWriter(
                 next.Services.Any(row => row.Forwarding != ForwardingMode.L4), next.Services.Any(row => row.Persistence is not null),
                 hasDirectTurns: next.Services.Any(row => row.RoundRobin && DirectFlowTracker.IsDirect(row)));
             bound = bound with { MovingSources = setup.Options.CopyFlows ? setup.Options.SourceAddresses : [] };
-            records.Follow(next, bound);
+            records.SetTable(next, bound);
             _noLongerSpread.UnionWith(setup.Options.SourceNat ? [] : FindNoLongerSpread(plan));
 
             Execute(plan, next);
@@ -103,7 +103,7 @@ internal sealed class TableWriter(
             ender.End(FlowFilter.Everything with { Services = [.. _noLongerSpread] });
         _noLongerSpread.Clear();
         if (_mayHaveUnserved)
-            ender.Follow(next, bound);
+            ender.QueueTable(next, bound);
         _mayHaveUnserved = false;
     }
 

@@ -15,7 +15,7 @@ internal sealed class SolicitedGroups : IDisposable
 
     /// <summary>Joins the groups of these addresses, and leaves all others.</summary>
     /// <exception cref="SocketException">The kernel refused.</exception>
-    public void Follow(IEnumerable<NeighbourKey> addresses)
+    public void SetAddresses(IEnumerable<NeighbourKey> addresses)
     {
         HashSet<NeighbourKey> wanted = [.. addresses.Where(key => key.Address.AddressFamily == AddressFamily.InterNetworkV6)];
         foreach (NeighbourKey key in _joined.Keys.Except(wanted).ToArray())
@@ -28,7 +28,7 @@ internal sealed class SolicitedGroups : IDisposable
             _joined[key] = Join(Announcement.SolicitedGroup(key.Address), key.Ifindex);
     }
 
-    public void Dispose() => Follow([]);
+    public void Dispose() => SetAddresses([]);
 
     private static Socket Join(IPAddress group, int ifindex)
     {

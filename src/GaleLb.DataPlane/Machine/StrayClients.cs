@@ -25,7 +25,7 @@ internal sealed class StrayClients : IDisposable
     {
         IEnumerable<ServiceRow> rows = services.Where(row => row is { Protocol: Protocol.Tcp, Address: not null });
         IEnumerable<IPAddress> present = rows.Select(row => row.Address!).Intersect(addresses);
-        Follow([.. present.GroupBy(a => a.AddressFamily).SelectMany(a => a.Take(AddressesMax))]);
+        SetAddresses([.. present.GroupBy(a => a.AddressFamily).SelectMany(a => a.Take(AddressesMax))]);
         return
         [
             .. from pair in _sockets
@@ -36,7 +36,7 @@ internal sealed class StrayClients : IDisposable
         ];
     }
 
-    public void Dispose() => Follow([]);
+    public void Dispose() => SetAddresses([]);
 
     private static IEnumerable<(ushort Port, int Ifindex)> Read(Socket socket)
     {
@@ -71,7 +71,7 @@ internal sealed class StrayClients : IDisposable
         }
     }
 
-    private void Follow(IPAddress[] addresses)
+    private void SetAddresses(IPAddress[] addresses)
     {
         foreach (IPAddress gone in _sockets.Keys.Except(addresses).ToArray())
         {

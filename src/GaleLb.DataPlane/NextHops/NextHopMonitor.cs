@@ -25,7 +25,7 @@ public sealed class NextHopMonitor : IDisposable
     private readonly NextHopTable _table;
     private readonly Action<ImmutableArray<(NodeIndex Node, GaleNextHop Value)>> _write;
     private readonly Func<NodeRow, GaleNextHop> _inherit;
-    private readonly Action<NetworkSnapshot> _followNetwork;
+    private readonly Action<NetworkSnapshot> _networkChanged;
     private readonly TimeProvider _time;
     private readonly NetlinkSocket _requests;
     private readonly NetlinkSocket _notifications;
@@ -47,15 +47,15 @@ public sealed class NextHopMonitor : IDisposable
     /// <param name="hook">Where clients' packets are forwarded, XDP or TC.</param>
     /// <param name="write">Writes changed values into the map; called under this monitor's lock.</param>
     /// <param name="inherit">Returns the next hop in the map if it belongs to this node; otherwise zeros.</param>
-    /// <param name="followNetwork">Receives the interfaces and addresses after each change; called without that lock.</param>
+    /// <param name="networkChanged">Receives the interfaces and addresses after each change; called without that lock.</param>
     public NextHopMonitor(
         NatSources sources, PublicHook hook, Action<ImmutableArray<(NodeIndex Node, GaleNextHop Value)>> write,
-        Func<NodeRow, GaleNextHop> inherit, Action<NetworkSnapshot> followNetwork, TimeProvider time)
+        Func<NodeRow, GaleNextHop> inherit, Action<NetworkSnapshot> networkChanged, TimeProvider time)
     {
         _table = new NextHopTable(sources, hook);
         _write = write;
         _inherit = inherit;
-        _followNetwork = followNetwork;
+        _networkChanged = networkChanged;
         _time = time;
         _requests = NetlinkSocket.Open();
         try
@@ -222,7 +222,7 @@ public sealed class NextHopMonitor : IDisposable
                 }
 
                 if (network is not null)
-                    _followNetwork(network);
+                    _networkChanged(network);
                 // A single slow pass may have waited for the lock or for a processor.
                 TimeSpan earned = heard || overrun ? RestAfter(_time.GetElapsedTime(begun)) : TimeSpan.Zero;
                 TimeSpan rest = earned < lastRest ? earned : lastRest;
@@ -255,26 +255,26 @@ public sealed class NextHopMonitor : IDisposable
     /// </summary>
     private bool Hear(TimeSpan timeout, out bool overrun)
     {
-        bool heard = _notifications.Wait(timeout, _signal, Follow, out overrun);
-        for (int i = 0; heard && i < HeardMax && _notifications.Wait(TimeSpan.Zero, _signal, Follow, out bool another); i++)
+        bool heard = _notifications.Wait(timeout, _signal, ApplyMessage, out overrun);
+        for (int i = 0; heard && i < HeardMax && _notifications.Wait(TimeSpan.Zero, _signal, ApplyMessage, out bool another); i++)
             overrun |= another;
         return heard;
     }
 
-    private void Follow(in NetlinkMessage message)
+    private void ApplyMessage(in NetlinkMessage message)
     {
         _filtersChanged |= message.Type is NetlinkType.DeleteFilter or NetlinkType.DeleteQdisc;
         lock (_gate)
-            _table.Follow(in message);
+            _table.ApplyMessage(in message);
     }
 
     private void ReadAll()
     {
         _whole = false;
         _table.Clear();
-        _requests.Request(NetlinkRequests.DumpLinks(), _table.Follow, "list the network interfaces");
-        _requests.Request(NetlinkRequests.DumpAddresses(), _table.Follow, "list the addresses of the network interfaces");
-        _requests.Request(NetlinkRequests.DumpNeighbours(), _table.Follow, "list the neighbours");
+        _requests.Request(NetlinkRequests.DumpLinks(), _table.ApplyMessage, "list the network interfaces");
+        _requests.Request(NetlinkRequests.DumpAddresses(), _table.ApplyMessage, "list the addresses of the network interfaces");
+        _requests.Request(NetlinkRequests.DumpNeighbours(), _table.ApplyMessage, "list the neighbours");
         _whole = true;
     }
 

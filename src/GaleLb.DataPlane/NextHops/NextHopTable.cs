@@ -127,7 +127,7 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     }
 
     /// <summary>Applies one notification or one message of a dump.</summary>
-    public void Follow(in NetlinkMessage message)
+    public void ApplyMessage(in NetlinkMessage message)
     {
         switch (message.Type)
         {

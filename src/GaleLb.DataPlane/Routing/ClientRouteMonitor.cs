@@ -106,14 +106,14 @@ internal sealed class ClientRouteMonitor(RoutingSides sides, Action<ClientRouteP
 
     private void Hear(TimeSpan timeout)
     {
-        for (int i = 0; i < HeardMax && _notifications.Wait(i == 0 ? timeout : TimeSpan.Zero, _signal, Follow, out bool overrun); i++)
+        for (int i = 0; i < HeardMax && _notifications.Wait(i == 0 ? timeout : TimeSpan.Zero, _signal, NoteChange, out bool overrun); i++)
         {
             _linksChanged |= overrun;
             _routesChanged |= overrun;
         }
     }
 
-    private void Follow(in NetlinkMessage message)
+    private void NoteChange(in NetlinkMessage message)
     {
         _linksChanged |= message.Type is NetlinkType.NewLink or NetlinkType.DeleteLink;
         if (message.Type is not (NetlinkType.NewRoute or NetlinkType.DeleteRoute))

@@ -30,7 +30,7 @@ internal sealed class RecordRig : IDisposable
             [Node(0, World.NodeFour(0)), Node(1, World.NodeFour(1)), Node(World.FirstSix, World.NodeSix(0))])
         { Digest = "" };
         Records = new KernelRecords(name => BpfMap.OpenById(rig.Map(name).Info.Id), pins: null, (_, _) => IsElsewhere, new(), _time);
-        Follow(Table);
+        SetTable(Table);
     }
 
     public ForwardingTable Table { get; }
@@ -39,9 +39,9 @@ internal sealed class RecordRig : IDisposable
 
     public bool IsElsewhere { get; set; }
 
-    public void Follow(ForwardingTable table)
+    public void SetTable(ForwardingTable table)
     {
-        Records.Follow(table, new LocalBinding([]));
+        Records.SetTable(table, new LocalBinding([]));
         Records.Failure.Should().BeNull();
     }
 

@@ -38,7 +38,7 @@ public sealed class RoutedSourcesTests : IDisposable
         _lab.Balancer.Ip("route add fd79::/64 dev priv0");
         using RoutedSources sources = Open();
         _lab.Balancer.Ip("address flush dev priv0", "address add fd77::1/64 dev priv0");
-        _lab.Balancer.Do(() => sources.Follow(ReadNetwork()));
+        _lab.Balancer.Do(() => sources.SetNetwork(ReadNetwork()));
 
         sources.Apply(Leases(TimeSpan.FromHours(1), all), [.. all]);
 

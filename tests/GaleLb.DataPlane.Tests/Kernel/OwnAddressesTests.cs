@@ -11,18 +11,18 @@ public sealed class OwnAddressesTests
     private readonly OwnAddresses _own = new();
 
     [Fact]
-    public void Follow_AnAddressThatIsAwayForAMoment_KeepsIt()
+    public void Update_AnAddressThatIsAwayForAMoment_KeepsIt()
     {
-        _own.Follow([One, Two], 0).Should().BeEquivalentTo([One, Two]);
-        _own.Follow([Two], 1_000).Should().BeEquivalentTo([One, Two]);
-        _own.Follow([One, Two], 2_000).Should().BeEquivalentTo([One, Two]);
-        _own.Follow([Two], OwnAddresses.HoldMs).Should().BeEquivalentTo([One, Two]);
+        _own.Update([One, Two], 0).Should().BeEquivalentTo([One, Two]);
+        _own.Update([Two], 1_000).Should().BeEquivalentTo([One, Two]);
+        _own.Update([One, Two], 2_000).Should().BeEquivalentTo([One, Two]);
+        _own.Update([Two], OwnAddresses.HoldMs).Should().BeEquivalentTo([One, Two]);
     }
 
     [Fact]
-    public void Follow_AnAddressThatWent_ForgetsItAfterAWhile()
+    public void Update_AnAddressThatWent_ForgetsItAfterAWhile()
     {
-        _own.Follow([One, Two], 0);
-        _own.Follow([Two], OwnAddresses.HoldMs).Should().Equal(Two);
+        _own.Update([One, Two], 0);
+        _own.Update([Two], OwnAddresses.HoldMs).Should().Equal(Two);
     }
 }

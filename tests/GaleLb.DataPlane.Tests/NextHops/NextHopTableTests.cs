@@ -120,7 +120,7 @@ public sealed class NextHopTableTests
     public void Table_FollowingNotifications_WritesWhatChangesAndNothingElse()
     {
         NodeRow node = new(new NodeIndex(4), new Generation(1), "n", NodeOne, 0, NodeFlows.Keep);
-        Follow(NetlinkType.NewLink, Captured.LinkPayload);
+        ApplyMessage(NetlinkType.NewLink, Captured.LinkPayload);
         _table.SetNodes([node]).Should().Equal(node);
         _table.SetRoute(node.Index, OnLink);
         Write().Should().Equal((node.Index, GaleNextHopState.Unresolved));
@@ -130,14 +130,14 @@ public sealed class NextHopTableTests
         _table.Decide(_nowMs);
         _table.Snapshot().Should().BeSameAs(before, "nothing has changed");
 
-        Follow(Captured.Neighbour4);
+        ApplyMessage(Captured.Neighbour4);
         Write().Should().Equal((node.Index, GaleNextHopState.Resolved));
         Write().Should().BeEmpty();
         _table.SetNodes([node with { Flows = NodeFlows.Refuse }]).Should().BeEmpty();
         Write().Should().BeEmpty();
 
         // The kernel has removed the neighbour. The next hop is kept during the probes and removed if there is no answer.
-        Follow(NetlinkType.DeleteNeighbour, Captured.Neighbour4[16..]);
+        ApplyMessage(NetlinkType.DeleteNeighbour, Captured.Neighbour4[16..]);
         Write().Should().BeEmpty();
         _table.Decide(_nowMs).Probes.Should().Equal(new NeighbourKey(3, NodeOne));
         _nowMs += NextHopTable.HoldMs;
@@ -148,14 +148,14 @@ public sealed class NextHopTableTests
     public void Table_NeighbourThatFailed_IsHeldWhileTheKernelAsksOnceMore()
     {
         NodeRow node = new(new NodeIndex(4), new Generation(1), "n", NodeOne, 0, NodeFlows.Keep);
-        Follow(NetlinkType.NewLink, Captured.LinkPayload);
-        Follow(Captured.Neighbour4);
+        ApplyMessage(NetlinkType.NewLink, Captured.LinkPayload);
+        ApplyMessage(Captured.Neighbour4);
         _table.SetNodes([node]);
         _table.SetRoute(node.Index, OnLink);
         Write().Should().HaveCount(1);
         byte[] failed = [.. Captured.Neighbour4];
         failed[16 + 8] = (byte)NeighbourState.Failed;
-        Follow(failed);
+        ApplyMessage(failed);
         Write().Should().BeEmpty();
         _nowMs += NextHopTable.HoldMs;
         Write().Should().Equal((node.Index, GaleNextHopState.Unresolved));
@@ -165,13 +165,13 @@ public sealed class NextHopTableTests
     public void Table_InheritedValue_IsHeldUntilTheKernelKnowsBetter()
     {
         NodeRow node = new(new NodeIndex(4), new Generation(1), "n", NodeOne, 0, NodeFlows.Keep);
-        Follow(NetlinkType.NewLink, Captured.LinkPayload);
+        ApplyMessage(NetlinkType.NewLink, Captured.LinkPayload);
         _table.SetNodes([node]);
         _table.Inherit(node.Index, new GaleNextHop { Ifindex = 3, State = GaleNextHopState.Resolved, DestinationMac = NodeMac });
         _table.SetRoute(node.Index, OnLink);
         Write().Should().BeEmpty();
         _table.Snapshot().Value.Single().Resolved.Should().BeTrue();
-        Follow(Captured.Neighbour4);
+        ApplyMessage(Captured.Neighbour4);
         Write().Should().Equal((node.Index, GaleNextHopState.Resolved));
     }
 
@@ -179,8 +179,8 @@ public sealed class NextHopTableTests
     public void Table_IndexThatChangesHands_IsWrittenAgainThoughTheValueIsEqual()
     {
         NodeRow node = new(new NodeIndex(4), new Generation(1), "n", NodeOne, 0, NodeFlows.Keep);
-        Follow(NetlinkType.NewLink, Captured.LinkPayload);
-        Follow(Captured.Neighbour4);
+        ApplyMessage(NetlinkType.NewLink, Captured.LinkPayload);
+        ApplyMessage(Captured.Neighbour4);
         _table.SetNodes([node]);
         _table.SetRoute(node.Index, OnLink);
         Write().Should().HaveCount(1);
@@ -194,36 +194,36 @@ public sealed class NextHopTableTests
     public void LinkOf_AnInterface_IsWhatTheKernelLastSaid()
     {
         _table.LinkOf(3).Should().BeNull();
-        Follow(NetlinkType.NewLink, Captured.LinkPayload);
+        ApplyMessage(NetlinkType.NewLink, Captured.LinkPayload);
         _table.LinkOf(3)!.Mtu.Should().Be(1500);
         byte[] smaller = [.. Captured.LinkPayload];
         int mtu = smaller.AsSpan().IndexOf((byte[])[8, 0, 4, 0, 0xdc, 5]) + 4; // IFLA_MTU, 1500
         BinaryPrimitives.WriteUInt32LittleEndian(smaller.AsSpan(mtu), 1400);
-        Follow(NetlinkType.NewLink, smaller);
+        ApplyMessage(NetlinkType.NewLink, smaller);
         _table.LinkOf(3)!.Mtu.Should().Be(1400);
-        Follow(NetlinkType.DeleteLink, smaller);
+        ApplyMessage(NetlinkType.DeleteLink, smaller);
         _table.LinkOf(3).Should().BeNull();
     }
 
     [Fact]
     public void LinkOf_AnInterfaceWhoseMtuTheKernelDoesNotSay_IsUnknown()
     {
-        Follow(NetlinkType.NewLink, Captured.VlanPayload);
+        ApplyMessage(NetlinkType.NewLink, Captured.VlanPayload);
         _table.LinkOf(4).Should().BeNull();
     }
 
     [Fact]
-    public void Follow_WhatABridgeSaysOfItsPorts_ChangesNoInterface()
+    public void ApplyMessage_WhatABridgeSaysOfItsPorts_ChangesNoInterface()
     {
-        Follow(NetlinkType.NewLink, Captured.LinkPayload);
+        ApplyMessage(NetlinkType.NewLink, Captured.LinkPayload);
         byte[] port = [.. Captured.LinkPayload];
         port[0] = 7; // AF_BRIDGE
         _table.RoutesRead();
 
-        Follow(NetlinkType.DeleteLink, port);
+        ApplyMessage(NetlinkType.DeleteLink, port);
         _table.LinkOf(3)!.Mtu.Should().Be(1500);
         port[4]++;
-        Follow(NetlinkType.NewLink, port);
+        ApplyMessage(NetlinkType.NewLink, port);
         _table.LinkOf(4).Should().BeNull();
         _table.RoutesChanged.Should().BeFalse();
     }
@@ -243,13 +243,13 @@ public sealed class NextHopTableTests
         return [.. changed.Select(c => (c.Node, c.Value.State))];
     }
 
-    private void Follow(NetlinkType type, byte[] payload) =>
-        Follow([.. BitConverter.GetBytes(16 + payload.Length), (byte)type, 0, .. new byte[10], .. payload]);
+    private void ApplyMessage(NetlinkType type, byte[] payload) =>
+        ApplyMessage([.. BitConverter.GetBytes(16 + payload.Length), (byte)type, 0, .. new byte[10], .. payload]);
 
-    private void Follow(byte[] message)
+    private void ApplyMessage(byte[] message)
     {
         ReadOnlySpan<byte> buffer = message;
         NetlinkMessage.TryRead(ref buffer, out NetlinkMessage read).Should().BeTrue();
-        _table.Follow(in read);
+        _table.ApplyMessage(in read);
     }
 }
