@@ -22,5 +22,5 @@ public interface IForwardingControl : IForwardingStatus
     void ShareMachine(bool isShared);
 
     /// <summary>Sets the source of the other replicas' addresses. It is read for each table and every second, and must not block.</summary>
-    void FollowReplicas(Func<OtherReplicas> read);
+    void SetReplicaSource(Func<OtherReplicas> read);
 }

@@ -160,7 +160,7 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public int CountSourcePorts(NodeIndex node) => 0;
 
-    public void FollowReplicas(Func<OtherReplicas> read)
+    public void SetReplicaSource(Func<OtherReplicas> read)
     {
     }
 

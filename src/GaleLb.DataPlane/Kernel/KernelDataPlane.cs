@@ -114,7 +114,7 @@ public sealed partial class KernelDataPlane : IDataPlane
 
     public void ShareMachine(bool isShared) => _machine.ShareMachine(isShared);
 
-    public void FollowReplicas(Func<OtherReplicas> read) => _replicas.Connect(read);
+    public void SetReplicaSource(Func<OtherReplicas> read) => _replicas.Connect(read);
 
     public void ConfirmControl() => _deadMan.Confirm();
 

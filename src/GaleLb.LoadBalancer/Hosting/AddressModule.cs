@@ -47,7 +47,7 @@ internal sealed class AddressModule : IAsyncDisposable
         PublicInterfaceOptions options, ClusterModule cluster, DataPlaneModule plane, TimeProvider time, ILoggerFactory logging)
     {
         (_cluster, _plane, _time) = (cluster, plane, time);
-        plane.DataPlane.FollowReplicas(() => ReplicaMachines.Of(
+        plane.DataPlane.SetReplicaSource(() => ReplicaMachines.Of(
             cluster.Replica.Status.Membership, cluster.Replica.Self, cluster.Network.Directory, cluster.LocalMachine()));
         if (options.Failover == AddressFailover.Arp && !plane.Options.IsWitness)
         {

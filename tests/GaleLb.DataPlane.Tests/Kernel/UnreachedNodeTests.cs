@@ -21,7 +21,7 @@ public sealed class UnreachedNodeTests
         lab.Balancer.Ip($"route add {far} via {other}");
         using KernelDataPlane plane = lab.StartDataPlane();
         OtherReplicas replicas = new([new ReplicaAddress("two", IPAddress.Parse(other), IsIntroduced: true)], []);
-        plane.FollowReplicas(() => Volatile.Read(ref replicas));
+        plane.SetReplicaSource(() => Volatile.Read(ref replicas));
         ForwardingTable table = Tables.Of(
             1, [Tables.Service(0, null, Lab.ServicePort, 0) with { Forwarding = ForwardingMode.L2 }], [Tables.Ring(0, 0, 1, 2, 3)],
             [Tables.Node(0, Lab.NodeOne), Tables.Node(1, IPAddress.Parse(second)), Tables.Node(2, IPAddress.Parse(far)),

@@ -161,7 +161,7 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
     {
     }
 
-    public void FollowReplicas(Func<OtherReplicas> read)
+    public void SetReplicaSource(Func<OtherReplicas> read)
     {
     }
 
