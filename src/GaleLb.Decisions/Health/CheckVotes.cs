@@ -6,7 +6,7 @@ using GaleLb.State.Services;
 namespace GaleLb.Decisions.Health;
 
 /// <summary>
-/// Combines the replicas' checks of a defined node. Each replica sends its results as a heartbeat of the node. A service fails if it does
+/// Combines the replicas' checks of a static node. Each replica sends its results as a heartbeat of the node. A service fails if it does
 /// for a majority of those that forward packets, so that one replica with a broken link removes nobody.
 /// </summary>
 internal sealed class CheckVotes

@@ -47,10 +47,10 @@ public sealed partial class NodeHealthEvaluator
     /// Returns the last heartbeat as far as it counts. A service keeps its nodes while its changed check is pending, because it still
     /// forwards as before. The result of a former check brings no node into a ring.
     /// </summary>
-    private Heartbeat? Counted(NodeInstance holder, NodeRecord record)
+    private Heartbeat? Counted(NodeInstance process, NodeRecord record)
     {
-        if (holder.Last is not { } last || (_awaited.Count == 0 && !(last.ChecksIndex < _checksIndex)))
-            return holder.Last;
+        if (process.Last is not { } last || (_awaited.Count == 0 && !(last.ChecksIndex < _checksIndex)))
+            return process.Last;
         string[] frozen =
         [
             .. _state.ServicesOf(record)
@@ -136,7 +136,7 @@ public sealed partial class NodeHealthEvaluator
                 continue;
             if (IsSilent(process, now))
             {
-                // A guard keeps it, because the fault may be that of this leader. A defined node is silent until its first checks end.
+                // A guard keeps it, because the fault may be that of this leader. A static node is silent until its first checks end.
                 isComplete &= !node.InRing && !(choosesWriter && node is { IsStatic: true, Phase: NodePhase.Probing });
             }
             else if (process.Last is not { } last || (last.ChecksIndex is { } index ? index < awaited.Change.Value : !takesUnnamed))
@@ -161,7 +161,8 @@ public sealed partial class NodeHealthEvaluator
     }
 
     private bool HasNoNode(NodeSource source) => !_state.Nodes.Values.Any(
-        node => node.Name.StartsWith(source.Name, StringComparison.Ordinal) && node.Definition is { } defined && source.Owns(defined));
+        node => node.Name.StartsWith(source.Name, StringComparison.Ordinal)
+            && node.Definition is { } definition && source.Owns(definition));
 
     /// <summary>A node that asks for a drain works. It stays until the next decision about it, in case all nodes ask.</summary>
     private static bool IsPassed(Heartbeat last, NodeRecord node, string service)

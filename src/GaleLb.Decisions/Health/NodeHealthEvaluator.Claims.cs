@@ -31,26 +31,26 @@ public sealed partial class NodeHealthEvaluator
     }
 
     /// <summary>
-    /// Handles further processes that use a registered name. A defined node keeps its name. Otherwise, the registered process keeps the
+    /// Handles further processes that use a registered name. A static node keeps its name. Otherwise, the registered process keeps the
     /// name until it leaves or is silent for checks_timeout. A process at the same address is its restart and waits only until one
     /// heartbeat is missing. Without that wait, two processes that run at the same time would take the name from each other in turns.
     /// </summary>
-    private Command? DecideRivals(NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, TimeSpan now)
+    private Command? DecideRivals(NodeHealthTracker tracker, NodeRecord record, NodeInstance registered, TimeSpan now)
     {
-        holder.Refusal = null;
+        registered.Refusal = null;
         if (tracker.Processes.Count == 1)
             return null;
         foreach (NodeInstance rival in tracker.Processes)
         {
-            if (rival == holder || rival.Description is not { } description || rival.IsLeaving)
+            if (rival == registered || rival.Description is not { } description || rival.IsLeaving)
                 continue;
             bool samePlace = record.Place is not null && description.Address.Equals(record.Place.Address);
-            TimeSpan silence = now - holder.HeardAt;
-            bool hasRestarted = samePlace && HasMissedHeartbeat(holder, now);
-            bool isHolderGone = holder.IsLeaving || silence >= Timeout || hasRestarted;
-            if (record.IsStatic || !isHolderGone)
-                RefuseName(tracker, rival, holder, now);
-            else if (rival.HeardAt < holder.HeardAt)
+            TimeSpan silence = now - registered.HeardAt;
+            bool hasRestarted = samePlace && HasMissedHeartbeat(registered, now);
+            bool isNameFree = registered.IsLeaving || silence >= Timeout || hasRestarted;
+            if (record.IsStatic || !isNameFree)
+                RefuseName(tracker, rival, registered, now);
+            else if (rival.HeardAt < registered.HeardAt)
                 continue; // An earlier process that has been silent for longer. It would only lose the name again.
             else if (!IsBanned(record))
                 return Claim(tracker, rival, record.LastChange, now);
@@ -62,8 +62,8 @@ public sealed partial class NodeHealthEvaluator
     }
 
     /// <summary>
-    /// Registers a process with its own description, unless another node has the same address and is defined or not silent. The silence of
-    /// a defined node only means that results of the replicas are missing.
+    /// Registers a process with its own description, unless another node has the same address and is static or not silent. The silence of
+    /// a static node only means that results of the replicas are missing.
     /// </summary>
     private Command? Claim(NodeHealthTracker tracker, NodeInstance process, LogIndex seen, TimeSpan now)
     {
@@ -79,36 +79,36 @@ public sealed partial class NodeHealthEvaluator
             return null;
         }
 
-        NodeRecord? holder =
+        NodeRecord? occupant =
             _state.NodesAt(description.Address).FirstOrDefault(n => n.Name != tracker.Name && !n.Yields(description.Address));
-        if (holder is null)
+        if (occupant is null)
             return new NodeRegister(tracker.Name, seen, description, process.IsServing);
 
-        NodeHealthTracker holderTracker = _trackers[holder.Name];
-        TimeSpan silence = now - (holderTracker.Find(holder.Instance)?.HeardAt ?? now);
-        if (holder.IsStatic || silence < Timeout)
+        NodeHealthTracker occupantTracker = _trackers[occupant.Name];
+        TimeSpan silence = now - (occupantTracker.Find(occupant.Instance)?.HeardAt ?? now);
+        if (occupant.IsStatic || silence < Timeout)
         {
-            process.Refusal = $"address {description.Address} is held by node '{holder.Name}'";
-            Notify(holderTracker, process, $"node '{tracker.Name}' claims this node's address {description.Address} and is refused", now);
+            process.Refusal = $"address {description.Address} is held by node '{occupant.Name}'";
+            Notify(occupantTracker, process, $"node '{tracker.Name}' claims this node's address {description.Address} and is refused", now);
             return null;
         }
 
-        if (holder.Phase == NodePhase.Down)
+        if (occupant.Phase == NodePhase.Down)
             return new NodeRegister(tracker.Name, seen, description, process.IsServing);
 
         // The silent node must lose the address first. The next heartbeat repeats this request.
-        if (holderTracker.InFlight is { } inFlight && inFlight.Seen == holder.LastChange && now < inFlight.RetryAt)
+        if (occupantTracker.InFlight is { } inFlight && inFlight.Seen == occupant.LastChange && now < inFlight.RetryAt)
             return null;
-        holderTracker.InFlight = InFlight.After(holderTracker.InFlight, holder.LastChange, now);
-        return new NodeDown(holder.Name, holder.LastChange, DownReason.AddressLost);
+        occupantTracker.InFlight = InFlight.After(occupantTracker.InFlight, occupant.LastChange, now);
+        return new NodeDown(occupant.Name, occupant.LastChange, DownReason.AddressLost);
     }
 
     // The text contains no times: a node logs each new text, which would be every heartbeat.
-    private void RefuseName(NodeHealthTracker tracker, NodeInstance rival, NodeInstance holder, TimeSpan now)
+    private void RefuseName(NodeHealthTracker tracker, NodeInstance rival, NodeInstance registered, TimeSpan now)
     {
         rival.Refusal =
             $"the name '{tracker.Name}' is held by another process at "
-            + $"{holder.Description?.Address.ToString() ?? "an address not heard yet"}";
+            + $"{registered.Description?.Address.ToString() ?? "an address not heard yet"}";
         // After a restart, the rival is the process that has ended.
         if (HasMissedHeartbeat(rival, now))
             return;

@@ -45,19 +45,19 @@ public sealed partial class NodeHealthEvaluator
 
     private Command? DecideRegistered(NodeHealthTracker tracker, NodeRecord record, LogTime logTimeNow, TimeSpan now)
     {
-        NodeInstance holder = tracker.Holder(record.Instance, now);
-        if (holder.IsLeaving && record.Phase is (NodePhase.Routable or NodePhase.Probing))
+        NodeInstance process = tracker.Holder(record.Instance, now);
+        if (process.IsLeaving && record.Phase is (NodePhase.Routable or NodePhase.Probing))
             return new NodeDown(record.Name, record.LastChange, DownReason.Leaving);
-        if (DecideRivals(tracker, record, holder, now) is { } takeover)
+        if (DecideRivals(tracker, record, process, now) is { } takeover)
             return takeover;
         if (tracker.IsReached)
-            holder.NoteAnswered();
-        bool silent = holder.IsUnanswered || IsSilent(holder, now);
+            process.NoteAnswered();
+        bool silent = process.IsUnanswered || IsSilent(process, now);
         return record.Phase switch
         {
-            NodePhase.Routable or NodePhase.Probing => DecideUp(tracker, record, holder, silent, logTimeNow, now),
-            NodePhase.Down => DecideDown(tracker, record, holder, silent, logTimeNow, now),
-            _ => (silent ? null : DecideBlacklisted(tracker, record, holder, now)) ?? DecideFlows(record, logTimeNow),
+            NodePhase.Routable or NodePhase.Probing => DecideUp(tracker, record, process, silent, logTimeNow, now),
+            NodePhase.Down => DecideDown(tracker, record, process, silent, logTimeNow, now),
+            _ => (silent ? null : DecideBlacklisted(tracker, record, process, now)) ?? DecideFlows(record, logTimeNow),
         };
     }
 
@@ -65,42 +65,42 @@ public sealed partial class NodeHealthEvaluator
     /// Keeps the record of a node that is blacklisted for failures up to date. Its address and services determine whether a service needs
     /// it and the blacklisting must end early.
     /// </summary>
-    private Command? DecideBlacklisted(NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, TimeSpan now)
+    private Command? DecideBlacklisted(NodeHealthTracker tracker, NodeRecord record, NodeInstance process, TimeSpan now)
     {
-        if (!holder.IsServing || IsBanned(record))
+        if (!process.IsServing || IsBanned(record))
             return null;
-        return Describes(holder, record) is false ? Claim(tracker, holder, record.LastChange, now) : DecideServices(record, holder);
+        return Describes(process, record) is false ? Claim(tracker, process, record.LastChange, now) : DecideServices(record, process);
     }
 
     /// <summary>Whether an operator has banned the node.</summary>
     private bool IsBanned(NodeRecord record) => _state.Blacklist.GetValueOrDefault(record.Name) is { Ordered: true };
 
     private Command? DecideUp(
-        NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
+        NodeHealthTracker tracker, NodeRecord record, NodeInstance process, bool silent, LogTime logTimeNow, TimeSpan now)
     {
-        if (silent || Counted(holder, record) is { Status: not ServingStatus.Serving })
+        if (silent || Counted(process, record) is { Status: not ServingStatus.Serving })
         {
             // A node that was put on probation without a heartbeat has not failed again.
-            bool neverHeard = record.Phase == NodePhase.Probing && (holder.Last is null || holder.HeardAt <= tracker.ProbationAt);
+            bool neverHeard = record.Phase == NodePhase.Probing && (process.Last is null || process.HeardAt <= tracker.ProbationAt);
             if (silent && neverHeard && record.IsStatic)
                 return null; // The replicas have not finished its first checks.
-            bool hasTimedOut = silent && !holder.IsUnanswered;
+            bool hasTimedOut = silent && !process.IsUnanswered;
             if (hasTimedOut && IsWriter(record) && AreOthersTimingOut(record, now))
                 return null;
-            DownReason reason = silent ? ReasonOfSilence(holder, neverHeard) : ReasonOfFailedCheck(record, holder);
-            return DecideFailure(record, reason, EvidenceOf(tracker, holder, reason), logTimeNow);
+            DownReason reason = silent ? ReasonOfSilence(process, neverHeard) : ReasonOfFailedCheck(record, process);
+            return DecideFailure(record, reason, EvidenceOf(tracker, process, reason), logTimeNow);
         }
 
-        if (holder.Last is null)
+        if (process.Last is null)
             return null;
         if (record.IsSuspect)
-            return AwaitsWriter(record, holder, now) ? null : new NodeSuspectCleared(record.Name, record.LastChange);
-        if (Describes(holder, record) is false)
-            return Claim(tracker, holder, record.LastChange, now);
-        if (DecideBothAddresses(record, holder, holder.Last) is { } health)
+            return AwaitsWriter(record, process, now) ? null : new NodeSuspectCleared(record.Name, record.LastChange);
+        if (Describes(process, record) is false)
+            return Claim(tracker, process, record.LastChange, now);
+        if (DecideBothAddresses(record, process, process.Last) is { } health)
             return health;
         if (record.Phase == NodePhase.Probing)
-            return holder.Passes >= Settings.ChecksBeforeRouting ? new NodeRoutable(record.Name, record.LastChange) : null;
+            return process.Passes >= Settings.ChecksBeforeRouting ? new NodeRoutable(record.Name, record.LastChange) : null;
         return record.Fails > 0 && logTimeNow.Since(record.PhaseSince) >= Settings.BlackListExpiryMs
             ? new NodeFailsReset(record.Name, record.LastChange)
             : null;
@@ -118,61 +118,61 @@ public sealed partial class NodeHealthEvaluator
         };
     }
 
-    private FailureEvidence EvidenceOf(NodeHealthTracker tracker, NodeInstance holder, DownReason reason)
+    private FailureEvidence EvidenceOf(NodeHealthTracker tracker, NodeInstance process, DownReason reason)
     {
-        bool hasAnswered = reason == DownReason.NotServing && holder.Last is { Silent.IsEmpty: true };
+        bool hasAnswered = reason == DownReason.NotServing && process.Last is { Silent.IsEmpty: true };
         if (hasAnswered && _state.StateVersion >= StateVersions.ConfirmedFailures)
             return FailureEvidence.Answer;
         bool isUnreachable = tracker.IsUnreachable && _state.StateVersion >= StateVersions.UnreachableSuspects;
         return isUnreachable ? FailureEvidence.Unreachable : FailureEvidence.Silence;
     }
 
-    private DownReason ReasonOfSilence(NodeInstance holder, bool neverHeard)
+    private DownReason ReasonOfSilence(NodeInstance process, bool neverHeard)
     {
         if (neverHeard)
             return DownReason.Silent;
-        return holder.IsUnanswered && _state.StateVersion >= StateVersions.UnansweredNodes ? DownReason.Unanswered : DownReason.Timeout;
+        return process.IsUnanswered && _state.StateVersion >= StateVersions.UnansweredNodes ? DownReason.Unanswered : DownReason.Timeout;
     }
 
     /// <summary>A drained node may close its ports. If it does not even refuse connections, those that are open are lost too.</summary>
-    private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance holder)
+    private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance process)
     {
         bool asksForDrain = !record.DrainRequests.IsEmpty;
         bool isDrained = record.Draining || record.EffectiveWeight == 0 || asksForDrain;
-        bool stillAnswers = holder.Last is { Silent.IsEmpty: true };
+        bool stillAnswers = process.Last is { Silent.IsEmpty: true };
         if (isDrained && stillAnswers && _state.StateVersion >= StateVersions.ServicePolicy)
             return DownReason.Drained;
         return asksForDrain ? DownReason.Leaving : DownReason.NotServing;
     }
 
     private Command? DecideDown(
-        NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
+        NodeHealthTracker tracker, NodeRecord record, NodeInstance process, bool silent, LogTime logTimeNow, TimeSpan now)
     {
-        if (!silent && holder.IsServing && !MayBeOutdated(tracker, record, holder))
+        if (!silent && process.IsServing && !MayBeOutdated(tracker, record, process))
         {
-            return record.Place is null || Describes(holder, record) is false
-                ? Claim(tracker, holder, record.LastChange, now)
+            return record.Place is null || Describes(process, record) is false
+                ? Claim(tracker, process, record.LastChange, now)
                 : new NodeReturned(record.Name, record.LastChange);
         }
 
-        bool isFinishing = record.DownReason == DownReason.Drained && !silent && holder.Last is null or { Silent.IsEmpty: true };
+        bool isFinishing = record.DownReason == DownReason.Drained && !silent && process.Last is null or { Silent.IsEmpty: true };
         if (!isFinishing && DecideFlows(record, logTimeNow) is { } refused)
             return refused;
         if (!silent || record.IsStatic)
             return null;
         bool isDownForLong = logTimeNow.Since(record.PhaseSince) >= Settings.ForgetAfterMs;
-        return isDownForLong && IsSilentForLong(record, holder, now) ? new NodeForget(record.Name, record.LastChange) : null;
+        return isDownForLong && IsSilentForLong(record, process, now) ? new NodeForget(record.Name, record.LastChange) : null;
     }
 
     /// <summary>
     /// Whether a passed check may be from before the clients failed. The node would then return, and its next check would count as a second
     /// failure.
     /// </summary>
-    private bool MayBeOutdated(NodeHealthTracker tracker, NodeRecord record, NodeInstance holder)
+    private bool MayBeOutdated(NodeHealthTracker tracker, NodeRecord record, NodeInstance process)
     {
         if (record.DownReason != DownReason.Unanswered)
             return false;
-        return record.IsStatic ? holder.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, holder, holder.Last!);
+        return record.IsStatic ? process.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, process, process.Last!);
     }
 
     /// <summary>
@@ -180,9 +180,9 @@ public sealed partial class NodeHealthEvaluator
     /// survive a restart of its machine. If this leader has not received a heartbeat, the reason why the node is down tells whether it was
     /// sending.
     /// </summary>
-    private bool IsSilentForLong(NodeRecord record, NodeInstance holder, TimeSpan now) =>
-        (holder.Last is null && record.DownReason is not (DownReason.NotServing or DownReason.Drained))
-        || now - holder.HeardAt >= TimeSpan.FromMilliseconds(Settings.ForgetAfterMs);
+    private bool IsSilentForLong(NodeRecord record, NodeInstance process, TimeSpan now) =>
+        (process.Last is null && record.DownReason is not (DownReason.NotServing or DownReason.Drained))
+        || now - process.HeardAt >= TimeSpan.FromMilliseconds(Settings.ForgetAfterMs);
 
     private NodeFlowsRefused? DecideFlows(NodeRecord record, LogTime logTimeNow) =>
         !record.FlowsRefused && logTimeNow.Since(record.PhaseSince) >= Settings.FlowGraceMs
@@ -192,16 +192,16 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>
     /// Removes a service as soon as its check fails or asks for a drain, and restores it after checks_before_routing passes.
     /// </summary>
-    private NodeDecision? DecideServices(NodeRecord record, NodeInstance holder)
+    private NodeDecision? DecideServices(NodeRecord record, NodeInstance process)
     {
-        Heartbeat last = Counted(holder, record)!;
+        Heartbeat last = Counted(process, record)!;
         // gale-node also checks services whose lists leave it out.
         ImmutableArray<string> reported =
             last.NotServing.RemoveAll(name => _state.FindService(name)?.Definition.Lists(record.Name) == false);
         ImmutableArray<string> asking = _state.StateVersion >= StateVersions.DrainRequests ? last.Draining : [];
         if (asking.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
             return null;
-        bool calm = holder.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
+        bool calm = process.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
         ImmutableArray<string> next = calm ? reported : NodeDescription.Canonical(reported.AddRange(record.NotServing));
         ImmutableArray<string> draining = [.. next.Where(s => (reported.Contains(s) ? asking : record.DrainRequests).Contains(s))];
         bool isSame = next.AsSpan().SequenceEqual(record.NotServing.AsSpan())
@@ -215,11 +215,11 @@ public sealed partial class NodeHealthEvaluator
     }
 
     /// <summary>
-    /// Whether the record is as the last heartbeat says; null without one. Results of checks do not change a defined node.
+    /// Whether the record is as the last heartbeat says; null without one. Results of checks do not change a static node.
     /// </summary>
-    private bool? Describes(NodeInstance holder, NodeRecord record)
+    private bool? Describes(NodeInstance process, NodeRecord record)
     {
-        if (holder.Description is not { } description)
+        if (process.Description is not { } description)
             return null;
         if (record.IsStatic)
             return true;

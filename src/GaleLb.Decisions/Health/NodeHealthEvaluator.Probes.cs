@@ -31,10 +31,10 @@ public sealed partial class NodeHealthEvaluator
     {
         if (record.IsStatic || record is { IsSuspect: false, DownReason: not DownReason.Unanswered })
             return false;
-        NodeInstance holder = _trackers[record.Name].Holder(record.Instance, now);
+        NodeInstance process = _trackers[record.Name].Holder(record.Instance, now);
         // A node that is down stops being unanswered with its next heartbeat, and waits for a connection from then on.
-        bool isWaiting = record.IsSuspect ? holder.IsUnanswered : record.Phase == NodePhase.Down && !holder.IsUnanswered;
-        return isWaiting && holder.IsServing && !IsSilent(holder, now);
+        bool isWaiting = record.IsSuspect ? process.IsUnanswered : record.Phase == NodePhase.Down && !process.IsUnanswered;
+        return isWaiting && process.IsServing && !IsSilent(process, now);
     }
 
     /// <summary>Whether a heartbeat leaves an unanswered node as it is: the decision is pending, or a guard has kept the node.</summary>
@@ -51,17 +51,17 @@ public sealed partial class NodeHealthEvaluator
     {
         if (!record.IsSuspect || _state.StateVersion < StateVersions.UnreachableSuspects)
             return false;
-        NodeInstance holder = _trackers[record.Name].Holder(record.Instance, now);
-        bool isSilent = IsSilent(holder, now) || holder.Last is { Silent.IsEmpty: false };
+        NodeInstance process = _trackers[record.Name].Holder(record.Instance, now);
+        bool isSilent = IsSilent(process, now) || process.Last is { Silent.IsEmpty: false };
         return isSilent && EjectionGuard.Hold(_state, record, logTimeNow, FailureEvidence.Unreachable) is null;
     }
 
     /// <summary>Whether an unanswered gale-node needs a connection of a replica, although its heartbeat says that it serves.</summary>
-    private bool AwaitsConnection(NodeRecord record, NodeInstance holder, Heartbeat last)
+    private bool AwaitsConnection(NodeRecord record, NodeInstance process, Heartbeat last)
     {
         ImmutableArray<string> failing = last.NotServing.RemoveRange(last.Draining);
-        bool hasNewerCheck = holder.HasReportedFailure || record.Failing.Except(failing).Any();
-        if (hasNewerCheck || Describes(holder, record) is false)
+        bool hasNewerCheck = process.HasReportedFailure || record.Failing.Except(failing).Any();
+        if (hasNewerCheck || Describes(process, record) is false)
             return false;
         NodeRecord returned = ProbedServices.AsReturned(record) with { NotServing = failing };
         foreach (ServiceRecord service in _state.ServicesOf(record))

@@ -10,11 +10,11 @@ namespace GaleLb.Decisions.Health;
 public sealed partial class NodeHealthEvaluator
 {
     /// <summary>A service returns at the second address first. Otherwise a new writer would refuse those clients for a moment.</summary>
-    private NodeDecision? DecideBothAddresses(NodeRecord record, NodeInstance holder, Heartbeat last)
+    private NodeDecision? DecideBothAddresses(NodeRecord record, NodeInstance process, Heartbeat last)
     {
         NodeSecondAddress? second = DecideSecond(record, last);
         bool isReturning = second is not null && record.SecondNotServing.Except(second.NotServing).Any(record.NotServing.Contains);
-        return isReturning ? second : DecideServices(record, holder) ?? second;
+        return isReturning ? second : DecideServices(record, process) ?? second;
     }
 
     /// <summary>Follows the second address of a node and the results there. A node that cannot have it goes on with its first.</summary>

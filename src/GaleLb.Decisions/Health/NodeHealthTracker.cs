@@ -60,8 +60,8 @@ internal sealed class NodeHealthTracker(string name)
     /// <summary>Finds or adds the process that is registered under this name. It always has a place.</summary>
     public NodeInstance Holder(ulong instance, TimeSpan heardAt) => Find(instance) ?? Add(instance, heardAt);
 
-    public void RemoveRivalsSilentSince(TimeSpan heardBefore, ulong? holder) =>
-        _processes.RemoveAll(c => c.Instance != holder && c.HeardAt <= heardBefore);
+    public void RemoveRivalsSilentSince(TimeSpan heardBefore, ulong? registered) =>
+        _processes.RemoveAll(c => c.Instance != registered && c.HeardAt <= heardBefore);
 
     public void RemoveProcesses() => _processes.Clear();
 

@@ -56,7 +56,7 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     /// </summary>
     public bool HasReportedFailure { get; private set; }
 
-    /// <summary>The replicas' checks, if the node is a defined one.</summary>
+    /// <summary>The replicas' checks, if the node is a static one.</summary>
     public CheckVotes Votes { get; } = new();
 
     public bool IsServing => Last?.Status == ServingStatus.Serving;

@@ -100,7 +100,7 @@ internal sealed class TableReconciler : IAsyncDisposable
     {
         try
         {
-            Follow();
+            DeriveAndWrite();
             return true;
         }
         catch (Exception error)
@@ -118,7 +118,7 @@ internal sealed class TableReconciler : IAsyncDisposable
         }
     }
 
-    private void Follow()
+    private void DeriveAndWrite()
     {
         // Read this before the state: a release is valid only for states that are read after it.
         bool released = _released;
