@@ -58,6 +58,7 @@ public sealed class ClusterStateMachine(uint versionMax = ClusterState.StateVers
     /// <summary>Returns the current state. Another thread can encode it with <see cref="StateSnapshotCodec.Encode"/>.</summary>
     public ClusterState Capture() => Current;
 
+    /// <summary>Replaces the state with that of a snapshot.</summary>
     /// <exception cref="InvalidDataException">The bytes are not a state that this version can read. Nothing has changed.</exception>
     /// <exception cref="UnsupportedStateVersionException">The state has a later version. Nothing has changed.</exception>
     public void Restore(LogIndex index, ReadOnlySpan<byte> bytes)
@@ -68,6 +69,7 @@ public sealed class ClusterStateMachine(uint versionMax = ClusterState.StateVers
         Advance(state);
     }
 
+    /// <summary>Makes a state the current one, unless this program does not support its version.</summary>
     private void Advance(ClusterState next)
     {
         if (next.StateVersion > versionMax)

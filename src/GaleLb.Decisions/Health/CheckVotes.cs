@@ -9,6 +9,16 @@ namespace GaleLb.Decisions.Health;
 /// Combines the replicas' checks of a static node. Each replica sends its results as a heartbeat of the node. A service fails if it does
 /// for a majority of those that forward packets, so that one replica with a broken link removes nobody.
 /// </summary>
+/// <remarks>
+/// <see cref="Combine"/> leaves the votes in one of these states:
+/// <list type="bullet">
+/// <item>Undecided: fewer replicas than the quorum have recent results. There is no combined heartbeat and no difference.</item>
+/// <item>Cached (<see cref="_healthy"/> is set): all recent results pass, and there is no difference. The combined heartbeat is reused
+/// until a result, the voters, the quorum, the checks or the second address change.</item>
+/// <item>Counted: each call counts the votes again, and notes the replicas that differ from the outcome.</item>
+/// </list>
+/// Each replica has one result, which an older one never replaces. A difference keeps its time for as long as each count finds it again.
+/// </remarks>
 internal sealed class CheckVotes
 {
     /// <summary>Results that differ for a shorter time are never a disagreement.</summary>
@@ -141,7 +151,10 @@ internal sealed class CheckVotes
         }
     }
 
-    /// <summary>Returns null while too few replicas know the address. Ties are decided as in <see cref="IsOut"/>.</summary>
+    /// <summary>
+    /// Combines the results at the node's second address. Returns null while too few replicas know the address. Ties are decided as in
+    /// <see cref="IsOut"/>.
+    /// </summary>
     private static SecondReport? CombineSecond(Vote[] votes, NodeRecord node, NodePlace second, int quorum)
     {
         Vote[] all = Array.FindAll(votes, vote => second.Address.Equals(vote.Result.Second?.Address));
@@ -158,7 +171,9 @@ internal sealed class CheckVotes
         static int Lead(Vote[] some, string service) => some.Sum(vote => vote.Result.Second!.NotServing.Contains(service) ? 1 : -1);
     }
 
-    /// <summary>Half of the voters are enough for another attempt, as in a tie.</summary>
+    /// <summary>
+    /// Returns the services whose held change passes its trial on at least half of the voters, which is enough for another attempt.
+    /// </summary>
     private static ImmutableArray<string> PassedTrialsOf(Vote[] votes)
     {
         if (Array.TrueForAll(votes, vote => vote.Result.PassedTrials is not { IsEmpty: false }))
@@ -185,15 +200,17 @@ internal sealed class CheckVotes
         service => service.Definition.ListsByName(node.Name) && !service.HasAsRegular(node) && !service.HasAsBackup(node));
 
     /// <summary>
-    /// A replica that reaches no node of the service has no vote, unless no replica does. Of the others, one that forwards nothing has none
-    /// either, unless none forwards: no client depends on what it sees.
+    /// Returns the votes that decide about a service. A replica that reaches no node of the service has no vote, unless no replica does. Of
+    /// the others, one that forwards nothing has none either, unless none forwards: no client depends on what it sees.
     /// </summary>
     private static Vote[] Voters(Vote[] votes, string service) =>
         Prefer(Prefer(votes, result => !result.Unreached.Contains(service)), result => !result.ForwardsNothing);
 
+    /// <summary>Returns the preferred votes, or all votes if none is preferred.</summary>
     private static Vote[] Prefer(Vote[] votes, Func<Heartbeat, bool> isPreferred) =>
         Array.FindAll(votes, vote => isPreferred(vote.Result)) is { Length: > 0 } preferred ? preferred : votes;
 
+    /// <summary>Whether the votes put or keep the node out of a service.</summary>
     private static bool IsOut(Vote[] voters, Vote[] all, NodeRecord node, string service)
     {
         int failures = voters.Count(vote => vote.Fails(service));
@@ -206,6 +223,7 @@ internal sealed class CheckVotes
 
     private static bool IsIn(NodeRecord node, string service) => node.Phase == NodePhase.Routable && node.Passes(service);
 
+    /// <summary>Records the replicas whose result for a service differs from the outcome.</summary>
     private void NoteDifferences(
         Vote[] votes, NodeRecord node, ServiceRecord service, bool isOut, List<(CheckDisagreement Difference, TimeSpan LastingAt)> before,
         TimeSpan now)

@@ -9,7 +9,9 @@ namespace GaleLb.Decisions.Health;
 /// </summary>
 internal sealed class EffectiveChecksTimeout
 {
-    /// <summary>Two heartbeats: the replica that answers the first may not have applied the change yet.</summary>
+    /// <summary>
+    /// The heartbeats that a node needs to learn a new interval. The replica that answers the first may not have applied the change yet.
+    /// </summary>
     private const int IntervalsToLearn = 2;
 
     private long? _settingMs;

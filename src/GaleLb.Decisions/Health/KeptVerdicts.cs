@@ -14,8 +14,8 @@ namespace GaleLb.Decisions.Health;
 internal sealed class KeptVerdicts(ClusterState state, Dictionary<string, string> passing, Func<NodeRecord, Heartbeat?> lastOf)
 {
     /// <summary>
-    /// A former primary can pass its check for a while after the promotion of its successor. A node that has passed beside the writer for
-    /// longer than this is no successor.
+    /// How long a primary and its successor may both pass. A former primary can pass its check for a while after the promotion of its
+    /// successor. A node that has passed beside the writer for longer than this is no successor.
     /// </summary>
     private static readonly TimeSpan Overlap = TimeSpan.FromMinutes(1);
 
@@ -96,7 +96,10 @@ internal sealed class KeptVerdicts(ClusterState state, Dictionary<string, string
         };
     }
 
-    /// <summary>The node only leaves this service. Its server works, so that counts as no failure towards the blacklist.</summary>
+    /// <summary>
+    /// Returns the heartbeat with a service marked as failing. The node only leaves this service. Its server works, so that counts as no
+    /// failure towards the blacklist.
+    /// </summary>
     private static Heartbeat Fail(Heartbeat heartbeat, string service, string detail)
     {
         if (heartbeat.Status != ServingStatus.Serving || heartbeat.NotServing.Contains(service))

@@ -30,7 +30,9 @@ internal sealed class LoadShares
     /// <summary>In one round, at most one of this many slots moves to another node.</summary>
     private const int SlotsPerMove = 50;
 
-    /// <summary>With two nodes, it is unknown whether one is slow or the other one fails fast.</summary>
+    /// <summary>
+    /// The fewest nodes whose loads are compared. With two nodes, it is unknown whether one is slow or the other one fails fast.
+    /// </summary>
     private const int NodesMin = 3;
 
     /// <summary>Smaller loads and differences are treated as random.</summary>
@@ -157,6 +159,6 @@ internal sealed class LoadShares
         return Math.Abs(share - present) < present / 5 ? present : share;
     }
 
-    /// <summary>Rounds down, so that no node gets more than it should.</summary>
+    /// <summary>Converts a share to percent. It rounds down, so that no node gets more than it should.</summary>
     private static long ToPercent(long share) => (share >= 0 ? share : share - (Whole / 100) + 1) / (Whole / 100);
 }

@@ -23,7 +23,7 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>For <see cref="KeptVerdicts"/>, which verifies each item before it uses it.</summary>
     private readonly Dictionary<string, string> _passing = new(StringComparer.Ordinal);
 
-    /// <summary>Follows the checks of the services. Returns true if other results count now.</summary>
+    /// <summary>Updates the list of services with a pending check. Returns true if other results count now.</summary>
     private bool NoteChecks(ClusterState state, TimeSpan now)
     {
         if (ReferenceEquals(_state.Services, state.Services))
@@ -76,7 +76,10 @@ public sealed partial class NodeHealthEvaluator
             record.Phase == NodePhase.Routable && (record.Passes(service) || record.DrainRequests.Contains(service));
     }
 
-    /// <summary>A result for a change that this leader does not know yet may be that of another check, and stays as it is.</summary>
+    /// <summary>
+    /// Applies <see cref="KeptVerdicts"/> to a heartbeat. A result for a change that this leader does not know yet may be that of another
+    /// check, and stays as it is.
+    /// </summary>
     private Heartbeat WithKeptVerdicts(Heartbeat heartbeat, NodeRecord node, TimeSpan now)
     {
         bool isUnknown = heartbeat.ChecksIndex > _state.AppliedIndex.Value;
@@ -164,7 +167,10 @@ public sealed partial class NodeHealthEvaluator
         node => node.Name.StartsWith(source.Name, StringComparison.Ordinal)
             && node.Definition is { } definition && source.Owns(definition));
 
-    /// <summary>A node that asks for a drain works. It stays until the next decision about it, in case all nodes ask.</summary>
+    /// <summary>
+    /// Whether a node passes the check of a service. A node that asks for a drain works. It stays until the next decision about it, in case
+    /// all nodes ask.
+    /// </summary>
     private static bool IsPassed(Heartbeat last, NodeRecord node, string service)
     {
         if (last.Status != ServingStatus.Serving)

@@ -43,6 +43,7 @@ public sealed partial class NodeHealthEvaluator
         return command;
     }
 
+    /// <summary>Decides about a node with a record: first whether its process leaves or is replaced, then by its phase.</summary>
     private Command? DecideRegistered(NodeHealthTracker tracker, NodeRecord record, LogTime logTimeNow, TimeSpan now)
     {
         NodeInstance process = tracker.Holder(record.Instance, now);
@@ -75,6 +76,9 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>Whether an operator has banned the node.</summary>
     private bool IsBanned(NodeRecord record) => _state.Blacklist.GetValueOrDefault(record.Name) is { Ordered: true };
 
+    /// <summary>
+    /// Decides about a routable or probing node. A failure goes before a changed description, and that before a promotion.
+    /// </summary>
     private Command? DecideUp(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance process, bool silent, LogTime logTimeNow, TimeSpan now)
     {
@@ -106,6 +110,10 @@ public sealed partial class NodeHealthEvaluator
             : null;
     }
 
+    /// <summary>
+    /// Returns the command that reports a failure; null for a suspect that a guard still keeps. When the command is applied,
+    /// <c>HealthRules</c> counts the failure, and <c>LastNodeRules</c> decides whether a node at the limit is blacklisted.
+    /// </summary>
     private NodeDecision? DecideFailure(NodeRecord record, DownReason reason, FailureEvidence evidence, LogTime logTimeNow)
     {
         if (record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow, evidence) is not null)
@@ -118,6 +126,7 @@ public sealed partial class NodeHealthEvaluator
         };
     }
 
+    /// <summary>Returns what shows the failure: the node's answer, failed connections of the replicas, or only silence.</summary>
     private FailureEvidence EvidenceOf(NodeHealthTracker tracker, NodeInstance process, DownReason reason)
     {
         bool hasAnswered = reason == DownReason.NotServing && process.Last is { Silent.IsEmpty: true };
@@ -134,7 +143,10 @@ public sealed partial class NodeHealthEvaluator
         return process.IsUnanswered && _state.StateVersion >= StateVersions.UnansweredNodes ? DownReason.Unanswered : DownReason.Timeout;
     }
 
-    /// <summary>A drained node may close its ports. If it does not even refuse connections, those that are open are lost too.</summary>
+    /// <summary>
+    /// Returns why a node with a failed check goes down. A drained node may close its ports. If it does not even refuse connections, those
+    /// that are open are lost too.
+    /// </summary>
     private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance process)
     {
         bool asksForDrain = !record.DrainRequests.IsEmpty;
@@ -145,6 +157,7 @@ public sealed partial class NodeHealthEvaluator
         return asksForDrain ? DownReason.Leaving : DownReason.NotServing;
     }
 
+    /// <summary>Decides whether a node that is down returns, loses its open connections, or is forgotten.</summary>
     private Command? DecideDown(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance process, bool silent, LogTime logTimeNow, TimeSpan now)
     {
@@ -176,14 +189,15 @@ public sealed partial class NodeHealthEvaluator
     }
 
     /// <summary>
-    /// A node whose service is down still sends heartbeats, perhaps for days. Its record, for example with a drain request, must then
-    /// survive a restart of its machine. If this leader has not received a heartbeat, the reason why the node is down tells whether it was
-    /// sending.
+    /// Whether a node has been silent for long enough to be forgotten. A node whose service is down still sends heartbeats, perhaps for
+    /// days. Its record, for example with a drain request, must then survive a restart of its machine. If this leader has not received a
+    /// heartbeat, the reason why the node is down tells whether it was sending.
     /// </summary>
     private bool IsSilentForLong(NodeRecord record, NodeInstance process, TimeSpan now) =>
         (process.Last is null && record.DownReason is not (DownReason.NotServing or DownReason.Drained))
         || now - process.HeardAt >= TimeSpan.FromMilliseconds(Settings.ForgetAfterMs);
 
+    /// <summary>Returns the command that ends the connections of a down or blacklisted node, once their grace period is over.</summary>
     private NodeFlowsRefused? DecideFlows(NodeRecord record, LogTime logTimeNow) =>
         !record.FlowsRefused && logTimeNow.Since(record.PhaseSince) >= Settings.FlowGraceMs
             ? new NodeFlowsRefused(record.Name, record.LastChange)
@@ -237,6 +251,7 @@ public sealed partial class NodeHealthEvaluator
 
     private bool IsSilent(NodeInstance process, TimeSpan now) => now - process.HeardAt >= Timeout;
 
+    /// <summary>Returns when the node needs its next decision if no heartbeat arrives.</summary>
     private TimeSpan NextDeadline(NodeHealthTracker tracker, NodeRecord? record, LogTime logTimeNow, TimeSpan now)
     {
         TimeSpan next = TimeSpan.MaxValue;

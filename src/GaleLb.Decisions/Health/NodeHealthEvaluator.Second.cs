@@ -9,7 +9,10 @@ namespace GaleLb.Decisions.Health;
 
 public sealed partial class NodeHealthEvaluator
 {
-    /// <summary>A service returns at the second address first. Otherwise a new writer would refuse those clients for a moment.</summary>
+    /// <summary>
+    /// Returns the next change of a node's services at either of its addresses. A service returns at the second address first. Otherwise a
+    /// new writer would refuse those clients for a moment.
+    /// </summary>
     private NodeDecision? DecideBothAddresses(NodeRecord record, NodeInstance process, Heartbeat last)
     {
         NodeSecondAddress? second = DecideSecond(record, last);
@@ -17,7 +20,9 @@ public sealed partial class NodeHealthEvaluator
         return isReturning ? second : DecideServices(record, process) ?? second;
     }
 
-    /// <summary>Follows the second address of a node and the results there. A node that cannot have it goes on with its first.</summary>
+    /// <summary>
+    /// Returns a change of a node's second address or of the results there. A node that cannot have the address goes on with its first.
+    /// </summary>
     private NodeSecondAddress? DecideSecond(NodeRecord record, Heartbeat last)
     {
         if (_state.StateVersion < StateVersions.SecondAddresses)
@@ -40,7 +45,10 @@ public sealed partial class NodeHealthEvaluator
         }
     }
 
-    /// <summary>A result says nothing if the first address fails too, or if it may be for a port that clients do not use.</summary>
+    /// <summary>
+    /// Whether the result at the second address counts. A result says nothing if the first address fails too, or if it may be for a port
+    /// that clients do not use.
+    /// </summary>
     private static bool CountsForSecond(Heartbeat last, ServiceRecord service)
     {
         bool isChanging = service is { Pending.IsNew: false, IsHeld: false } || last.ChecksIndex < service.CheckChange.Value;

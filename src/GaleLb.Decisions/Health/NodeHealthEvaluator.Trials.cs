@@ -8,7 +8,9 @@ namespace GaleLb.Decisions.Health;
 // Decides when a held change gets another attempt.
 public sealed partial class NodeHealthEvaluator
 {
-    /// <summary>The former check removes no node during an attempt, so attempts that fail become rarer.</summary>
+    /// <summary>
+    /// The limits of the delay between attempts. The former check removes no node during an attempt, so attempts that fail become rarer.
+    /// </summary>
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromSeconds(1), RetryDelayMax = TimeSpan.FromSeconds(30);
 
     private RetryCheck? DecideRetry(AwaitedCheck awaited, ServiceRecord service, TimeSpan now)

@@ -4,6 +4,18 @@ using GaleLb.State.Nodes;
 namespace GaleLb.Decisions.Health;
 
 /// <summary>What the leader knows about one node name besides the replicated record. It is lost when the leader changes.</summary>
+/// <remarks>
+/// Each decision leaves a tracker in one of these states:
+/// <list type="bullet">
+/// <item>Steady (<see cref="IsSteady"/>): the node is routable, is no suspect, asks for no drain, and has one process with enough passes.
+/// An unchanged heartbeat does not queue it.</item>
+/// <item>Waiting (<see cref="InFlight"/> is set): a command was proposed. The next decision waits until the record changes, the command is
+/// reported as lost, or its retry is due.</item>
+/// <item>Unsettled: neither holds. Each heartbeat queues it.</item>
+/// </list>
+/// In each state, a deadline or a changed record queues it too. <see cref="IsQueued"/> keeps it from being in the queue twice. A tracker
+/// without a record and without a process is removed at its next decision.
+/// </remarks>
 internal sealed class NodeHealthTracker(string name)
 {
     private const int ProcessesMax = 4;

@@ -4,9 +4,19 @@ using GaleLb.State.Nodes;
 namespace GaleLb.Decisions.Health;
 
 /// <summary>One process that sends heartbeats under a node's name, as the leader knows it.</summary>
+/// <remarks>
+/// Failed connections move a process through these states:
+/// <list type="bullet">
+/// <item>Trusted: neither flag below is set. A combined check that passes gives it all passes at once.</item>
+/// <item>Unanswered (<see cref="IsUnanswered"/>): no replica could connect. Its passes start again, and it counts as silent.</item>
+/// <item>Doubted (only <see cref="IsDoubted"/>): it is heard again, and earns one pass per interval. Any status but SERVING ends the
+/// doubt.</item>
+/// </list>
+/// An older heartbeat never replaces <see cref="Last"/>. <see cref="PassesSinceNotServingChanged"/> never exceeds <see cref="Passes"/>.
+/// </remarks>
 internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
 {
-    /// <summary>A heartbeat may come half an interval early and still count, so that jitter does not cost a pass.</summary>
+    /// <summary>Returns how early a heartbeat may come and still count, so that jitter does not cost a pass.</summary>
     private static TimeSpan Early(TimeSpan interval) => TimeSpan.FromTicks(interval.Ticks / 2);
 
     private TimeSpan? _nextPassAt;
@@ -133,7 +143,10 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
         return hasSameEndpoint && hasSameCapacity && a.Services.AsSpan().SequenceEqual(b.Services.AsSpan());
     }
 
-    /// <summary><see cref="Heartbeat.Silent"/> counts only for a failing node, which is evaluated after each heartbeat anyway.</summary>
+    /// <summary>
+    /// Whether two heartbeats have the same status, and the same failing and draining services. <see cref="Heartbeat.Silent"/> counts only
+    /// for a failing node, which is evaluated after each heartbeat anyway.
+    /// </summary>
     private static bool ReportSameHealth(Heartbeat a, Heartbeat b) =>
         a.Status == b.Status
         && a.NotServing.AsSpan().SequenceEqual(b.NotServing.AsSpan())

@@ -5,6 +5,7 @@ using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
+/// <summary>A change of the membership that adds an empty replica.</summary>
 /// <param name="Replaced">The member that leaves first; null if the cluster grows.</param>
 internal sealed record Join(string Address, MemberId Newcomer, Member? Replaced);
 
@@ -40,6 +41,10 @@ internal static class JoinPolicy
             theirs.LeaderId == theirs.MemberId && theirs.Members.Count > 0 && !status.End.IsNewerThan(theirs.End());
     }
 
+    /// <summary>
+    /// Returns how an empty replica can join; null if it cannot. It replaces a silent member at its own address, takes a free place, or
+    /// replaces a silent member that the file does not list.
+    /// </summary>
     private static Join? Plan(PeerRecord peer, ReplicaStatus status, IReadOnlyList<string> listed)
     {
         Join join = new(peer.Address, peer.Id, status.Membership.Find(peer.Address));

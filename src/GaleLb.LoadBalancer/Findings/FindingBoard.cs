@@ -13,6 +13,16 @@ using GaleLb.State.Events;
 namespace GaleLb.LoadBalancer.Findings;
 
 /// <summary>Collects the findings of this replica, and reads those of the other members from their introductions.</summary>
+/// <remarks>
+/// The board is in one of these states:
+/// <list type="bullet">
+/// <item>Empty: no round has ended. <see cref="Report"/> is null, and the view has no finding.</item>
+/// <item>Current: report and view are those of the last round.</item>
+/// <item>Stale: no round has ended for <see cref="StaleAfter"/>. The view keeps its findings, and says that it is stale.</item>
+/// </list>
+/// Only a round writes report and view, and it replaces each as a whole, so any thread may read them. A follower's report never has
+/// findings of the leader's scope.
+/// </remarks>
 /// <param name="address">The address of this replica.</param>
 /// <param name="forwards">Whether this replica forwards packets.</param>
 internal sealed class FindingBoard(
@@ -105,7 +115,8 @@ internal sealed class FindingBoard(
         finding.Kind.Remedy is [_, ..] remedy ? finding with { Message = $"{finding.Message.TrimEnd('.')}. {remedy}." } : finding;
 
     /// <summary>
-    /// Prefers the worst. Their codes take turns, and so do the services of a code. The result does not depend on the order of the sources.
+    /// Selects the findings that fit into a report, the worst first. Their codes take turns, and so do the services of a code. The result
+    /// does not depend on the order of the sources.
     /// </summary>
     private static IEnumerable<Finding> SelectFairly(IEnumerable<Finding> all)
     {
@@ -123,7 +134,9 @@ internal sealed class FindingBoard(
         }
     }
 
-    /// <summary>Prefers the verdicts that end a bypass, then those that prevent one, then those that begin one.</summary>
+    /// <summary>
+    /// Selects the verdicts that fit into a report: first those that end a bypass, then those that prevent one, then those that begin one.
+    /// </summary>
     private ImmutableArray<PathVerdict> SelectDecisive(PathVerdict[] verdicts)
     {
         ClusterState state = store.State;
@@ -142,7 +155,7 @@ internal sealed class FindingBoard(
         }
     }
 
-    /// <summary>Returns null if the source fails. That must not freeze the findings of the others.</summary>
+    /// <summary>Returns the items of a source; null if it fails. That must not freeze the findings of the others.</summary>
     private T[]? Ask<T>(Func<IEnumerable<T>> source, CancellationToken stop)
     {
         try

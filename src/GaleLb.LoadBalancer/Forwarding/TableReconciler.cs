@@ -13,6 +13,15 @@ namespace GaleLb.LoadBalancer.Forwarding;
 /// every 10 ms while changes follow each other. Nothing is written before <see cref="Release"/>: after a start the kernel still
 /// has a newer table than this replica.
 /// </summary>
+/// <remarks>
+/// <see cref="View"/> shows one of these states:
+/// <list type="bullet">
+/// <item>Held back: tables are derived, but none has been written. InKernel is false.</item>
+/// <item>Written: the table of the view is in the kernel's maps. InKernel is true, and stays so.</item>
+/// <item>Failing: Error is set, and the view keeps its former table. The newest state is tried again each second.</item>
+/// </list>
+/// One loop writes all tables. It always takes the newest state, so several entries of the log may share a table.
+/// </remarks>
 internal sealed class TableReconciler : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -85,8 +94,9 @@ internal sealed class TableReconciler : IAsyncDisposable
     }
 
     /// <summary>
-    /// Pauses for as long as the last table took, and for a time in which several writes of one client share a table. With
-    /// thousands of nodes a table takes tens of milliseconds, and the other threads of the replica need the processor too.
+    /// Returns the pause before the next table: as long as the last one took, and at least a time in which several writes of one client
+    /// share a table. With thousands of nodes a table takes tens of milliseconds, and the other threads of the replica need the processor
+    /// too.
     /// </summary>
     internal static TimeSpan RestAfter(bool taken, TimeSpan took)
     {
@@ -118,6 +128,7 @@ internal sealed class TableReconciler : IAsyncDisposable
         }
     }
 
+    /// <summary>Derives the table of the newest state. Once released, it has the data plane write the table to the maps.</summary>
     private void DeriveAndWrite()
     {
         // Read this before the state: a release is valid only for states that are read after it.

@@ -60,6 +60,7 @@ public sealed class ForwardingTableBuilder
         };
     }
 
+    /// <summary>Whether two states share everything from which the rows of services, rings and nodes are computed.</summary>
     private static bool SameRows(ClusterState a, ClusterState b)
     {
         bool hasSameRecords =
@@ -68,6 +69,7 @@ public sealed class ForwardingTableBuilder
         return hasSameRecords && hasSameLists && (a.HashSeed, a.StateVersion) == (b.HashSeed, b.StateVersion);
     }
 
+    /// <summary>Returns a row for each address of each service, in the order of their ids.</summary>
     internal static ImmutableArray<ServiceRow> ServiceRows(ClusterState state)
     {
         List<ServiceRow> rows = [];
@@ -101,6 +103,7 @@ public sealed class ForwardingTableBuilder
         return [.. rows.OrderBy(r => r.Id.Value)];
     }
 
+    /// <summary>Returns the rings in the order of their ids. It builds only those whose input is new.</summary>
     private ImmutableArray<BuiltRing> RingRows(ClusterState state, NodeRecord[] records)
     {
         List<BuiltRing> rings = [];
@@ -129,6 +132,7 @@ public sealed class ForwardingTableBuilder
         return new BuiltRing(input, row, ForwardingTableDigest.OfSlots(row.Slots));
     }
 
+    /// <summary>Returns a row for each address of a node, and for former addresses that connections may still use.</summary>
     internal ImmutableArray<NodeRow> NodeRows(ClusterState state, NodeRecord[] records)
     {
         List<NodeRow> rows = new(records.Length + state.Retired.Count);

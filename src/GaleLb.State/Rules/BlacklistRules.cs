@@ -6,15 +6,26 @@ using GaleLb.State.Texts;
 
 namespace GaleLb.State.Rules;
 
-/// <summary>Blacklisting after failures or by an operator, and its end.</summary>
+/// <summary>Blacklists nodes after repeated failures or for an operator, and ends their blacklisting.</summary>
+/// <remarks>
+/// An entry of the blacklist is of one of two kinds:
+/// <list type="bullet">
+/// <item>Automatic: <see cref="HealthRules"/> has counted black_list_after_fails failures. <see cref="LastNodeRules"/> spares a node that a
+/// service needs, and can end its blacklisting early.</item>
+/// <item>Ordered: an operator has banned the node. Its open connections are refused at once.</item>
+/// </list>
+/// Both end when they expire or an operator lifts them. The failures are then reset, and the node must pass its checks again.
+/// </remarks>
 internal static class BlacklistRules
 {
+    /// <summary>Blacklists a node that has reached the limit of failures, for the configured time.</summary>
     public static void BlacklistForFails(Transition t, NodeRecord before, NodeRecord after, StateText cause)
     {
         t.PutNode(before, after with { Phase = NodePhase.Blacklisted });
         Put(t, before.Name, t.State.NodeHealth.BlackListExpiryMs, ordered: false, cause);
     }
 
+    /// <summary>Blacklists a node for an operator and ends its connections, unless a guard refuses that.</summary>
     public static CommandAnswer Ban(Transition t, NodeRecord node, BanNode command)
     {
         if (command.DurationMs is < 1 or > NodeHealthSettings.DurationMsMax)
@@ -36,6 +47,7 @@ internal static class BlacklistRules
         return t.Ok();
     }
 
+    /// <summary>Ends a blacklisting of either kind for an operator.</summary>
     public static CommandAnswer Unban(Transition t, UnbanNode command)
     {
         if (t.State.Blacklist.ContainsKey(command.Node))
@@ -45,6 +57,7 @@ internal static class BlacklistRules
             : t.NotFound($"node '{command.Node}' is not blacklisted");
     }
 
+    /// <summary>Ends a blacklisting whose time is over, unless it has changed since the leader saw it.</summary>
     public static CommandAnswer Expire(Transition t, BlacklistExpired command)
     {
         if (t.State.Blacklist.GetValueOrDefault(command.Node) is not { } entry)
@@ -71,6 +84,7 @@ internal static class BlacklistRules
         t.Record(EventKind.NodeBlacklistEnded, node.Name, cause);
     }
 
+    /// <summary>Removes the entry and resets the failures. The node is then probing, or down if it has lost its address.</summary>
     private static CommandAnswer End(Transition t, string name, StateText cause)
     {
         t.State = t.State with { Blacklist = t.State.Blacklist.Remove(name) };
