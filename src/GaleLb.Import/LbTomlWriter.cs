@@ -208,9 +208,11 @@ internal static class LbTomlWriter
         taken.UnionWith(setup.MovingAddresses.Select(moving => moving.Address));
         string[] networks = known is [{ AddressFamily: AddressFamily.InterNetworkV6 }, ..]
             ? ["2001:db8::"] : ["192.0.2.", "198.51.100.", "203.0.113."];
-        IEnumerable<IPAddress> hosts = networks.SelectMany(net => Enumerable.Range(1, 254).Select(i => IPAddress.Parse($"{net}{i}")));
-        IEnumerable<IPAddress> examples = hosts.Where(address => !settings.Pools.Any(pool => pool.Contains(IpKey.Of(address))));
-        return [.. known, .. examples.Where(address => !taken.Contains(address)).Take(Math.Max(0, count - known.Length))];
+        return [.. known, .. networks.SelectMany(HostsOf).Where(IsFree).Take(Math.Max(0, count - known.Length))];
+
+        static IEnumerable<IPAddress> HostsOf(string network) => Enumerable.Range(1, 254).Select(i => IPAddress.Parse($"{network}{i}"));
+
+        bool IsFree(IPAddress address) => !settings.Pools.Any(pool => pool.Contains(IpKey.Of(address))) && !taken.Contains(address);
     }
 
     /// <summary>Returns networks around the servers, which may be behind a router: /24 and /64, or wider if these are too many.</summary>

@@ -24,7 +24,16 @@ public sealed record FileEntry(string Section, string Name, ImmutableArray<Setti
     /// <summary>Returns the keys that differ. <see cref="SettingDifference.Ours"/> is the value of this entry.</summary>
     public ImmutableArray<SettingDifference> DifferencesTo(FileEntry other)
     {
-        IEnumerable<string> names = Keys.Concat(other.Keys).Select(setting => setting.Key).Distinct(StringComparer.Ordinal);
-        return [.. names.Select(key => new SettingDifference(key, Find(key), other.Find(key))).Where(key => key.Ours != key.Theirs)];
+        List<SettingDifference> differences = [];
+        foreach (string key in Keys.Concat(other.Keys).Select(setting => setting.Key).Distinct(StringComparer.Ordinal))
+        {
+            SettingDifference difference = new(key, Find(key), other.Find(key));
+            if (difference.Ours != difference.Theirs)
+            {
+                differences.Add(difference);
+            }
+        }
+
+        return [.. differences];
     }
 }

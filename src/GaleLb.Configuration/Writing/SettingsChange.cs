@@ -55,11 +55,21 @@ public sealed record SettingsChange(FileEntry? Before, FileEntry? After)
     public override string ToString()
     {
         string subject = $"{Action} {Kind} {Entry.Name}".TrimEnd();
-        IEnumerable<string> leading = Leading.Where(key => Entry.Find(key) is not null)
-            .Select(key => $", {key} {Entry.Find(key)!.Trim('[', ']').Replace("\"", "", StringComparison.Ordinal)}");
-        return Before is null || After is null
-            ? subject + string.Concat(leading)
-            : $"{subject}: {string.Join(", ", Keys.Select(Describe))}";
+        if (Before is not null && After is not null)
+        {
+            return $"{subject}: {string.Join(", ", Keys.Select(Describe))}";
+        }
+
+        List<string> parts = [subject];
+        foreach (string key in Leading)
+        {
+            if (Entry.Find(key) is { } value)
+            {
+                parts.Add($"{key} {value.Trim('[', ']').Replace("\"", "", StringComparison.Ordinal)}");
+            }
+        }
+
+        return string.Join(", ", parts);
     }
 
     private static string Describe(SettingDifference key)

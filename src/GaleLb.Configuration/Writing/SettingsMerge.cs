@@ -44,15 +44,16 @@ public sealed record SettingsMerge(ClusterSettings Edited, ClusterSettings Whole
         }
 
         ImmutableArray<SettingDifference> keys = change.Keys;
-        IEnumerable<Setting> unchanged = present.Keys.Where(setting => keys.All(key => key.Key != setting.Key));
-        return present with
+        List<Setting> merged = [.. present.Keys.Where(setting => keys.All(key => key.Key != setting.Key))];
+        foreach (SettingDifference changed in keys)
         {
-            Keys =
-            [
-                .. unchanged,
-                .. keys.Where(key => key.Theirs is not null).Select(key => new Setting(key.Key, key.Theirs!)),
-            ],
-        };
+            if (changed.Theirs is { } value)
+            {
+                merged.Add(new Setting(changed.Key, value));
+            }
+        }
+
+        return present with { Keys = [.. merged] };
     }
 
     private static ClusterSettings Read(FileEntry[] entries, LoadBalancerOptions replica)

@@ -140,15 +140,17 @@ internal sealed class CheckVotes
     {
         if (Array.TrueForAll(votes, vote => vote.Result.Logins.IsEmpty))
             return [];
-        IEnumerable<string> services = votes.SelectMany(vote => vote.Result.Logins).Select(login => login.Service).Distinct();
-        IEnumerable<ServiceRecord> records = services.Select(state.FindService).OfType<ServiceRecord>();
-        return [.. records.Select(Of).OfType<LoginResult>()];
-
-        LoginResult? Of(ServiceRecord service)
+        List<LoginResult> logins = [];
+        foreach (string name in votes.SelectMany(vote => vote.Result.Logins).Select(login => login.Service).Distinct())
         {
+            if (state.FindService(name) is not { } service)
+                continue;
             Vote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
-            return LoginVotes.Combine(service.Name, [.. Voters(current, service.Name).Select(vote => vote.Result)]);
+            if (LoginVotes.Combine(service.Name, [.. Voters(current, service.Name).Select(vote => vote.Result)]) is { } combined)
+                logins.Add(combined);
         }
+
+        return [.. logins];
     }
 
     /// <summary>
@@ -179,9 +181,14 @@ internal sealed class CheckVotes
         if (Array.TrueForAll(votes, vote => vote.Result.PassedTrials is not { IsEmpty: false }))
             return [];
         Vote[] voters = Prefer(votes, result => !result.ForwardsNothing);
-        IEnumerable<KeyValuePair<string, int>> passes =
-            voters.SelectMany(vote => vote.Result.PassedTrials ?? []).CountBy(service => service);
-        return [.. passes.Where(passed => 2 * passed.Value >= voters.Length).Select(passed => passed.Key)];
+        List<string> passed = [];
+        foreach ((string service, int passes) in voters.SelectMany(vote => vote.Result.PassedTrials ?? []).CountBy(name => name))
+        {
+            if (2 * passes >= voters.Length)
+                passed.Add(service);
+        }
+
+        return [.. passed];
     }
 
     /// <summary>Whether a node stays routable although it passes the check of none of its services.</summary>

@@ -100,9 +100,9 @@ public sealed record CommandPreview(CommandAnswer Answer, ImmutableArray<Service
 
     private static ServiceImpact Compare(string service, string?[] before, string?[] after)
     {
-        IEnumerable<(string? First, string? Second)> changedSlots = before.Zip(after).Where(slot => slot.First != slot.Second);
-        IEnumerable<SlotMove> unsorted =
-            changedSlots.CountBy(slot => slot).Select(move => new SlotMove(move.Key.First, move.Key.Second, move.Value));
+        List<SlotMove> unsorted = [];
+        foreach (((string? oldNode, string? newNode), int slots) in before.Zip(after).Where(s => s.First != s.Second).CountBy(s => s))
+            unsorted.Add(new SlotMove(oldNode, newNode, slots));
         SlotMove[] moves =
         [
             .. unsorted.OrderByDescending(move => move.Slots).ThenBy(move => move.From, StringComparer.Ordinal)

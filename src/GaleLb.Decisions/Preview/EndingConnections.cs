@@ -98,14 +98,22 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
         ServiceDefinition service = before.Services[row.Name].Definition;
         bool concernsAll = before.HashSeed != after.HashSeed || _newBlocks.Length > 0;
         (Rows Rows, List<ServiceRow>? Next)[] later = [.. _later.Select(rows => (rows, concernsAll ? null : FindSuccessors(rows, row)))];
-        IEnumerable<NodePlace> lingering = before.Lingering.Where(HasServed).Select(place => place.Place);
-        IEnumerable<NodePlace?> places =
-            before.Nodes.Values.Where(node => service.Includes(node) || MayHaveServed(node)).Select(node => node.Place).Concat(lingering);
-        IEnumerable<NodeRow> serving =
-            places.OfType<NodePlace>().Select(place => _before.Nodes[place.Index]).Where(node => _before.Serves(row, node));
-        IEnumerable<NodeRow> losing =
-            serving.Where(node => later.Any(table => table.Next?.All(next => table.Rows.Serves(next, node)) != true));
-        return losing.Select(node => (row.Name, node.Name));
+        NodePlace?[] places =
+        [
+            .. before.Nodes.Values.Where(node => service.Includes(node) || MayHaveServed(node)).Select(node => node.Place),
+            .. before.Lingering.Where(HasServed).Select(left => left.Place),
+        ];
+        List<(string Service, string Node)> losing = [];
+        foreach (NodePlace place in places.OfType<NodePlace>())
+        {
+            NodeRow node = _before.Nodes[place.Index];
+            if (_before.Serves(row, node) && StopsServing(node))
+                losing.Add((row.Name, node.Name));
+        }
+
+        return losing;
+
+        bool StopsServing(NodeRow node) => later.Any(table => table.Next?.All(next => table.Rows.Serves(next, node)) != true);
 
         bool MayHaveServed(NodeRecord node) =>
             inUse.Contains(node.Name) && service.Scheduler != Scheduler.First && service.OwnersMatch(node.Group, node.Services);

@@ -43,10 +43,15 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
     /// <summary>Returns the hosts of peers and servers, also of sections that are left out, unless a proxy listens at their port.</summary>
     private static IEnumerable<string> Machines(string[][] lines)
     {
-        IEnumerable<(string Host, string Port)> bound =
-            lines.Where(line => line is ["bind", _, ..]).SelectMany(line => line[1].Split(',')).Select(Endpoint);
-        IEnumerable<(string Host, string Port)> called =
-            lines.Where(line => line is ["server" or "peer", _, _, ..]).Select(line => Endpoint(line[2]));
+        List<(string Host, string Port)> bound = [], called = [];
+        foreach (string[] line in lines)
+        {
+            if (line is ["bind", _, ..])
+                bound.AddRange(line[1].Split(',').Select(Endpoint));
+            else if (line is ["server" or "peer", _, _, ..])
+                called.Add(Endpoint(line[2]));
+        }
+
         return called.Except(bound).Select(endpoint => endpoint.Host);
     }
 
@@ -188,8 +193,17 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
 
         static IEnumerable<string[]> Targets(IEnumerable<HaproxyLine> lines)
         {
-            IEnumerable<string[]> lastFirst = lines.Select(line => line.Words).Reverse();
-            return lastFirst.TakeWhile(words => words is not ["no", "log"]).Where(words => words is ["log", _, ..]);
+            List<string[]> lastFirst = [];
+            foreach (HaproxyLine line in lines)
+            {
+                if (line.Words is ["no", "log"])
+                    lastFirst.Clear();
+                else if (line.Words is ["log", _, ..])
+                    lastFirst.Add(line.Words);
+            }
+
+            lastFirst.Reverse();
+            return lastFirst;
         }
 
         static bool TakesInfo(string[] words) => words.Skip(3).TakeWhile(word => word is not ("info" or "debug"))

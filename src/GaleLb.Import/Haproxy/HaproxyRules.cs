@@ -23,9 +23,21 @@ internal sealed class HaproxyRules(HaproxySection proxy, HaproxyServers sections
 
     private int[] FindBorders()
     {
-        IEnumerable<Term> terms = _choices.SelectMany(choice => Alternatives(choice.Words[2..])).SelectMany(all => all ?? []);
-        IEnumerable<(int First, int Last)> tested = terms.SelectMany(term => term.Tests).Distinct().SelectMany(test => Ports(test) ?? []);
-        return [.. tested.SelectMany(ports => new[] { ports.First, ports.Last + 1 }).Distinct().Order()];
+        HashSet<string[]> tests = [];
+        foreach (Term[]? alternative in _choices.SelectMany(choice => Alternatives(choice.Words[2..])))
+        {
+            if (alternative is not null)
+                tests.UnionWith(alternative.SelectMany(term => term.Tests));
+        }
+
+        SortedSet<int> borders = [];
+        foreach ((int first, int last) in tests.SelectMany(test => Ports(test) ?? []))
+        {
+            borders.Add(first);
+            borders.Add(last + 1);
+        }
+
+        return [.. borders];
     }
 
     /// <summary>Splits a range of ports into parts for which the same rules hold.</summary>

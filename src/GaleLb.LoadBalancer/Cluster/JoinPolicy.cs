@@ -25,8 +25,14 @@ internal static class JoinPolicy
         // Two voters fail sooner than one, so a single one waits for both others.
         if (members.Members.Length == 1 && newcomers.Count(peer => peer.Refusal is null) < Math.Min(2, listed.Count - 1))
             return null;
-        IEnumerable<Join> possible = newcomers.Select(peer => Plan(peer, status, listed)).OfType<Join>();
-        return possible.Where(IsOnlyChange).MinBy(join => join.Replaced is not null);
+        List<Join> possible = [];
+        foreach (PeerRecord newcomer in newcomers)
+        {
+            if (Plan(newcomer, status, listed) is { } planned && IsOnlyChange(planned))
+                possible.Add(planned);
+        }
+
+        return possible.MinBy(join => join.Replaced is not null);
 
         bool IsOnlyChange(Join join) => members.Members.All(member => member.Role != MemberRole.Learner || member == join.Replaced);
     }

@@ -70,11 +70,7 @@ internal sealed class FindingBoard(
         ClientImpact impact = new(state, replica.Self, forwards, served);
         bool followsReport = !leads && others.Any(other => other.Leads);
         // Followers time the leader's findings too, so that an election interrupts none.
-        IEnumerable<Finding> found =
-            _sources.SelectMany(source => Ask(source, stop) ?? [new(FindingCode.FindingsIncomplete, "A source failed")]);
-        IEnumerable<Finding> relevant = _lasting.Of(found).Where(finding => IsVisible(finding) && !(followsReport && IsOfLeader(finding)));
-        IEnumerable<Finding> described = relevant.Select(impact.Weigh).Select(WithRemedy).Select(FindingCodec.Fit);
-        Finding[] all = [.. described.DistinctBy(finding => (KeyOf(finding), finding.IsBeyondChecks ? "" : finding.Message))];
+        Finding[] all = Describe(_lasting.Of(AskSources(stop)).Where(IsRelevant), impact);
         ILookup<bool, Finding> isBeyond = all.ToLookup(finding => finding.IsBeyondChecks);
         ReplicaFindings own = new(address, forwards, [.. isBeyond.SelectMany(SelectFairly)], Excess(true), SelectDecisive(verdicts))
         {
@@ -85,15 +81,10 @@ internal sealed class FindingBoard(
 
         // All replicas use the same order, so that they show the same messages for a finding of the cluster.
         ImmutableArray<ReplicaFindings> reports = [.. others.Append(own).OrderBy(report => report.Replica, StringComparer.Ordinal)];
-        IEnumerable<VisibleFinding> VisibleIn(ReplicaFindings report) =>
-            report.Findings.Where(IsVisible).Select(f => VisibleFinding.Of(f, report.Replica));
-        IEnumerable<IGrouping<FindingKey, VisibleFinding>> firstReports =
-            reports.SelectMany(report => VisibleIn(report).GroupBy(f => f.Key)).DistinctBy(same => same.Key);
-        IEnumerable<VisibleFinding> visible = firstReports.SelectMany(same => same).OrderByDescending(finding => finding.Severity)
-            .ThenBy(finding => finding.Key.ToString(), StringComparer.Ordinal);
+        ImmutableArray<VisibleFinding> visible = Merge(reports, refuted);
         int forwarding = members.Count(peer => FindingCodec.Forwards(peer?.Introduction)) + (forwards ? 1 : 0);
         _report = FindingCodec.Write(leads ? own : own with { Findings = own.Findings.RemoveAll(IsOfLeader) });
-        _view = new FindingsView([.. visible], reports, forwarding)
+        _view = new FindingsView(visible, reports, forwarding)
         {
             HasLeader = status.LeaderContact,
             MissesRunningReplicas = status.LeaderContact && reports.Length < status.Membership.Quorum,
@@ -106,8 +97,50 @@ internal sealed class FindingBoard(
 
         int Excess(bool beyondChecks) => Math.Max(0, isBeyond[beyondChecks].Count() - FindingCodec.FindingsMax);
 
-        bool IsVisible(Finding f) => !f.IsOfProbe || !refuted.Contains(new PathVerdict(f.Service, f.Node, PathState.Refuted));
+        bool IsRelevant(Finding finding) => IsVisible(finding, refuted) && !(followsReport && IsOfLeader(finding));
     }
+
+    /// <summary>Returns the findings of all sources. A source that fails is a finding itself.</summary>
+    private IEnumerable<Finding> AskSources(CancellationToken stop) =>
+        _sources.SelectMany(source => Ask(source, stop) ?? [new(FindingCode.FindingsIncomplete, "A source failed")]);
+
+    /// <summary>Gives each finding its final severity and message, and leaves out repetitions.</summary>
+    private Finding[] Describe(IEnumerable<Finding> findings, ClientImpact impact)
+    {
+        List<Finding> described = [];
+        HashSet<(FindingKey Key, string Message)> seen = [];
+        foreach (Finding found in findings)
+        {
+            Finding finding = FindingCodec.Fit(WithRemedy(impact.Weigh(found)));
+            if (seen.Add((KeyOf(finding), finding.IsBeyondChecks ? "" : finding.Message)))
+                described.Add(finding);
+        }
+
+        return [.. described];
+    }
+
+    /// <summary>Merges the findings of all replicas, the worst first. The first report that has a key supplies its messages.</summary>
+    private static ImmutableArray<VisibleFinding> Merge(ImmutableArray<ReplicaFindings> reports, HashSet<PathVerdict> refuted)
+    {
+        List<VisibleFinding> merged = [];
+        HashSet<FindingKey> seen = [];
+        foreach (ReplicaFindings report in reports)
+        {
+            VisibleFinding[] visible =
+                [.. report.Findings.Where(f => IsVisible(f, refuted)).Select(f => VisibleFinding.Of(f, report.Replica))];
+            foreach (IGrouping<FindingKey, VisibleFinding> same in visible.GroupBy(f => f.Key))
+            {
+                if (seen.Add(same.Key))
+                    merged.AddRange(same);
+            }
+        }
+
+        return [.. merged.OrderByDescending(f => f.Severity).ThenBy(f => f.Key.ToString(), StringComparer.Ordinal)];
+    }
+
+    /// <summary>Whether a finding is shown. That of a probe is hidden if a replica has refuted it.</summary>
+    private static bool IsVisible(Finding finding, HashSet<PathVerdict> refuted) =>
+        !finding.IsOfProbe || !refuted.Contains(new PathVerdict(finding.Service, finding.Node, PathState.Refuted));
 
     private static bool IsOfLeader(Finding finding) => finding.Kind.Scope == FindingScope.Leader;
 
@@ -122,17 +155,21 @@ internal sealed class FindingBoard(
     {
         IEnumerable<Finding> sorted = all.OrderBy(f => f.Code, StringComparer.Ordinal).ThenBy(f => f.Service, StringComparer.Ordinal)
             .ThenBy(f => f.Node, StringComparer.Ordinal).ThenBy(f => f.Subject, StringComparer.Ordinal);
-        IEnumerable<IGrouping<Severity, Finding>> worstFirst = sorted.GroupBy(f => f.Severity).OrderByDescending(same => same.Key);
-        static IEnumerable<IEnumerable<Finding>> ByCode(IEnumerable<Finding> same) =>
-            same.GroupBy(f => f.Code).Select(code => InTurns(code.GroupBy(f => f.Service)));
-        return worstFirst.SelectMany(same => InTurns(ByCode(same))).Take(FindingCodec.FindingsMax);
-
-        static IEnumerable<Finding> InTurns(IEnumerable<IEnumerable<Finding>> groups)
+        List<Finding> selected = [];
+        foreach (IGrouping<Severity, Finding> same in sorted.GroupBy(f => f.Severity).OrderByDescending(level => level.Key))
         {
-            IEnumerable<(int Index, Finding Item)> turns = groups.SelectMany(group => group.Index()).OrderBy(one => one.Index);
-            return turns.Take(FindingCodec.FindingsMax).Select(one => one.Item);
+            List<Finding[]> byCode = [];
+            foreach (IGrouping<string, Finding> code in same.GroupBy(f => f.Code))
+                byCode.Add(InTurns(code.GroupBy(f => f.Service)));
+            selected.AddRange(InTurns(byCode));
         }
+
+        return selected.Take(FindingCodec.FindingsMax);
     }
+
+    /// <summary>Takes the first finding of each group, then the second of each, and so on, until a report is full.</summary>
+    private static Finding[] InTurns(IEnumerable<IEnumerable<Finding>> groups) =>
+        [.. groups.SelectMany(group => group.Index()).OrderBy(one => one.Index).Take(FindingCodec.FindingsMax).Select(one => one.Item)];
 
     /// <summary>
     /// Selects the verdicts that fit into a report: first those that end a bypass, then those that prevent one, then those that begin one.
