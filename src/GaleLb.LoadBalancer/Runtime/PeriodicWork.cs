@@ -10,6 +10,9 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
 {
     private const long IntervalMsMin = 20;
 
+    /// <summary>Marks the debug messages about parts that start and stop. They show where a start or a stop hangs.</summary>
+    public static readonly EventId Lifetime = new(1, nameof(Lifetime));
+
     private readonly CancellationTokenSource _stop = new();
 
     /// <summary>Held while a round begins.</summary>
@@ -31,6 +34,7 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
     /// <summary>Begins the first round at once, on another thread.</summary>
     public void Start()
     {
+        Log.LogDebug(Lifetime, "{Part} starts", GetType().Name);
         if (_thread is not null)
         {
             _thread.Add(this);
@@ -45,6 +49,7 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
     {
         if (_stop.IsCancellationRequested)
             return;
+        Log.LogDebug(Lifetime, "{Part} stops", GetType().Name);
         _thread?.Remove(this);
         if (_timer is not null)
             await _timer.DisposeAsync();

@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
+using GaleLb.LoadBalancer.Runtime;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 
-/// <summary>A logger that stores its messages. A test can wait for them.</summary>
+/// <summary>A logger that stores its messages, except those about starts and stops. A test can wait for them.</summary>
 internal sealed class ToldLogger<T> : ILogger<T>
 {
     private readonly ConcurrentQueue<string> _lines = new();
@@ -26,6 +27,8 @@ internal sealed class ToldLogger<T> : ILogger<T>
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
+        if (eventId.Name == PeriodicWork.Lifetime.Name)
+            return;
         string line = formatter(state, exception);
         _lines.Enqueue(line);
         if (logLevel == LogLevel.Warning)
