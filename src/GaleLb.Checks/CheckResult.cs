@@ -28,6 +28,14 @@ public readonly record struct CheckResult(CheckOutcome Outcome, string Detail)
     /// <summary>Of a check that has not passed: what a database has answered.</summary>
     public LoginOutcome Login { get; init; }
 
+    /// <summary>Whether an HTTP check or a dialogue got another answer than it expects, which is not known to be an error.</summary>
+    public bool HasOtherAnswer { get; init; }
+
+    /// <summary>Whether the server may work, and only have another role than the check asks for, as a standby has.</summary>
+    public bool MayBeOtherRole => HasOtherAnswer || Login == LoginOutcome.WrongRole;
+
+    internal static CheckResult OtherAnswer(string detail) => new(CheckOutcome.Failed, detail) { HasOtherAnswer = true };
+
     internal static CheckResult Failed(string detail, LoginOutcome login = LoginOutcome.Failed) =>
         new(CheckOutcome.Failed, detail) { Login = login };
 

@@ -41,6 +41,8 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
         };
         if (load is { } value)
             request.Load = value;
+        if (beat.Report.Detail.Length > 0)
+            request.MayBeOtherRole = beat.Report.MayBeOtherRole;
         request.Services.AddRange(Options.Services);
         request.NotServing.AddRange(beat.Report.NotServing);
         request.Draining.AddRange(beat.Report.Draining);

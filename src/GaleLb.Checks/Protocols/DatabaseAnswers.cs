@@ -48,6 +48,13 @@ internal static class DatabaseAnswers
         _ => LoginOutcome.Failed,
     };
 
+    /// <summary>Whether an answer has an error of Redis, except the one with which a healthy standby refuses a write.</summary>
+    public static bool HasRedisError(ReadOnlySpan<byte> answer)
+    {
+        string[] lines = Encoding.Latin1.GetString(answer).Split("\r\n");
+        return Array.Exists(lines, line => line is ['-', >= 'A' and <= 'Z', ..] && !line.StartsWith("-READONLY", StringComparison.Ordinal));
+    }
+
     /// <summary>Judges an answer in a dialogue that lacks the expected text. Only those of Redis and its forks are known.</summary>
     public static LoginOutcome OfDialogue(string expected, ReadOnlySpan<byte> answer)
     {

@@ -67,15 +67,19 @@ internal static class DialogueCheck
         string expected = step.IsHex
             ? $"{AnswerText.Quote(step.Text)} (hexadecimal) was expected{position}"
             : $"{AnswerText.Quote(step.Text)} was expected{position}";
-        if (connection.HasTimedOut && connection.Received.TrimStart("\r\n"u8).IsEmpty)
+        bool isEmpty = connection.Received.TrimStart("\r\n"u8).IsEmpty;
+        if (connection.HasTimedOut && isEmpty)
         {
             CheckResult late = CheckResult.Late(target.EndPoint, connection.IsUdp);
             return late with { Detail = $"{late.Detail}; {expected}" };
         }
 
         string answer = step.IsHex ? connection.Text.Hex(connection.Received) : connection.Text.Quote(connection.Received);
-        return CheckResult.Failed(
-            $"{target.EndPoint} answered {answer}; {expected}", DatabaseAnswers.OfDialogue(step.Text, connection.Received));
+        return new CheckResult(CheckOutcome.Failed, $"{target.EndPoint} answered {answer}; {expected}")
+        {
+            Login = DatabaseAnswers.OfDialogue(step.Text, connection.Received),
+            HasOtherAnswer = !isEmpty && !DatabaseAnswers.HasRedisError(connection.Received),
+        };
     }
 
     private static byte[] BytesOf(CheckStep step, Credentials credentials)

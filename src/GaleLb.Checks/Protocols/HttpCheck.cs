@@ -33,10 +33,10 @@ internal static class HttpCheck
         }
 
         if (check.DrainStatus != 0 && status == check.DrainStatus)
-            return new CheckResult(CheckOutcome.Draining, $"{url} answered {status}, which is drain_status");
+            return new CheckResult(CheckOutcome.Draining, $"{url} answered {status}, which is drain_status") { HasOtherAnswer = true };
         if (status < check.StatusFirst || status > check.StatusLast)
         {
-            return CheckResult.Failed(
+            return CheckResult.OtherAnswer(
                 $"{url} answered {status}; {check.StatusText.Replace("-", " to ", StringComparison.Ordinal)} was expected");
         }
 
@@ -48,7 +48,7 @@ internal static class HttpCheck
         if (status is not (204 or 304) && await (isChunked ? FindInChunksAsync() : FindAsync(length)))
             return CheckResult.Passed;
         string found = body.Length == 0 ? "no body" : $"the body {connection.Text.Quote(body.ToArray())}";
-        return CheckResult.Failed(
+        return CheckResult.OtherAnswer(
             $"{url} answered {status} with {found}{(connection.HasTimedOut ? " until the timeout" : "")}; "
             + $"{AnswerText.Quote(check.Expect)} was expected{(body.Length >= CheckConnection.AnswerBytesMax ? " within 64 KiB" : "")}");
 

@@ -54,6 +54,9 @@ public sealed record Heartbeat(
     /// <summary>One item for each service whose check asks a database. Earlier releases send none.</summary>
     public ImmutableArray<LoginResult> Logins { get; init; } = [];
 
+    /// <summary>Whether all failing checks got an answer that a healthy standby may give; null if the sender does not say.</summary>
+    public bool? MayBeOtherRole { get; init; }
+
     /// <summary>Null if the node has no second address.</summary>
     public SecondReport? Second { get; init; }
 

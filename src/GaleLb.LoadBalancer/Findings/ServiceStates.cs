@@ -18,8 +18,8 @@ internal sealed record ServiceSurvey(List<ServiceSummaryDocument> Services, List
 }
 
 /// <summary>Sums up each service in one word. It counts the nodes again only after a node or a service has changed.</summary>
-/// <param name="lastFailure">Returns what the last check of a service has found on a node; null if that is not known.</param>
-internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailure)
+/// <param name="lastFailure">Returns what the last check of a service has found on a node.</param>
+internal sealed class ServiceStates(Func<NodeRecord, string, FailedCheck> lastFailure)
 {
     private static readonly ImmutableArray<string> WorstFirst = ["down", "failing", "degraded", "draining", "checking", "healthy"];
 
@@ -50,7 +50,7 @@ internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailur
         SortedDictionary<string, FailedNode> inOtherRole = new(StringComparer.Ordinal);
         foreach ((ServiceRecord service, ServiceSummaryDocument counts, List<NodeRecord> candidates, List<NodeRecord> lost) in Count(state))
         {
-            ILookup<bool, NodeRecord> answers = candidates.ToLookup(node => QuotesServer(lastFailure(node, service.Name) ?? ""));
+            ILookup<bool, NodeRecord> answers = candidates.ToLookup(node => lastFailure(node, service.Name).MayBeOtherRole);
             foreach (NodeRecord node in answers[true])
                 inOtherRole[node.Name] = new(node, service);
             failed.AddRange(lost.Concat(answers[false]).Select(node => new FailedNode(node, service)));
@@ -65,11 +65,7 @@ internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailur
         };
     }
 
-    public string? LastFailure(NodeRecord node, string service) => lastFailure(node, service);
-
-    /// <summary>A server that is dead, hangs, or refuses or closes the connection is no standby.</summary>
-    private static bool QuotesServer(string failure) =>
-        failure.Contains(" answered ", StringComparison.Ordinal) && !failure.Contains(" answered nothing", StringComparison.Ordinal);
+    public string? LastFailure(NodeRecord node, string service) => lastFailure(node, service).Detail;
 
     private static string StateOf(ServiceRecord service, ServiceSummaryDocument counts) => counts switch
     {

@@ -25,6 +25,7 @@ internal sealed class HttpServiceCheck(Uri target, CheckRunner probe, ImmutableA
     public async Task<ServiceReport> CheckAsync(CancellationToken cancellationToken)
     {
         List<string> failures = [];
+        bool mayBeOtherRole = false;
         bool expectsHeader = proxyPorts.Any(ports => ports.Contains(target.Port));
         try
         {
@@ -40,6 +41,7 @@ internal sealed class HttpServiceCheck(Uri target, CheckRunner probe, ImmutableA
                 if (result.Outcome == CheckOutcome.Passed)
                     return ServiceReport.Serving;
                 failures.Add(result.Detail);
+                mayBeOtherRole |= result.MayBeOtherRole;
             }
         }
         catch (SocketException e)
@@ -48,7 +50,7 @@ internal sealed class HttpServiceCheck(Uri target, CheckRunner probe, ImmutableA
             failures.Add($"{target.Scheme}://{target.Authority}{target.AbsolutePath}: {e.Message}");
         }
 
-        return new ServiceReport(ServingStatus.NotServing, [], string.Join("; ", failures));
+        return new ServiceReport(ServingStatus.NotServing, [], string.Join("; ", failures)) { MayBeOtherRole = mayBeOtherRole };
     }
 
     private static IPAddress Specified(IPAddress address)

@@ -114,6 +114,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
             return withNewPorts.AddRefusals(counted) with
             {
                 Answers = [],
+                MayBeOtherRole = result.MayBeOtherRole && counted is not { Status: ServingStatus.Serving, NotServing.IsEmpty: true },
                 // A service whose new port refuses must not keep its verdict.
                 Logins = [.. _logins.Latest.ExceptBy(withNewPorts.Closed.Select(port => port.Service), login => login.Service)],
                 Warning = _advice.Find(passes: result.Detail.Length == 0),

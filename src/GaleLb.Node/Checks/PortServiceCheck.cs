@@ -43,9 +43,10 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Check
         if (failed.Count == 0)
             return ServiceReport.Serving;
         string detail = string.Join("; ", results.Where(result => result.Outcome != CheckOutcome.Passed).Select(result => result.Detail));
-        return failed.Count - draining.Count == ports.Length
+        ServiceReport report = failed.Count - draining.Count == ports.Length
             ? new ServiceReport(ServingStatus.NotServing, [], detail)
             : new ServiceReport(ServingStatus.Serving, ServicesAt(failed), detail) { Draining = ServicesAt(draining) };
+        return report with { MayBeOtherRole = Array.TrueForAll(results, one => one.Outcome == CheckOutcome.Passed || one.MayBeOtherRole) };
     }
 
     private ImmutableArray<(string, CheckResult)> AnswersOf(PortTarget[] ports, CheckResult?[] results)

@@ -15,6 +15,9 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     /// <summary>Those of <see cref="NotServing"/> that work, and only ask for a drain.</summary>
     public ImmutableArray<string> Draining { get; init; } = [];
 
+    /// <summary>Whether checks fail, and <see cref="CheckResult.MayBeOtherRole"/> holds for all of these.</summary>
+    public bool MayBeOtherRole { get; init; }
+
     /// <summary>The services whose check still runs. The report repeats their last result.</summary>
     public ImmutableArray<string> Unfinished { get; init; } = [];
 
@@ -55,7 +58,7 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     private IEnumerable<(string, bool)> Blocked => Logins.Where(login => login.IsBlocked).Select(l => (l.Service, l.HasWrongRole));
 
     private bool HasSameHealth(ServiceReport other) =>
-        Status == other.Status && HaveSameServices(other) && Blocked.SequenceEqual(other.Blocked);
+        (Status, MayBeOtherRole) == (other.Status, other.MayBeOtherRole) && HaveSameServices(other) && Blocked.SequenceEqual(other.Blocked);
 
     private bool HaveSameServices(ServiceReport other) =>
         NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining);

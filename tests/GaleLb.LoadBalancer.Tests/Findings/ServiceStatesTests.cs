@@ -1,5 +1,7 @@
 using GaleLb.Api;
+using GaleLb.Checks;
 using GaleLb.LoadBalancer.Findings;
+using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
@@ -14,7 +16,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     private const string First = """ "scheduler":"first","nodes":["node-1","node-2","node-3"] """;
     private const string Answered = "http://10.98.2.102/primary answered 503";
 
-    private readonly ServiceFaults _faults = new(new ServiceStates((_, _) => Answered), new ManualTime());
+    private readonly ServiceFaults _faults = new(new ServiceStates((_, _) => FromRelease030(Answered)), new ManualTime());
     private ApiHarness _api = null!;
 
     public async Task InitializeAsync()
@@ -191,15 +193,33 @@ public sealed class ServiceStatesTests : IAsyncLifetime
         Apply(new NodeRoutable("db", _api.State.Nodes["db"].LastChange));
         Apply(new NodeServiceHealth("db", _api.State.Nodes["db"].LastChange, ["b"]));
 
-        List<Finding> found = new ServiceFaults(new ServiceStates((_, _) => failure), new ManualTime()).Find(_api.State);
+        List<Finding> found = new ServiceFaults(new ServiceStates((_, _) => FromRelease030(failure)), new ManualTime()).Find(_api.State);
 
         found.Select(one => (one.Code, one.After.Seconds)).Should().Equal(("no_nodes", seconds), ("node_failed", seconds));
     }
 
+    [Theory]
+    [InlineData("10.98.2.102:80 answered -BUSY", false, "node_failed")]
+    [InlineData("any wording", true, "node_in_other_role")]
+    public async Task Find_CheckSaysWhetherItFoundARole_IgnoresItsText(string detail, bool isRole, string code)
+    {
+        await AddAsync("db", First + "," + Http);
+        Apply(new NodeDown("node-2", _api.State.Nodes["node-2"].LastChange, DownReason.NotServing));
+        FailedCheck ofReplica = FailedCheck.Of(new CheckResult(CheckOutcome.Failed, detail) { HasOtherAnswer = isRole }, default);
+        FailedCheck ofNode = FailedCheck.Of(null, new NodeLiveness(0, 0, null, detail, isRole));
+
+        List<Finding> found = new ServiceFaults(new ServiceStates((_, _) => ofReplica), new ManualTime()).Find(_api.State);
+
+        found.Select(one => one.Code).Should().Equal(code);
+        ofNode.Should().Be(ofReplica);
+    }
+
+    private static FailedCheck FromRelease030(string? detail) => FailedCheck.Of(null, new NodeLiveness(0, 0, null, detail ?? ""));
+
     private IEnumerable<string> Find() => _faults.Find(_api.State).Select(f => $"{f.Severity} {f.Code} {f.Service}{f.Node}");
 
     private ServiceStatesDocument Read(string failure, params string[] findings) =>
-        new ServiceStates((_, _) => failure).Of(_api.State, findings);
+        new ServiceStates((_, _) => FromRelease030(failure)).Of(_api.State, findings);
 
     private void Apply(Command command) => _api.Replica.Apply(command).IsOk.Should().BeTrue();
 

@@ -127,7 +127,8 @@ public sealed class CheckRunnerTests : IDisposable
 
         CheckResult result = await RunAsync(new ServiceCheck { Type = CheckType.Http });
 
-        result.Should().Be(new CheckResult(CheckOutcome.Failed, $"http://{Target}/ answered 0; 200 to 399 was expected"));
+        result.Should().Be(
+            new CheckResult(CheckOutcome.Failed, $"http://{Target}/ answered 0; 200 to 399 was expected") { HasOtherAnswer = true });
         await served;
     }
 

@@ -59,6 +59,23 @@ public sealed class DialogueCheckTests : IDisposable
         (result.Outcome, result.Login).Should().Be((CheckOutcome.Failed, outcome));
     }
 
+    [Theory]
+    [InlineData("role:master", "role:slave\r\n", true)]
+    [InlineData("Mode: leader", "Mode: follower\n", true)]
+    [InlineData("+OK", "-READONLY You can't write against a read only replica.\r\n", true)]
+    [InlineData("role:master", "-BUSY Redis is busy running a script\r\n", false)]
+    [InlineData("role:master", "+OK\r\n-LOADING Redis is loading the dataset in memory\r\n", false)]
+    [InlineData("role:master", "\r\n", false)]
+    public async Task Run_OtherAnswer_MayBeARoleUnlessItIsAnError(string expect, string answer, bool isRole)
+    {
+        await _server.BeginAsync(new ServiceCheck { Send = "ask\r\n", Expect = expect });
+        await _server.ReadAsync("\n");
+
+        CheckResult result = await _server.EndAsync(answer);
+
+        (result.Outcome, result.MayBeOtherRole).Should().Be((CheckOutcome.Failed, isRole));
+    }
+
     [Fact]
     public async Task Run_ExpectedTextInAnEarlierAnswer_DoesNotCount()
     {

@@ -128,6 +128,7 @@ internal sealed partial class HeartbeatRegistry(
         heartbeat = new Heartbeat(
             observation.Node, description, (Decisions.Health.ServingStatus)observation.Status, notServing, observation.Detail)
         {
+            MayBeOtherRole = observation.HasMayBeOtherRole ? observation.MayBeOtherRole : null,
             Load = observation.HasLoad ? observation.Load : null,
             ChecksIndex = observation.HasChecksIndex ? observation.ChecksIndex : null,
             PassedTrials = observation.RunsTrials ? [.. observation.PassedTrials] : null,
@@ -236,6 +237,8 @@ internal sealed partial class HeartbeatRegistry(
             };
             if (liveness.AgeMs is { } age)
                 heartbeats.AgeMs = (ulong)Math.Max(0, age);
+            if (liveness.MayBeOtherRole is { } mayBeOtherRole)
+                heartbeats.MayBeOtherRole = mayBeOtherRole;
             list.Nodes.Add(heartbeats);
         }
         return list;
@@ -253,7 +256,7 @@ internal sealed partial class HeartbeatRegistry(
             return default;
         long age = (long)AgeOf(heard).TotalMilliseconds;
         return age <= store.State.NodeHealth.ChecksTimeoutMs
-            ? new NodeLiveness((uint)heard.Verdict.Passes, age, identity.Address, heard.Heartbeat.Detail)
+            ? new NodeLiveness((uint)heard.Verdict.Passes, age, identity.Address, heard.Heartbeat.Detail, heard.Heartbeat.MayBeOtherRole)
             : default;
     }
 }

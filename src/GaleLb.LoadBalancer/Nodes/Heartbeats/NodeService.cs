@@ -146,6 +146,7 @@ internal sealed class NodeService(
         {
             Second = ReadSecond(request),
             Logins = LoginMessages.Read(request.Logins, store.State),
+            MayBeOtherRole = request.HasMayBeOtherRole ? request.MayBeOtherRole : null,
             Load = request.HasLoad ? request.Load : null,
             ChecksIndex = request.HasChecksIndex ? request.ChecksIndex : null,
             PassedTrials = request.Trials is { } trials ? [.. trials.Passed.Where(store.State.Services.ContainsKey).Distinct()] : null,

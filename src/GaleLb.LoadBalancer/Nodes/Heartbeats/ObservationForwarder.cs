@@ -180,6 +180,8 @@ internal sealed class ObservationForwarder(
         observation.Draining.AddRange(heard.Heartbeat.Draining);
         observation.Unreached.AddRange(heard.Heartbeat.Unreached);
         observation.Silent.AddRange(heard.Heartbeat.Silent);
+        if (heard.Heartbeat.MayBeOtherRole is { } mayBeOtherRole)
+            observation.MayBeOtherRole = mayBeOtherRole;
         observation.Logins.AddRange(heard.Heartbeat.Logins.Select(LoginMessages.Write));
         return observation;
     }

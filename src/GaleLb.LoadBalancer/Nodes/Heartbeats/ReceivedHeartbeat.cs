@@ -17,7 +17,9 @@ internal sealed record ReceivedHeartbeat(Heartbeat Heartbeat, long HeardAt, bool
 /// <param name="AgeMs">The time since the last one; null if there is none.</param>
 /// <param name="Replica">The address of the replica that receives them, if known.</param>
 /// <param name="CheckFailure">What the last failed health check found; empty while all pass.</param>
-internal readonly record struct NodeLiveness(uint Passes, long? AgeMs, string? Replica, string CheckFailure = "")
+/// <param name="MayBeOtherRole">See <see cref="Heartbeat.MayBeOtherRole"/>.</param>
+internal readonly record struct NodeLiveness(
+    uint Passes, long? AgeMs, string? Replica, string CheckFailure = "", bool? MayBeOtherRole = null)
 {
     /// <summary>Null while all health checks pass.</summary>
     public string? CheckFailure { get; } = CheckFailure.Length > 0 ? CheckFailure : null;
