@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 /// <summary>All that is wrong, according to this replica and those that it reaches. It can be two seconds old.</summary>
@@ -38,6 +40,10 @@ public sealed record FindingDocument
 
     /// <summary>What else the finding is about, such as an address or a file.</summary>
     public string? Subject { get; set; }
+
+    /// <summary>All services of <c>nodes_unreached</c>, or all addresses of <c>address_conflict</c>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Subjects { get; set; }
 
     /// <summary>What was seen, the likely cause and the remedy.</summary>
     public string Message { get; set; } = "";

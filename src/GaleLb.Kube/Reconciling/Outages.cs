@@ -43,8 +43,8 @@ internal sealed class Outages(GroupNames names, TimeProvider time)
     private static bool IsOfWholeReplica(FindingDocument finding) =>
         finding.Code is "not_forwarding" or "clients_refused" or "public_side_silent" or "capacity_exhausted" && finding.Service is null;
 
-    /// <summary>Findings about several addresses or services name the first five only in their message.</summary>
-    private static string[] WordsOf(FindingDocument finding) => finding.Message.Split(' ', ',', ';');
+    /// <summary>Returns the services or addresses of a finding. A replica of 0.3.0 names only five, in its message.</summary>
+    private static IReadOnlyList<string> SubjectsOf(FindingDocument finding) => finding.Subjects ?? finding.Message.Split(' ', ',', ';');
 
     /// <summary>The message ends with the ordinary one, which <see cref="ForwardingChoice"/> reads again.</summary>
     private static Verdict Describe(FindingDocument finding, Verdict served)
@@ -59,14 +59,14 @@ internal sealed class Outages(GroupNames names, TimeProvider time)
     {
         if (publication.Ingress.Any(ingress => ingress.Ip is { } address && Hits(finding, address)))
             return true;
-        string[] services = finding.Code == "nodes_unreached" ? WordsOf(finding) : [finding.Service ?? ""];
+        IReadOnlyList<string> services = finding.Code == "nodes_unreached" ? SubjectsOf(finding) : [finding.Service ?? ""];
         return services.Any(service => names.ServiceOf(service) == publication.Service.Metadata.Key);
     }
 
     private bool Hits(FindingDocument finding, string address) => finding switch
     {
         { Code: "address_unserved", Subject: null } => true,
-        { Code: "address_conflict" } => WordsOf(finding).Contains(address),
+        { Code: "address_conflict" } => SubjectsOf(finding).Contains(address),
         _ when IsOfWholeReplica(finding) => _holders.Any(held => held.Address == address && held.HolderAddress == finding.Replica),
         { Service: null } or { Code: "address_on_other_interface" } => finding.Subject == address,
         _ => false,

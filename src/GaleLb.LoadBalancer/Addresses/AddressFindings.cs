@@ -19,7 +19,7 @@ internal static class AddressFindings
         Func<string, string?>? nodeAt = null, string? otherLeader = null) =>
     [
         .. Finding.Each(FindingCode.NodesUnreached, Unreached(fitness))
-            .Select(finding => finding with { Service = fitness.Unreached is [var only] ? only : "" }),
+            .Select(finding => finding with { Service = fitness.Unreached is [var only] ? only : "", Subjects = fitness.Unreached }),
         .. Finding.Each(FindingCode.SettingsDiffer, OtherTime(state, configured))
             .Select(finding => finding with { Subject = "failover_time", IsOfCluster = false, After = TimeSpan.FromSeconds(5) }),
         .. Finding.Each(FindingCode.InterfaceFault, NetworkWarnings.Of(fitness, state)),
@@ -29,6 +29,7 @@ internal static class AddressFindings
             + $"{List(AddressesOf(machine))}; {otherLeader ?? AboutProgram(nodeAt?.Invoke(machine.Key.Mac), state)}")
         {
             Subject = $"{machine.Key.Mac}",
+            Subjects = [.. AddressesOf(machine)],
         }),
     ];
 

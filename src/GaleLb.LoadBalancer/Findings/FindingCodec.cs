@@ -70,6 +70,7 @@ internal static class FindingCodec
         Service = f.Service,
         Node = f.Node,
         Subject = f.Subject,
+        Subjects = { f.Subjects },
         Message = f.Message,
         OfCluster = f.IsOfCluster,
         OfProbe = f.IsOfProbe,
@@ -82,6 +83,7 @@ internal static class FindingCodec
         Service = f.Service,
         Node = f.Node,
         Subject = f.Subject,
+        Subjects = f.Subjects.Count == 0 ? [] : [.. f.Subjects],
         IsOfCluster = f.OfCluster,
         IsOfProbe = f.OfProbe,
     });

@@ -42,7 +42,8 @@ internal sealed class FindingLog(TimeProvider time, ILogger log)
     private List<Line> TakeChanges(IEnumerable<VisibleFinding> shown, IEnumerable<FindingKey> lasting)
     {
         List<Line> lines = [];
-        IGrouping<FindingKey, VisibleFinding>[] present = [.. shown.GroupBy(finding => finding.Key)];
+        // Subjects are not logged, and would be compared by reference.
+        IGrouping<FindingKey, VisibleFinding>[] present = [.. shown.GroupBy(one => one.Key, one => one with { Subjects = [] })];
         foreach (FindingKey ended in _logged.Keys.Except(present.Select(same => same.Key).Concat(lasting)).ToArray())
         {
             _logged.Remove(ended);

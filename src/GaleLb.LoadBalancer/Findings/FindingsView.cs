@@ -23,9 +23,15 @@ internal sealed record ReplicaFindings(
 
 internal sealed record VisibleFinding(FindingKey Key, string Message, Severity Severity, bool IsBeyondChecks)
 {
+    /// <inheritdoc cref="Finding.Subjects"/>
+    public ImmutableArray<string> Subjects { get; init; } = [];
+
     public static VisibleFinding Of(Finding finding, string replica) => new(
         new FindingKey(finding.Code, finding.Service, finding.Node, finding.Subject, finding.IsOfCluster ? "" : replica), finding.Message,
-        finding.Severity, finding.IsBeyondChecks);
+        finding.Severity, finding.IsBeyondChecks)
+    {
+        Subjects = finding.Subjects,
+    };
 }
 
 /// <summary>What this replica and the members that it reaches report, at one moment.</summary>

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace GaleLb.LoadBalancer.Problems;
 
 /// <summary>Something that is wrong, or worth knowing. Code, service, node and subject identify it.</summary>
@@ -26,6 +28,9 @@ internal sealed record Finding(string Code, string Message)
 
     /// <summary>What else the finding is about, such as an address or a file; empty for none.</summary>
     public string Subject { get; init; } = "";
+
+    /// <summary>All services or addresses of a finding whose message names only the first ones. They do not identify it.</summary>
+    public ImmutableArray<string> Subjects { get; init; } = [];
 
     /// <summary>Whether it holds for the whole cluster, whichever replicas report it.</summary>
     public bool IsOfCluster { get; init; } = FindingCode.KindOf(Code).Scope != FindingScope.Replica;

@@ -64,6 +64,19 @@ public sealed class OutageTests : IDisposable
         Reason.Should().Be(reason);
     }
 
+    [Theory]
+    [InlineData("nodes_unreached", Web, "Outage")]
+    [InlineData("nodes_unreached", "f", "Served")]
+    [InlineData("address_conflict", Address, "Outage")]
+    public async Task Finding_WithASixthSubject_HitsItsService(string code, string sixth, string reason)
+    {
+        await _fixture.ServeAsync();
+
+        await RunAsync(Outage(code) with { Subjects = ["a", "b", "c", "d", "e", sixth], Message = "a, b, c, d, e and 1 more" });
+
+        Reason.Should().Be(reason);
+    }
+
     [Fact]
     public async Task Message_Changes_IsWrittenAgainOnlyAfterAMinute()
     {

@@ -109,6 +109,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 
         Warnings.Should().ContainSingle().Which.Should()
             .Match("another machine, 02:00:00:00:00:07 on pub, also answers for 192.0.2.1, *, 192.0.2.5 and 2 more; *");
+        AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null).Single().Subjects.Should().HaveCount(7);
         AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null, nodeAt: mac => $"w{mac[^1]}").Texts()
             .Should().ContainMatch("*keepalived. That machine is the node w7");
         AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null, otherLeader: "an image").Texts()

@@ -32,6 +32,7 @@ internal static class FindingDocuments
         Node = OrNull(finding.Key.Node),
         Replica = OrNull(finding.Key.Replica),
         Subject = OrNull(finding.Key.Subject),
+        Subjects = finding.Subjects.IsEmpty ? null : finding.Subjects.ToArray(),
         Message = finding.Message,
     };
 
