@@ -79,10 +79,10 @@ internal sealed class NodeAgent(
             giveUpTimer.Change(LeaveTimeout, Timeout.InfiniteTimeSpan);
             _events.Writer.TryWrite(new NodeEvent.Leave());
         });
-        await using SecondAddressMonitor second = new(new(options, time, log.Write), options.HealthCheck.Interval, time);
+        await using SecondAddressMonitor second = new(new(options, time, log.Write, log.Warn), options.HealthCheck.Interval, time);
         await using NodeChecks checks = new(options, time, TakeReport, log.Write) { BeforeReturn = second.CatchUpAsync };
         await using TrialChecks trials = new(options, time, log.Write);
-        await using FaultMonitor faults = new(options, host, time, log.Write);
+        await using FaultMonitor faults = new(options, host, time, log.Write, log.Warn);
         Caller caller = new(identity.Name, options.Node.Ip, () => credentials.Read(time));
         ReplicaConnector connector = new(options.LoadBalancers, _selector, caller, time, Progress, TakeFailure, WarnOfFailedList);
         try

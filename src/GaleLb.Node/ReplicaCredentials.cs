@@ -35,13 +35,13 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
     public CertificateWatch? Watch(TimeProvider time, NodeLog log)
     {
         if (tokenFile is not null && FileExposure.Find(tokenFile, isSecret: true) is { } exposure)
-            log.Write($"warning: {exposure}");
+            log.Warn($"warning: {exposure}");
         if (Tls is null)
             return null;
         log.Write(CertificateWatch.Describe(Tls));
         return new CertificateWatch(
             Tls, time, log.Write, failed => log.Warn($"the new certificates cannot be used: {failed}"),
-            warning => log.Write($"warning: {warning}"));
+            warning => log.Warn($"warning: {warning}"));
     }
 
     /// <summary>Warns when the token file becomes unusable, until the result is disposed. Returns null without such a file.</summary>
@@ -56,9 +56,10 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
             string? fault = Renew(file, time);
             if (Interlocked.Exchange(ref known, fault) == fault)
                 return;
-            log.Write(fault is null
-                ? $"{file} has a token again"
-                : $"warning: the last token stays in use, but gale-node would not start again: {fault}");
+            if (fault is null)
+                log.Write($"{file} has a token again");
+            else
+                log.Warn($"warning: the last token stays in use, but gale-node would not start again: {fault}");
         }
     }
 

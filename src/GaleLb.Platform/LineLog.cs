@@ -7,7 +7,7 @@ public class LineLog(TextWriter output, TimeProvider time)
 
     public bool ToJournal { get; init; } = Journal.Reads(Journal.Output);
 
-    public void Write(string line) => Write(line, isWarning: line.StartsWith("warning: ", StringComparison.Ordinal));
+    public void Write(string line) => Write(line, isWarning: false);
 
     public void Warn(string line) => Write(line, isWarning: true);
 

@@ -210,7 +210,7 @@ internal sealed class WriteOptions
 
     private static string DetailOf(WriteDocument answer) => answer switch
     {
-        { Detail: "nothing to change", Report.NeedsRestart.Count: > 0 } => ": only keys that need a restart differ",
+        { Detail: ApiPhrases.NothingToChange, Report.NeedsRestart.Count: > 0 } => ": only keys that need a restart differ",
         { Detail.Length: > 0 } => $": {answer.Detail}",
         _ => "",
     };
@@ -221,7 +221,7 @@ internal sealed class WriteOptions
 
     private static void Write(WriteDocument answer, string? summary, TextOutput output)
     {
-        bool hadNoEffect = answer.Detail is "nothing to change" or "it is already draining" or "it is not draining";
+        bool hadNoEffect = answer.Detail is ApiPhrases.NothingToChange or ApiPhrases.AlreadyDraining or ApiPhrases.NotDraining;
         string done = summary is null || hadNoEffect ? "" : $"{summary}; ";
         output.WriteLine($"{done}{Quantity.OrDash(answer.Outcome)} at index {answer.Index}{DetailOf(answer)}");
         foreach (string pending in answer.Pending ?? [])

@@ -10,6 +10,9 @@ namespace GaleLb.Kube.Planning;
 /// </summary>
 internal static class ForwardingChoice
 {
+    /// <summary>At the end of a condition, this text records that the Service has L2. It must stay the same in all releases.</summary>
+    public const string ServedWithL2 = ", with L2.";
+
     private const string Advice = "To ask for L2 again, set the annotation galelb.io/forwarding to ";
     private const string PlainAdvice = Advice + "\"l2\".";
 
@@ -32,11 +35,11 @@ internal static class ForwardingChoice
             return false;
         // The group is written before the status, which may not tell of the fallback yet.
         if (condition.Reason is nameof(Reason.Served) or nameof(Reason.AddressKept))
-            return condition.Message.EndsWith(", with L2.", StringComparison.Ordinal);
+            return condition.Message.EndsWith(ServedWithL2, StringComparison.Ordinal);
         if (condition.Message.Contains(Advice, StringComparison.Ordinal))
             return desired.Annotations.WantsL2 != true || condition.Message.Contains(AdviceWithAnnotation, StringComparison.Ordinal);
         if (condition.Reason is nameof(Reason.Outage))
-            return condition.Message.EndsWith(", with L2.", StringComparison.Ordinal);
+            return condition.Message.EndsWith(ServedWithL2, StringComparison.Ordinal);
         if (condition.Reason is nameof(Reason.ServedWithL4) or nameof(Reason.Unreadable))
             return true;
         // The condition is about something else. The service shows whether the fields that ask for L2 are new.

@@ -145,7 +145,8 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     private Verdict Served(DesiredService desired, bool isL2)
     {
         string header = desired.Annotations.ProxyProtocol ? " TCP connections begin with a PROXY protocol header." : "";
-        return new(Reason.Served, $"GaleLB serves the Service in the group {options.Group}, with {(isL2 ? "L2" : "L4")}.{header}");
+        string forwarding = isL2 ? ForwardingChoice.ServedWithL2 : ", with L4.";
+        return new(Reason.Served, $"GaleLB serves the Service in the group {options.Group}{forwarding}{header}");
     }
 
     /// <summary>Returns the service without nodes.</summary>

@@ -121,7 +121,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
 
     /// <summary>A token that names pools admits only assigned addresses, and a dry run of the claims has assigned none.</summary>
     private static bool LacksAssignment(RejectionDocument rejection) =>
-        rejection.Detail.Contains("addresses expected that are assigned to the group", StringComparison.Ordinal);
+        rejection.Detail.Contains(ApiPhrases.LacksAssignment, StringComparison.Ordinal);
 
     private Task<WriteDocument> TryAsync(GroupRequest group, BalancerView view, CancellationToken cancellation) => client.ReplaceAsync(
         JsonSerializer.SerializeToUtf8Bytes(group, BalancerJson.Default.GroupRequest), view.GroupIndex, wait: null, isDryRun: true,

@@ -9,8 +9,10 @@ namespace GaleLb.Node.Faults;
 /// Searches for reasons why this host cannot serve the clients of L2 and L3 services. It does so in the background, so that no heartbeat
 /// waits for it.
 /// </summary>
-/// <param name="log">Receives a line when a fault begins or ends; called from any thread.</param>
-internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProvider time, Action<string> log) : IAsyncDisposable
+/// <param name="log">Receives a line when a fault ends; called from any thread.</param>
+/// <param name="warn">Receives a line when a fault begins; called from any thread.</param>
+internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProvider time, Action<string> log, Action<string> warn)
+    : IAsyncDisposable
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
@@ -98,7 +100,7 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
         foreach (HostFault fault in _logged.ExceptBy(found.Select(Title), Title))
             log($"{Title(fault)} has ended");
         foreach (HostFault fault in found.Except(_logged))
-            log($"warning: {Title(fault)}: {fault.Detail}");
+            warn($"warning: {Title(fault)}: {fault.Detail}");
         _logged = found;
 
         static string Title(HostFault fault) =>

@@ -15,7 +15,7 @@ namespace GaleLb.Node.SecondAddress;
 /// Finds this node's address in the other IP version, and whether its servers listen there. The usual check tells whether they work. Not
 /// thread-safe.
 /// </summary>
-internal sealed class SecondAddressCheck(NodeOptions options, TimeProvider time, Action<string> log)
+internal sealed class SecondAddressCheck(NodeOptions options, TimeProvider time, Action<string> log, Action<string> warn)
 {
     private readonly CheckSecrets _secrets = new(options.Security.SecretsDirectory);
 
@@ -39,9 +39,10 @@ internal sealed class SecondAddressCheck(NodeOptions options, TimeProvider time,
             (_address, _failures) = (second, []);
         if (second is null)
         {
-            Log(options.Node.SecondIp is { } named
-                ? $"warning: second_ip {named} is not used, because it is on no interface of this host"
-                : $"no second address: the interface of {first} has no lasting address of the other IP version");
+            if (options.Node.SecondIp is { } named)
+                Warn($"second_ip {named} is not used, because it is on no interface of this host");
+            else
+                Log($"no second address: the interface of {first} has no lasting address of the other IP version");
             return null;
         }
 
@@ -53,14 +54,24 @@ internal sealed class SecondAddressCheck(NodeOptions options, TimeProvider time,
         _failures = services.Zip(listens).ToDictionary(
             one => one.First.Name, one => one.Second ? 0 : Math.Min(fall, _failures.GetValueOrDefault(one.First.Name, fall) + 1));
         ImmutableArray<string> failing = NodeDescription.Canonical([.. _failures.Where(one => one.Value == fall).Select(one => one.Key)]);
-        Log(failing.IsEmpty
-            ? $"second address {second}"
-            : $"warning: no server listens at the second address {second} for {string.Join(", ", failing)}; it gets no such clients");
+        if (failing.IsEmpty)
+            Log($"second address {second}");
+        else
+            Warn($"no server listens at the second address {second} for {string.Join(", ", failing)}; it gets no such clients");
         return new SecondReport(second, failing);
     }
 
+    /// <summary>Writes a warning unless it is the same as the last line.</summary>
+    public void Warn(string line)
+    {
+        if (line == _logged)
+            return;
+        _logged = line;
+        warn($"warning: {line}");
+    }
+
     /// <summary>Writes a line unless it is the same as the last one.</summary>
-    public void Log(string line)
+    private void Log(string line)
     {
         if (line != _logged)
             log(_logged = line);

@@ -79,7 +79,7 @@ internal sealed class SecondAddressMonitor(SecondAddressCheck check, TimeSpan in
         catch (Exception error) when (error is not OperationCanceledException || !stop.IsCancellationRequested)
         {
             // For instance, there are no file descriptors left. That says nothing about the address.
-            check.Log($"warning: the second address cannot be checked: {error.Message}");
+            check.Warn($"the second address cannot be checked: {error.Message}");
         }
     }
 

@@ -15,7 +15,7 @@ public sealed class NodeLogTests
         NodeLog log = new(output, new ManualTime()) { ToJournal = true };
 
         log.Write("starting");
-        log.Write("warning: this");
+        log.Warn("warning: this");
         log.Warn("that");
 
         output.ToString().Should().Match("20* starting\n<4>20* warning: this\n<4>20* that\n");

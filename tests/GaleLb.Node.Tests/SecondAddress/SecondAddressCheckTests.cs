@@ -111,7 +111,8 @@ public sealed class SecondAddressCheckTests
     private static SecondAddressCheck Create(string addresses, string listeners = "", IPAddress? named = null)
     {
         NodeOptions options = TestOptions.Create(fall: 2);
-        return new(options with { Node = options.Node with { FindsSecondIp = true, SecondIp = named } }, new ManualTime(), _ => { })
+        options = options with { Node = options.Node with { FindsSecondIp = true, SecondIp = named } };
+        return new(options, new ManualTime(), _ => { }, _ => { })
         {
             ReadAddresses = () => Host(addresses),
             ReadListeners = _ => listeners.Split(' ').Select(text => IPEndPoint.Parse(text)),

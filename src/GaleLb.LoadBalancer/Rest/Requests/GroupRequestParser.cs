@@ -75,7 +75,7 @@ internal sealed class GroupRequestParser(
                 || scope.Pools?.Any(pool => pools.IsOf(assigned, pool)) != true);
         return scope.Pools is null || (foreign is null && !service.Addresses.IsEmpty) ? null : Problem.Invalid(
             $"services.{service.Name}.addresses",
-            $"with this token, addresses expected that are assigned to the group from pool {string.Join(" or ", scope.Pools)}; not "
+            $"with this token, {ApiPhrases.LacksAssignment} from pool {string.Join(" or ", scope.Pools)}; not "
             + (foreign?.ToString() ?? "the replicas' own ones"));
     }
 

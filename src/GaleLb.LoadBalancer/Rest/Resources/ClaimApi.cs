@@ -49,7 +49,7 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
             bool isRepeated = options.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key);
             IResult result = command.IsEmpty && !options.DryRun && !isRepeated
                 ? options.Conditions.Check(command.Seen) ?? await runner.RespondAsync(
-                    new(command.Seen, CommandOutcome.Ok, "nothing to change", "", []), "unchanged", options,
+                    new(command.Seen, CommandOutcome.Ok, ApiPhrases.NothingToChange, "", []), "unchanged", options,
                     request.HttpContext.RequestAborted)
                 : await runner.CarryOutAsync(request, options, _ => command with { Request = hash }, report: null);
             bool isStale = result is Problem { Status: StatusCodes.Status412PreconditionFailed };
