@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace GaleLb.Checks.Protocols;
 
-/// <summary>How far a login has come. The probe writes it while others read it.</summary>
+/// <summary>How far a login has come. The check writes it while others read it.</summary>
 internal sealed class MySqlProgress
 {
     public bool IsLoggedIn { get; set; }

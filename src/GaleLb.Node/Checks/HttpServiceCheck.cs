@@ -11,7 +11,7 @@ namespace GaleLb.Node.Checks;
 
 /// <summary>Passes when a GET request is answered with a status from 200 to 399.</summary>
 /// <param name="proxyPorts">Ports whose servers expect a PROXY protocol header.</param>
-internal sealed class HttpServiceCheck(Uri target, CheckRunner probe, ImmutableArray<PortRange> proxyPorts) : IServiceCheck
+internal sealed class HttpServiceCheck(Uri target, CheckRunner runner, ImmutableArray<PortRange> proxyPorts) : IServiceCheck
 {
     /// <summary>The certificate is for the service's public names, which this URL need not contain.</summary>
     private readonly ServiceCheck _check = new()
@@ -36,7 +36,7 @@ internal sealed class HttpServiceCheck(Uri target, CheckRunner probe, ImmutableA
             // A name can have several addresses, as localhost has, and the service may listen on one of them.
             foreach (IPAddress address in addresses)
             {
-                CheckResult result = await probe.RunAsync(
+                CheckResult result = await runner.RunAsync(
                     new CheckTarget(_check, new IPEndPoint(address, target.Port)) { ExpectsHeader = expectsHeader }, cancellationToken);
                 if (result.Outcome == CheckOutcome.Passed)
                     return ServiceReport.Serving;

@@ -6,7 +6,7 @@ using GaleLb.Rpc.V1;
 namespace GaleLb.Node.Checks;
 
 /// <summary>Checks a unit or a process of this machine, or runs a program.</summary>
-internal sealed class MachineServiceCheck(HealthCheckOptions options, MachineCheckRunner probe) : IServiceCheck
+internal sealed class MachineServiceCheck(HealthCheckOptions options, MachineCheckRunner runner) : IServiceCheck
 {
     /// <summary>systemd can be silent on all machines, as during a daemon-reload. An active unit stays so for these checks.</summary>
     private const int SilentChecksMax = 10;
@@ -18,7 +18,7 @@ internal sealed class MachineServiceCheck(HealthCheckOptions options, MachineChe
         CheckResult result = options switch
         {
             { Unit: not "" } => await CheckUnitAsync(cancellationToken),
-            { Process: not "" } => probe.FindProcess(options.Process),
+            { Process: not "" } => runner.FindProcess(options.Process),
             _ => await MachineCheckRunner.ExecAsync(options.Exec, cancellationToken),
         };
         if (result.Outcome == CheckOutcome.Passed)
@@ -32,7 +32,7 @@ internal sealed class MachineServiceCheck(HealthCheckOptions options, MachineChe
     {
         try
         {
-            CheckResult result = await probe.UnitAsync(options.Unit, timeout);
+            CheckResult result = await runner.UnitAsync(options.Unit, timeout);
             if (result.Outcome != CheckOutcome.Unreached || _silentChecksLeft == 0)
             {
                 _silentChecksLeft = result.Outcome == CheckOutcome.Passed ? SilentChecksMax : 0;

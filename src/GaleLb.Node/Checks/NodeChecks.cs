@@ -90,15 +90,15 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
 
     private Running Start(HealthCheckOptions settings)
     {
-        CheckRunner probe = new(_secrets, time) { Own = _own };
+        CheckRunner runner = new(_secrets, time) { Own = _own };
         IServiceCheck check = settings switch
         {
-            { Http: { } target } => new HttpServiceCheck(target, probe, _proxyPorts),
+            { Http: { } target } => new HttpServiceCheck(target, runner, _proxyPorts),
             { IsOfMachine: true } => new MachineServiceCheck(settings, new MachineCheckRunner()),
             // Without ports, as with UDP services that have no check, the node counts as serving while it runs.
-            _ => new PortServiceCheck(_ports, probe, _proxyPorts)
+            _ => new PortServiceCheck(_ports, runner, _proxyPorts)
             {
-                Slow = settings.Timeout > settings.Interval ? new(probe, settings.Interval, settings.Timeout, time) : null,
+                Slow = settings.Timeout > settings.Interval ? new(runner, settings.Interval, settings.Timeout, time) : null,
             },
         };
         ImmutableArray<string> services = [.. _ports.Select(port => port.Service)];

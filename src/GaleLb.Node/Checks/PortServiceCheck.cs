@@ -8,7 +8,7 @@ namespace GaleLb.Node.Checks;
 
 /// <summary>Passes if the checks of all ports do. If only some do, the report names the services of the others.</summary>
 /// <param name="proxyPorts">Ports whose servers expect a PROXY protocol header.</param>
-internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, CheckRunner probe, ImmutableArray<PortRange> proxyPorts)
+internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, CheckRunner runner, ImmutableArray<PortRange> proxyPorts)
     : IServiceCheck
 {
     private CheckResult?[]? _last;
@@ -22,11 +22,11 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Check
         PortTarget[] ports = [.. targets.Select(Resolve).Distinct()];
         if (Slow is null)
         {
-            CheckResult[] all = await Task.WhenAll(ports.Select(port => probe.RunAsync(ProbeOf(port), cancellationToken)));
+            CheckResult[] all = await Task.WhenAll(ports.Select(port => runner.RunAsync(TargetOf(port), cancellationToken)));
             return ReportOf(ports, all) with { Answers = AnswersOf(ports, [.. all.Cast<CheckResult?>()]) };
         }
 
-        CheckResult?[] results = await Slow.RunAsync([.. ports.Select(ProbeOf)], cancellationToken);
+        CheckResult?[] results = await Slow.RunAsync([.. ports.Select(TargetOf)], cancellationToken);
         _last = [.. results.Zip(_last ?? results, (result, last) => result ?? last)];
         return ReportOf(ports, [.. _last.Select(result => result ?? CheckResult.Passed)]) with
         {
@@ -61,7 +61,7 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Check
         return answers;
     }
 
-    private CheckTarget ProbeOf(PortTarget port) => new(port.Check, port.EndPoint)
+    private CheckTarget TargetOf(PortTarget port) => new(port.Check, port.EndPoint)
     {
         ExpectsHeader = proxyPorts.Any(ports => ports.Contains(port.EndPoint.Port)),
         AsksByTcp = port.AsksByTcp,

@@ -3,7 +3,7 @@ using GaleLb.Checks;
 namespace GaleLb.Node.Checks;
 
 /// <summary>Lets checks go on beyond their interval, so that a slow server does not delay the checks of the other services.</summary>
-internal sealed class SlowChecks(CheckRunner probe, TimeSpan interval, TimeSpan timeout, TimeProvider time)
+internal sealed class SlowChecks(CheckRunner runner, TimeSpan interval, TimeSpan timeout, TimeProvider time)
 {
     private readonly Dictionary<CheckTarget, Task<CheckResult>> _running = [];
 
@@ -21,7 +21,7 @@ internal sealed class SlowChecks(CheckRunner probe, TimeSpan interval, TimeSpan 
     private async Task<CheckResult> StartAsync(CheckTarget target)
     {
         using CancellationTokenSource limit = new(timeout, time);
-        return await probe.RunAsync(target, limit.Token);
+        return await runner.RunAsync(target, limit.Token);
     }
 
     private async Task<CheckResult?> TakeAsync(CheckTarget target)

@@ -13,7 +13,7 @@ namespace GaleLb.Node.Faults;
 /// <remarks>The health check cannot see that: it asks from the service address, which the kernel then chooses too.</remarks>
 internal sealed class AnswerAddressCheck(NodeOptions options, Func<IPAddress, bool> isLocal, TimeProvider time)
 {
-    private readonly CheckRunner _probe = new(new CheckSecrets(options.Security.SecretsDirectory), time);
+    private readonly CheckRunner _runner = new(new CheckSecrets(options.Security.SecretsDirectory), time);
 
     /// <summary>Returns the cause and the remedy; null if no answer comes from a wrong address.</summary>
     /// <param name="service">An L2 or L3 service.</param>
@@ -28,7 +28,7 @@ internal sealed class AnswerAddressCheck(NodeOptions options, Func<IPAddress, bo
             using CancellationTokenSource limit = new(options.HealthCheck.Timeout, time);
             using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
             CheckTarget target = new(check, new IPEndPoint(address, port));
-            IPAddress? sender = await _probe.FindAnswerAddressAsync(target, SourceFor(address, own), either.Token);
+            IPAddress? sender = await _runner.FindAnswerAddressAsync(target, SourceFor(address, own), either.Token);
             // A stray datagram from another machine is no answer.
             if (sender is not null && !sender.Equals(address) && isLocal(sender))
             {

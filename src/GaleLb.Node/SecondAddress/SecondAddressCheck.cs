@@ -47,7 +47,7 @@ internal sealed class SecondAddressCheck(NodeOptions options, TimeProvider time,
         }
 
         ServiceConfig[] services = [.. ServicesOf(config, first)];
-        bool[] listens = await ProbeAsync(config, services, first, second, stop);
+        bool[] listens = await CheckListenersAsync(config, services, first, second, stop);
         stop.ThrowIfCancellationRequested();
         // A service that has never passed fails at once.
         int fall = options.HealthCheck.Fall;
@@ -98,11 +98,11 @@ internal sealed class SecondAddressCheck(NodeOptions options, TimeProvider time,
             [.. config.AllowedNetworks.Select(text => IPNetwork.Parse(text))]);
     }
 
-    private async Task<bool[]> ProbeAsync(
+    private async Task<bool[]> CheckListenersAsync(
         GetConfigResponse config, ServiceConfig[] services, IPAddress first, IPAddress second, CancellationToken stop)
     {
         using TimeLimit limit = new(options.HealthCheck.Timeout, time, stop);
-        CheckRunner probe = new(_secrets, time) { Own = [second] };
+        CheckRunner runner = new(_secrets, time) { Own = [second] };
         ImmutableArray<PortRange> proxyPorts = CheckPlan.ProxyPorts(options, config.Services);
         Dictionary<int, Task<bool>> connections = [];
         Dictionary<string, IPEndPoint[]> listeners = [];
@@ -122,7 +122,7 @@ internal sealed class SecondAddressCheck(NodeOptions options, TimeProvider time,
         async Task<bool> ConnectAsync(int port)
         {
             CheckTarget target = new(ServiceCheck.Default, new(second, port)) { ExpectsHeader = proxyPorts.Any(p => p.Contains(port)) };
-            return (await probe.RunAsync(target, limit.Token)).Outcome == CheckOutcome.Passed;
+            return (await runner.RunAsync(target, limit.Token)).Outcome == CheckOutcome.Passed;
         }
     }
 }

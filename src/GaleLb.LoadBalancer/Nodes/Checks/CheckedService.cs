@@ -5,7 +5,23 @@ using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes.Checks;
 
-/// <summary>One service of a defined node as this replica sees it. It changes after some equal results in a row.</summary>
+/// <summary>Counts the results of one check of a static node, and turns them into this replica's verdict.</summary>
+/// <remarks>
+/// <see cref="State"/> begins as the verdict of the log, and is one of these:
+/// <list type="bullet">
+/// <item>Null: there is no verdict. One failure decides, unless the server of a changed check may still be starting.</item>
+/// <item>Passed: <c>rise</c> checks in a row have passed. A full database, or one that refuses the login, keeps this state.</item>
+/// <item>Failed: <c>fall</c> checks in a row have failed, or clients could not connect.</item>
+/// <item>Draining: the node asks for a drain, or its fallback port refuses. A failed node gets here only while it starts.</item>
+/// </list>
+/// These invariants hold:
+/// <list type="bullet">
+/// <item>The state is never Unreached. Silence counts as a failure, and only <see cref="Last"/> tells the two apart.</item>
+/// <item>Once results have decided, the log no longer sets the state, until <see cref="Discard"/> or <see cref="Restart"/>.</item>
+/// <item>Check and target never change. A changed check gets a new object.</item>
+/// <item>The state changes only under the lock of <see cref="NodeChecker"/>.</item>
+/// </list>
+/// </remarks>
 /// <param name="state">Null if nobody has checked it yet. It may never have worked, so one failure decides then.</param>
 internal sealed class CheckedService(string service, ServiceCheck check, IPEndPoint target, CheckOutcome? state)
 {
@@ -24,7 +40,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
 
     public IPEndPoint Target { get; } = target;
 
-    /// <summary>Null if each refusal is a failure.</summary>
+    /// <summary>Judges refused connections; null if each refusal is a failure.</summary>
     public CheckFallback? Fallback { get; } = check.HasFallback ? new(check) : null;
 
     /// <summary>Passed, failed or draining; null without enough results.</summary>
@@ -46,13 +62,13 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public IPEndPoint? NewPort { get; init; }
 
     /// <summary>The connection that tries it; null once one was not refused, since some servers block clients that say nothing.</summary>
-    public CheckTarget? NewPortProbe { get; set; }
+    public CheckTarget? NewPortCheck { get; set; }
 
-    /// <summary>Set if that connection tries a port at which clients have failed. From then on, the check alone decides again.</summary>
-    public TimeSpan? PortProbeEndsAt { get; set; }
+    /// <summary>When the tries of a port at which clients have failed end, so that the check alone decides; null without any.</summary>
+    public TimeSpan? PortCheckEndsAt { get; set; }
 
     /// <summary>Whether a failure may be that of the clients' port, which says nothing about the port of the check.</summary>
-    public bool AwaitsClientPort => PortProbeEndsAt is not null && NewPortProbe is not null;
+    public bool AwaitsClientPort => PortCheckEndsAt is not null && NewPortCheck is not null;
 
     /// <summary>Whether the server expects a PROXY protocol header.</summary>
     public bool ExpectsHeader { get; init; }
@@ -61,12 +77,12 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public bool IsTcp { get; set; }
 
     /// <summary>What runs for this service. It is equal for services that differ only in what they make of the results.</summary>
-    public CheckTarget Probe => new(_asked, Target) { ExpectsHeader = ExpectsHeader, AsksByTcp = IsTcp && Check.Type == CheckType.Dns };
+    public CheckTarget Request => new(_asked, Target) { ExpectsHeader = ExpectsHeader, AsksByTcp = IsTcp && Check.Type == CheckType.Dns };
 
     /// <summary>The last result; null before the first one.</summary>
     public CheckResult? Last { get; private set; }
 
-    /// <summary>Null unless the check asks a database.</summary>
+    /// <summary>The recent answers to logins; null unless the check asks a database.</summary>
     public LoginHistory? Logins { get; private set; } = check.MayLogIn ? new(check.Fall, TimeSpan.FromMilliseconds(check.TimeoutMs)) : null;
 
     /// <summary>Whether failures were discarded, and the node has not answered since.</summary>
@@ -113,6 +129,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         Logins = equal.Logins is { } logins ? logins with { } : null;
     }
 
+    /// <summary>Counts a result, and changes the state after enough equal ones in a row.</summary>
     /// <param name="isStarting">See <see cref="StartsUntil"/>. An earlier failure then says nothing about the server.</param>
     public void Take(CheckResult result, bool isStarting = false, TimeSpan now = default)
     {
@@ -147,7 +164,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
             (State, _inRow, _lastCounted, IsInDoubt, _isDecided) = (agreed, 0, null, true, false);
     }
 
-    /// <summary>The same for a new or changed check, which then has no result.</summary>
+    /// <summary>Forgets the failures of a new or changed check, which then has no result.</summary>
     public void Restart()
     {
         if (State == CheckOutcome.Failed)
@@ -157,9 +174,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     private static CheckOutcome Counted(CheckResult result) =>
         result.Outcome == CheckOutcome.Unreached ? CheckOutcome.Failed : result.Outcome;
 
-    /// <summary>Lets a single check decide, which has run out of turn.</summary>
+    /// <summary>Sets the state to passed after a single check, which has run out of turn.</summary>
     public void Pass(TimeSpan begun) => (State, _inRow, _isDecided, OutdatedUntil) = (CheckOutcome.Passed, 0, true, begun);
 
-    /// <summary>Clients cannot connect: the checks have to pass from the start.</summary>
+    /// <summary>Sets the state to failed, because clients cannot connect. The checks then have to pass from the start.</summary>
     public void Fail() => (State, _inRow, _isDecided) = (CheckOutcome.Failed, 0, true);
 }

@@ -42,7 +42,7 @@ internal sealed partial class NodeChecker
         }
     }
 
-    /// <summary>The log has no verdict for a new or changed check, so that begins again.</summary>
+    /// <summary>Replaces failures with the verdict of the log. A new or changed check has none there, and begins again.</summary>
     private void Discard(CheckedNode node, CheckedService service)
     {
         if (IsPending(service))
@@ -51,7 +51,7 @@ internal sealed partial class NodeChecker
             service.Discard(StateOf(node.Record, service.Service));
     }
 
-    /// <summary>A guard has kept the node in all its services. A slower check must not take it out now that it answers again.</summary>
+    /// <summary>Forgets the unanswered checks of a suspect node that answers again, so that no slower check takes it out.</summary>
     private void DiscardSilence(CheckedNode node)
     {
         foreach (CheckedService service in node.Services.Where(s => s.Last is { Outcome: CheckOutcome.Unreached or CheckOutcome.Passed }))

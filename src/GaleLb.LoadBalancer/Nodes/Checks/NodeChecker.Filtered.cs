@@ -29,7 +29,8 @@ internal sealed partial class NodeChecker
             _portOpenUntil[service.Service] = Now + CycleOf(service);
     }
 
-    /// <summary>A service without a fallback port goes by those of the node's other services. Silence alone passes no node.</summary>
+    /// <summary>Returns the result that counts while a firewall hides the health port.</summary>
+    /// <remarks>A service without a fallback port goes by those of the node's other services. Silence alone passes no node.</remarks>
     private CheckResult JudgeFiltered(CheckedNode node, CheckedService service, CheckResult silence, CheckResult? handshake)
     {
         if (handshake is { Outcome: not CheckOutcome.Unreached })

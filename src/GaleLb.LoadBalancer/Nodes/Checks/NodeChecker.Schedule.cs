@@ -9,7 +9,7 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 /// <content>Decides when checks run. A round visits only the nodes that are due, and starts only the checks that it has time for.</content>
 internal sealed partial class NodeChecker
 {
-    /// <summary>The answers that have arrived are read before the next checks start.</summary>
+    /// <summary>The size of a batch of checks. The answers that have arrived are read before the next checks start.</summary>
     private const int StartsAtOnce = 8;
 
     /// <summary>The part of a round in which checks start.</summary>
@@ -21,7 +21,7 @@ internal sealed partial class NodeChecker
     /// <summary>See <see cref="CheckedService.HasExtraTime"/>.</summary>
     private static readonly TimeSpan ExtraTime = TimeSpan.FromSeconds(3);
 
-    /// <summary>An entry counts only if it has the node's <see cref="CheckedNode.DueAt"/>.</summary>
+    /// <summary>The nodes by their next visit. An entry counts only if it has the node's <see cref="CheckedNode.DueAt"/>.</summary>
     private readonly PriorityQueue<CheckedNode, TimeSpan> _visits = new();
     private readonly CheckQueue<DueCheck> _due = new();
 
@@ -85,15 +85,15 @@ internal sealed partial class NodeChecker
         return visited;
     }
 
-    /// <summary>Equal checks run once for all their services.</summary>
+    /// <summary>Queues the checks of a node that are due. Equal checks run once for all their services.</summary>
     private void QueueDue(CheckedNode node, bool isAtSecond, TimeSpan now)
     {
         ImmutableArray<CheckedService> services = isAtSecond ? node.AtSecond : node.Services;
         if (services.IsEmpty)
             return;
-        EndPortProbes(services, now);
+        EndPortChecks(services, now);
         foreach (IGrouping<(CheckTarget Check, CheckTarget? NewPort), CheckedService> equal in
-            services.Where(s => !s.IsRunning && s.NextAt <= now + SharingTolerance).GroupBy(s => (s.Probe, s.NewPortProbe)))
+            services.Where(s => !s.IsRunning && s.NextAt <= now + SharingTolerance).GroupBy(s => (s.Request, s.NewPortCheck)))
         {
             if (equal.All(service => service.NextAt > now))
                 continue;
@@ -107,7 +107,7 @@ internal sealed partial class NodeChecker
         VisitBy(node, services.Min(service => service.IsRunning ? TimeSpan.MaxValue : service.NextAt));
     }
 
-    /// <summary>Returns false if no check was due.</summary>
+    /// <summary>Starts a batch of queued checks. Returns false if no check was due.</summary>
     private bool StartSome(CancellationToken stop)
     {
         lock (_gate)
@@ -159,7 +159,8 @@ internal sealed partial class NodeChecker
         VisitBy(node, services.Min(service => service.NextAt));
     }
 
-    /// <summary>A timeout during a delay of this process may be its own. The next checks then get more time, and decide.</summary>
+    /// <summary>Decides whether a result counts.</summary>
+    /// <remarks>A timeout during a delay of this process may be its own. The next checks then get more time, and decide.</remarks>
     private bool Counts(CheckResult result, CheckStart begun, CheckedService[] services)
     {
         bool mayHaveTimedOut = result.Outcome != CheckOutcome.Passed && Now - begun.At >= begun.Timeout / 2;

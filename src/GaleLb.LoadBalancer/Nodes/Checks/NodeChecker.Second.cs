@@ -27,14 +27,15 @@ internal sealed partial class NodeChecker
             HashSet<string> returning = [.. services.Where(s => s is { IsTrial: false, NeedsOnePass: true }).Select(s => s.Service)];
             IEnumerable<CheckedService> behind = node.AtSecond.Where(s => s.State != CheckOutcome.Passed && returning.Contains(s.Service));
             bool hasAnswered = Array.Exists(services, IsReached);
-            return Task.WhenAll(behind.GroupBy(s => s.Probe).Select(equal => RecheckSecondAsync(node, [.. equal], hasAnswered)));
+            return Task.WhenAll(behind.GroupBy(s => s.Request).Select(equal => RecheckSecondAsync(node, [.. equal], hasAnswered)));
         }
     }
 
-    /// <summary>One pass is enough, because the first address has shown that the server is stable.</summary>
+    /// <summary>Checks the second address out of turn.</summary>
+    /// <remarks>One pass is enough, because the first address has shown that the server is stable.</remarks>
     private async Task RecheckSecondAsync(CheckedNode node, CheckedService[] services, bool hasFirstAnswered)
     {
-        (CheckTarget target, TimeSpan begun) = (services[0].Probe, Now);
+        (CheckTarget target, TimeSpan begun) = (services[0].Request, Now);
         if (!isAllowed(target.EndPoint.Address))
             return;
         if (hasFirstAnswered && !IsReached(services[0]) && !target.PassesOnSilence)
@@ -62,7 +63,7 @@ internal sealed partial class NodeChecker
         }
     }
 
-    /// <summary>A service without a result stays as the cluster has it.</summary>
+    /// <summary>Lists the services that fail at the second address. A service without a result stays as the cluster has it.</summary>
     private static SecondReport? ReportOfSecond(CheckedNode node)
     {
         return node.Record.SecondPlace is { } second ? new(second.Address, [.. node.AtSecond.Where(Fails).Select(s => s.Service)]) : null;
@@ -91,7 +92,7 @@ internal sealed partial class NodeChecker
                 IsTcp = service.Protocol == Protocol.Tcp,
                 NextAt = turns[service.Name].FirstOrDefault(),
             };
-            return running.GetValueOrDefault(service.Name) is { } same && (same.Check, same.Probe) == (check, next.Probe) ? same : next;
+            return running.GetValueOrDefault(service.Name) is { } same && (same.Check, same.Request) == (check, next.Request) ? same : next;
         }
     }
 
@@ -106,7 +107,7 @@ internal sealed partial class NodeChecker
         }
     }
 
-    /// <summary>The first address alone decides about drains and fallbacks.</summary>
+    /// <summary>Whether a result counts as a pass. The first address alone decides about drains and fallbacks.</summary>
     private static bool WorksAtSecond(CheckedNode node, CheckedService service, CheckResult result)
     {
         bool fallsBack = result.IsRefusal && service.Check.HasFallback
@@ -116,7 +117,7 @@ internal sealed partial class NodeChecker
         return fallsBack || isBlocked || result.Outcome is CheckOutcome.Passed or CheckOutcome.Draining;
     }
 
-    /// <summary>Returns whether the state has changed.</summary>
+    /// <summary>Counts a result at the second address. Returns whether the state has changed.</summary>
     private bool TakeAtSecond(CheckedNode node, CheckedService service, CheckResult result, TimeSpan begun)
     {
         if (begun <= service.OutdatedUntil)

@@ -82,7 +82,7 @@ internal sealed partial class NodeChecker
         IEnumerable<CheckedService> comparable = healthy
             .Where(other => other.Target.AddressFamily == address.AddressFamily && !other.Target.Address.Equals(address))
             .Where(other => Outlives(other.Signs, former));
-        return [.. comparable.Select(other => other.Probe).Distinct().Take(ComparedMax)];
+        return [.. comparable.Select(other => other.Request).Distinct().Take(ComparedMax)];
     }
 
     /// <summary>Whether a node with the given signs is known to work better than one that has stopped giving the former ones.</summary>

@@ -10,7 +10,7 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 // Checks a node that is down because clients could not connect.
 internal sealed partial class NodeChecker
 {
-    private const long PortProbeMsMax = 60_000;
+    private const long PortCheckMsMax = 60_000;
 
     /// <summary>The time from passed checks to the node's return in the log.</summary>
     private const long ReturnMs = 3_000;
@@ -29,16 +29,17 @@ internal sealed partial class NodeChecker
         foreach (CheckedService service in used.Where(service => service.NewPort is null))
         {
             ServiceDefinition defined = own.First(record => record.Name == service.Service).Forwarded;
-            service.NewPortProbe = PlannedCheck.FindClientProbe(defined, node, service.Target);
-            service.PortProbeEndsAt = Now + PortProbeTime(service.Check, defined);
+            service.NewPortCheck = PlannedCheck.FindClientPortCheck(defined, node, service.Target);
+            service.PortCheckEndsAt = Now + PortCheckTime(service.Check, defined);
         }
     }
 
-    /// <summary>A firewall may refuse only the replicas' own addresses. Such a node must be back before its connections end.</summary>
-    private TimeSpan PortProbeTime(ServiceCheck check, ServiceDefinition defined)
+    /// <summary>Returns how long a closed clients' port keeps a node out.</summary>
+    /// <remarks>A firewall may refuse only the replicas' own addresses. Such a node must be back before its connections end.</remarks>
+    private TimeSpan PortCheckTime(ServiceCheck check, ServiceDefinition defined)
     {
         long clusterMs = machine.State.NodeHealth.FlowGraceMs;
-        long waitMs = Math.Min(clusterMs / 2, PortProbeMsMax);
+        long waitMs = Math.Min(clusterMs / 2, PortCheckMsMax);
         long graceMs = defined.FlowGraceMs ?? clusterMs;
         bool fitsSlowChecks = graceMs > check.Rise * check.PeriodMsMax;
         long spareMs = graceMs - (check.Rise * (fitsSlowChecks ? check.PeriodMsMax : check.IntervalMs));
@@ -48,12 +49,12 @@ internal sealed partial class NodeChecker
         return TimeSpan.FromMilliseconds(waitMs);
     }
 
-    private static void EndPortProbes(ImmutableArray<CheckedService> services, TimeSpan now)
+    private static void EndPortChecks(ImmutableArray<CheckedService> services, TimeSpan now)
     {
         foreach (CheckedService service in services)
         {
-            if (now >= service.PortProbeEndsAt)
-                (service.NewPortProbe, service.PortProbeEndsAt) = (null, null);
+            if (now >= service.PortCheckEndsAt)
+                (service.NewPortCheck, service.PortCheckEndsAt) = (null, null);
         }
     }
 }

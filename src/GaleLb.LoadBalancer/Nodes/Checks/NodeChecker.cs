@@ -16,9 +16,25 @@ using GaleLb.State.Services;
 namespace GaleLb.LoadBalancer.Nodes.Checks;
 
 /// <summary>
-/// Checks the services of defined nodes, as every replica does, and reports the results like heartbeats that it received. The leader
+/// Checks the services of static nodes, as every replica does, and reports the results like heartbeats that it received. The leader
 /// combines those of all replicas.
 /// </summary>
+/// <remarks>
+/// Each check is a <see cref="CheckedService"/>, which has the verdict. The checker moves it through these states:
+/// <list type="number">
+/// <item>Waiting: a round visits its node at <see cref="CheckedService.NextAt"/>.</item>
+/// <item>Queued: it is due, and waits until a round has time. Equal checks of one node share an entry.</item>
+/// <item>Running: it talks to the node, outside the lock. Then its result is counted, and it waits again.</item>
+/// </list>
+/// These invariants hold:
+/// <list type="bullet">
+/// <item>No check runs before the log has caught up.</item>
+/// <item><see cref="CheckedService.IsRunning"/> is set while a check is queued or running, so it is never queued twice.</item>
+/// <item>A check that could not run does not count. Neither does a first timeout while this process is late.</item>
+/// <item>While this replica reaches no quorum, it discards failures of services that work in the log, except a wrong role.</item>
+/// <item>The checker only reports. It proposes no command, and changes no map.</item>
+/// </list>
+/// </remarks>
 /// <param name="isAllowed">Whether this replica may connect to a node at this address.</param>
 /// <param name="turn">The position of this replica among all, from 0 to less than 1: the checks of the replicas take turns.</param>
 /// <param name="lag">How far this process is behind with received data.</param>
@@ -49,7 +65,7 @@ internal sealed partial class NodeChecker(
     private ClusterState _followed = ClusterState.Empty;
     private ulong _checksIndex;
 
-    /// <summary>The services that have defined nodes.</summary>
+    /// <summary>The services that have static nodes.</summary>
     private ServiceDefinition[] _served = [];
 
     /// <summary>By service: the number of nodes that answer this replica; null if they were not counted since the checks changed.</summary>
@@ -99,13 +115,13 @@ internal sealed partial class NodeChecker(
         CheckedNode node, CheckedService[] services, CheckResult result, CheckStart begun, CancellationToken stop)
     {
         bool isRefused = result.IsRefusal;
-        if (result.Outcome == CheckOutcome.Passed && services[0].NewPortProbe is { } newPort)
+        if (result.Outcome == CheckOutcome.Passed && services[0].NewPortCheck is { } newPort)
         {
             // Silence proves nothing: a firewall may admit only the source addresses there.
             if (await RunAsync(newPort) is { Outcome: CheckOutcome.Failed } refusal)
                 result = refusal;
             else
-                Array.ForEach(services, service => service.NewPortProbe = null);
+                Array.ForEach(services, service => service.NewPortCheck = null);
         }
 
         if (isRefused || Array.Exists(services, service => IsFiltered(service, result)))
@@ -123,6 +139,7 @@ internal sealed partial class NodeChecker(
         }
     }
 
+    /// <summary>Counts a result for the services that share the check, and logs and reports what has changed.</summary>
     /// <param name="handshake">The result at the fallback port of these services; null if none was tried.</param>
     private async Task FinishAsync(
         CheckedNode node, CheckedService[] services, CheckResult result, CheckResult? handshake, CheckStart begun, CancellationToken stop)
@@ -357,7 +374,7 @@ internal sealed partial class NodeChecker(
                     ReplacesCheck = isAwaited && service.Pending is { IsNew: false },
                     ExpectsHeader = planned.ExpectsHeader,
                     NewPort = planned.NewPort,
-                    NewPortProbe = planned.NewPort is { } port ? PlannedCheck.ProbeOf(defined, port) : null,
+                    NewPortCheck = planned.NewPort is { } port ? PlannedCheck.PortCheckOf(defined, port) : null,
                     NextAt = now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs),
                 };
                 // Services that share the port of their check need not wait for a node that is known to work, or to be dead.
@@ -371,8 +388,8 @@ internal sealed partial class NodeChecker(
             bool gainsWeight = known is not null && weight > one.Weight;
             if (gainsWeight && check.DrainStatus != 0 && one.State != CheckOutcome.Passed)
                 (one.StartsUntil, one.NextAt) = (now + StartingTime, one.Last is null ? one.NextAt : now);
-            if (one.AwaitsClientPort && one.NewPortProbe != PlannedCheck.FindClientProbe(defined, record, one.Target))
-                one.NewPortProbe = null;
+            if (one.AwaitsClientPort && one.NewPortCheck != PlannedCheck.FindClientPortCheck(defined, record, one.Target))
+                one.NewPortCheck = null;
             one.Weight = weight;
             one.IsTcp = defined.Protocol == Protocol.Tcp;
             one.IsTrial = planned.IsTrial;
@@ -384,7 +401,7 @@ internal sealed partial class NodeChecker(
         return services;
     }
 
-    /// <summary>Each change of a node changes the records of its services, but seldom what is checked.</summary>
+    /// <summary>Whether two states ask for the same checks. Each change of a node changes the records of its services.</summary>
     private static bool HaveSameChecks(ClusterState before, ClusterState after) =>
         before.Services.Count == after.Services.Count
         && before.Services.Values.Zip(after.Services.Values).All(

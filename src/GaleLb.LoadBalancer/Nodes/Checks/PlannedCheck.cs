@@ -40,7 +40,7 @@ internal sealed record PlannedCheck(
     {
         if (Service is not { Pending: null, Definition: { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4 } })
             return this;
-        IPEndPoint? closed = running.FirstOrDefault(s => s is { IsTrial: false, NewPortProbe: not null })?.NewPort;
+        IPEndPoint? closed = running.FirstOrDefault(s => s is { IsTrial: false, NewPortCheck: not null })?.NewPort;
         return closed?.Equals(new IPEndPoint(Target.Address, Service.Definition.PortOn(node.Port))) == true
             ? this with { NewPort = closed }
             : this;
@@ -60,14 +60,14 @@ internal sealed record PlannedCheck(
     }
 
     /// <summary>A connection that only asks whether a port of the service is open.</summary>
-    public static CheckTarget ProbeOf(ServiceDefinition service, IPEndPoint port) =>
+    public static CheckTarget PortCheckOf(ServiceDefinition service, IPEndPoint port) =>
         new(ServiceCheck.Default, port) { ExpectsHeader = service.ProxyProtocol };
 
     /// <summary>The same for the clients' port. It is null if the check uses that port, or if a refusal there says nothing.</summary>
-    public static CheckTarget? FindClientProbe(ServiceDefinition service, NodeRecord node, IPEndPoint checkedPort)
+    public static CheckTarget? FindClientPortCheck(ServiceDefinition service, NodeRecord node, IPEndPoint checkedPort)
     {
         IPEndPoint port = new(checkedPort.Address, service.PortOn(node.ForwardedPort));
-        return HasOneTcpPort(service) && service.Probes && !port.Equals(checkedPort) ? ProbeOf(service, port) : null;
+        return HasOneTcpPort(service) && service.Probes && !port.Equals(checkedPort) ? PortCheckOf(service, port) : null;
     }
 
     private static bool HasOneTcpPort(ServiceDefinition service) =>
