@@ -32,14 +32,14 @@ internal sealed partial class NodeChecker
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
-        heartbeats.NoteRoundOfChecks();
+        registry.NoteRoundOfChecks();
         if (!HasCaughtUp())
             return;
         List<CheckedNode> visited;
         lock (_gate)
         {
             _compared = null;
-            Follow(machine.State);
+            Follow(store.State);
             FollowContact();
             visited = VisitDue();
         }
@@ -116,7 +116,7 @@ internal sealed partial class NodeChecker
             foreach (DueCheck check in taken.Where(check => IsPresent(check.Node)))
             {
                 TimeSpan now = Now;
-                long logTime = machine.Clock.NowMs;
+                long logTime = store.Clock.NowMs;
                 OwnDelay?.Note(now - check.Since);
                 foreach (CheckedService service in check.Services)
                     service.NextAt = now + UntilNext(check.Node.Record.Name, service.Check.IntervalMs, logTime);

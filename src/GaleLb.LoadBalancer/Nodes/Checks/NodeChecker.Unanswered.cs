@@ -38,7 +38,7 @@ internal sealed partial class NodeChecker
     /// <remarks>A firewall may refuse only the replicas' own addresses. Such a node must be back before its connections end.</remarks>
     private TimeSpan PortCheckTime(ServiceCheck check, ServiceDefinition defined)
     {
-        long clusterMs = machine.State.NodeHealth.FlowGraceMs;
+        long clusterMs = store.State.NodeHealth.FlowGraceMs;
         long waitMs = Math.Min(clusterMs / 2, PortCheckMsMax);
         long graceMs = defined.FlowGraceMs ?? clusterMs;
         bool fitsSlowChecks = graceMs > check.Rise * check.PeriodMsMax;
