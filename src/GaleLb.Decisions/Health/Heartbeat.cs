@@ -24,22 +24,22 @@ public sealed record Heartbeat(
     /// <summary>Those of <see cref="NotServing"/> that work, and only ask for a drain.</summary>
     public ImmutableArray<string> Draining { get; init; } = [];
 
-    /// <summary>Whether it is the result of a replica's own checks of a defined node. It registers no node.</summary>
+    /// <summary>Whether it is the result of a replica's own checks of a static node. It registers no node.</summary>
     public bool IsCheck { get; init; }
 
     /// <summary>
-    /// Of a defined node: services whose result may be the replica's own fault. It reaches none of their nodes, or it has not reached this
+    /// Of a static node: services whose result may be the replica's own fault. It reaches none of their nodes, or it has not reached this
     /// one since it was cut off from the cluster.
     /// </summary>
     public ImmutableArray<string> Unreached { get; init; } = [];
 
     /// <summary>
-    /// Of a defined node: failing services whose last check got no answer from it, not even a refusal. A combined result has them only if
+    /// Of a static node: failing services whose last check got no answer from it, not even a refusal. A combined result has them only if
     /// the node has answered none.
     /// </summary>
     public ImmutableArray<string> Silent { get; init; } = [];
 
-    /// <summary>Of a defined node: whether the replica forwards no packets, as a witness.</summary>
+    /// <summary>Of a static node: whether the replica forwards no packets, as a witness.</summary>
     public bool ForwardsNothing { get; init; }
 
     /// <summary>

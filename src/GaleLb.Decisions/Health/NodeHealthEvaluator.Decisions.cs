@@ -46,7 +46,7 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>Decides about a node with a record: first whether its process leaves or is replaced, then by its phase.</summary>
     private Command? DecideRegistered(NodeHealthTracker tracker, NodeRecord record, LogTime logTimeNow, TimeSpan now)
     {
-        NodeInstance process = tracker.Holder(record.Instance, now);
+        NodeInstance process = tracker.Registered(record.Instance, now);
         if (process.IsLeaving && record.Phase is (NodePhase.Routable or NodePhase.Probing))
             return new NodeDown(record.Name, record.LastChange, DownReason.Leaving);
         if (DecideRivals(tracker, record, process, now) is { } takeover)

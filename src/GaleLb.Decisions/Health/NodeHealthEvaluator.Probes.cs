@@ -31,7 +31,7 @@ public sealed partial class NodeHealthEvaluator
     {
         if (record.IsStatic || record is { IsSuspect: false, DownReason: not DownReason.Unanswered })
             return false;
-        NodeInstance process = _trackers[record.Name].Holder(record.Instance, now);
+        NodeInstance process = _trackers[record.Name].Registered(record.Instance, now);
         // A node that is down stops being unanswered with its next heartbeat, and waits for a connection from then on.
         bool isWaiting = record.IsSuspect ? process.IsUnanswered : record.Phase == NodePhase.Down && !process.IsUnanswered;
         return isWaiting && process.IsServing && !IsSilent(process, now);
@@ -51,7 +51,7 @@ public sealed partial class NodeHealthEvaluator
     {
         if (!record.IsSuspect || _state.StateVersion < StateVersions.UnreachableSuspects)
             return false;
-        NodeInstance process = _trackers[record.Name].Holder(record.Instance, now);
+        NodeInstance process = _trackers[record.Name].Registered(record.Instance, now);
         bool isSilent = IsSilent(process, now) || process.Last is { Silent.IsEmpty: false };
         return isSilent && EjectionGuard.Hold(_state, record, logTimeNow, FailureEvidence.Unreachable) is null;
     }

@@ -17,6 +17,16 @@ namespace GaleLb.Decisions.Health;
 /// Not thread-safe. <c>now</c> is the caller's monotonic clock; <c>logTimeNow</c> is the state's log time plus the time since the last
 /// entry was applied. Call <see cref="Observe"/> for each heartbeat and <see cref="Decide"/> about ten times a second, and propose the
 /// commands that it returns. Lost commands are proposed again, and a command that is committed twice takes effect once.
+/// The main decisions depend on the replicated <see cref="NodePhase"/>:
+/// <list type="bullet">
+/// <item>No record: the first process that sends a heartbeat under the name is registered.</item>
+/// <item>Probing: the node becomes routable after checks_before_routing passes in a row, and goes down if it fails.</item>
+/// <item>Routable: silence or a failed check is proposed as a failure. The rules of the state then take the node down, blacklist it, or
+/// keep it in the rings as a suspect.</item>
+/// <item>Down: the node returns when it serves again. A silent node is forgotten after forget_after, unless it is static.</item>
+/// <item>Blacklisted: heartbeats only update the record. The end of the blacklisting is proposed when its time is over.</item>
+/// </list>
+/// This class never changes a phase itself. Each <see cref="NodeDecision"/> names the version of the record on which it is based.
 /// </remarks>
 public sealed partial class NodeHealthEvaluator
 {
@@ -27,21 +37,21 @@ public sealed partial class NodeHealthEvaluator
     private readonly EffectiveChecksTimeout _timeout = new();
     private readonly LoadShares _loadShares = new();
 
-    /// <summary>The defined nodes whose checks may have different results on different replicas.</summary>
+    /// <summary>The static nodes whose checks may have different results on different replicas.</summary>
     private readonly SortedSet<string> _disputed = new(StringComparer.Ordinal);
     private List<NodeHealthTracker> _queue = [];
     private DeadlineWheel _wheel = new(TimeSpan.Zero);
     private ClusterState _state = ClusterState.Empty;
 
-    /// <summary>The number of replicas whose checks are needed to decide about a defined node.</summary>
+    /// <summary>The number of replicas whose checks are needed to decide about a static node.</summary>
     public int Quorum { get; set; } = 1;
 
     private NodeHealthSettings Settings => _state.NodeHealth;
     private TimeSpan Timeout => _timeout.Timeout;
     private TimeSpan Interval => _timeout.Interval;
 
-    /// <summary>Follows the settings while another replica leads: a new leader must know when checks_timeout became shorter.</summary>
-    public void Follow(ClusterState state, TimeSpan now) => _timeout.Note(state, now);
+    /// <summary>Notes the settings while another replica leads: a new leader must know when checks_timeout became shorter.</summary>
+    public void NoteSettings(ClusterState state, TimeSpan now) => _timeout.Note(state, now);
 
     /// <summary>Forgets everything and grants every node a full checks_timeout from <paramref name="now"/>.</summary>
     public void BecomeLeader(ClusterState state, TimeSpan now)
@@ -85,6 +95,7 @@ public sealed partial class NodeHealthEvaluator
         }
     }
 
+    /// <summary>Records a heartbeat, or a replica's checks of a static node, for the next <see cref="Decide"/>.</summary>
     /// <param name="at">When a replica received it, by the clock of <c>now</c>.</param>
     /// <param name="order">
     /// The same by a clock that never pauses. It orders the heartbeats of a process and separates intervals. Default:
@@ -100,11 +111,12 @@ public sealed partial class NodeHealthEvaluator
         Evaluate(heartbeat, at, order, via);
     }
 
+    /// <summary>Updates the process that a heartbeat is about, and queues its node if that may need a decision.</summary>
     private void Evaluate(Heartbeat heartbeat, TimeSpan at, TimeSpan? order, string? via)
     {
         NodeHealthTracker? tracker = _trackers.GetValueOrDefault(heartbeat.Node);
-        NodeRecord? defined = heartbeat.IsCheck ? tracker?.Record : null;
-        if (heartbeat.IsCheck && (defined is not { IsStatic: true } || defined.Instance != heartbeat.Description.Instance))
+        NodeRecord? staticNode = heartbeat.IsCheck ? tracker?.Record : null;
+        if (heartbeat.IsCheck && (staticNode is not { IsStatic: true } || staticNode.Instance != heartbeat.Description.Instance))
             return; // The node was removed or changed after the check.
         if (tracker is null)
         {
@@ -118,13 +130,13 @@ public sealed partial class NodeHealthEvaluator
             return;
         if (!heartbeat.Logins.IsEmpty)
             heartbeat = heartbeat with { Logins = ImmutableArray.CreateRange(heartbeat.Logins, (l, t) => l.Shift(t), order ?? at) };
-        if (defined is not null)
+        if (staticNode is not null)
         {
             order = process.Votes.Take(via ?? "", heartbeat, at, order ?? at);
             TimeSpan since = at - TimeSpan.FromTicks(3 * Interval.Ticks);
-            Heartbeat? combined = process.Votes.Combine(_state, _checksIndex, defined, Quorum, since, at);
+            Heartbeat? combined = process.Votes.Combine(_state, _checksIndex, staticNode, Quorum, since, at);
             if (process.Votes.HasDifferences)
-                _disputed.Add(defined.Name);
+                _disputed.Add(staticNode.Name);
             if (combined is null)
                 return;
             heartbeat = combined;
@@ -245,8 +257,8 @@ public sealed partial class NodeHealthEvaluator
 
     /// <summary>Consecutive passes of the node's registered process.</summary>
     public int Passes(string node) =>
-        _trackers.GetValueOrDefault(node) is { Record: { } record } tracker && tracker.Find(record.Instance) is { } holder
-            ? Math.Min(holder.Passes, Settings.ChecksBeforeRouting)
+        _trackers.GetValueOrDefault(node) is { Record: { } record } tracker && tracker.Find(record.Instance) is { } process
+            ? Math.Min(process.Passes, Settings.ChecksBeforeRouting)
             : 0;
 
     /// <summary>Whether a service has only this node and others to which no replica can connect.</summary>
@@ -274,11 +286,11 @@ public sealed partial class NodeHealthEvaluator
             NodeHealthTracker tracker = _trackers.GetValueOrDefault(record.Name) ?? Watch(record.Name);
             if (ReferenceEquals(tracker.Record, record) && sameSettings)
                 continue;
-            NodeInstance holder = tracker.Holder(record.Instance, now);
+            NodeInstance process = tracker.Registered(record.Instance, now);
             if (tracker.Record is null && record is { IsUnansweredSuspect: true, IsStatic: false })
-                holder.NoteUnanswered();
-            if (tracker.Record is { } former && IsProbedFromTheStart(former, record))
-                holder.RestartPasses();
+                process.NoteUnanswered();
+            if (tracker.Record is { } former && MustPassAgain(former, record))
+                process.RestartPasses();
             if (record.Phase != NodePhase.Probing)
                 tracker.ProbationAt = null;
             else if (tracker.Record?.Phase == NodePhase.Blacklisted)
@@ -302,7 +314,7 @@ public sealed partial class NodeHealthEvaluator
     /// Whether the checks that a node has passed do not count any more. They do after a blacklisting that ended early, which leaves the
     /// node down: the service that has no other node gets it at once.
     /// </summary>
-    private static bool IsProbedFromTheStart(NodeRecord former, NodeRecord record) => former.Phase switch
+    private static bool MustPassAgain(NodeRecord former, NodeRecord record) => former.Phase switch
     {
         NodePhase.Routable or NodePhase.Blacklisted when record.Phase == NodePhase.Probing => true,
         NodePhase.Probing or NodePhase.Blacklisted => former.Port != record.Port || former.Place != record.Place,
@@ -335,6 +347,7 @@ public sealed partial class NodeHealthEvaluator
         return last;
     }
 
+    /// <summary>Creates the tracker of a node name that has none.</summary>
     private NodeHealthTracker Watch(string name)
     {
         NodeHealthTracker tracker = new(name);

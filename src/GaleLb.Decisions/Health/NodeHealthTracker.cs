@@ -70,7 +70,7 @@ internal sealed class NodeHealthTracker(string name)
         Find(instance) ?? (IsFull ? null : Add(instance, heardAt));
 
     /// <summary>Finds or adds the process that is registered under this name. It always has a place.</summary>
-    public NodeInstance Holder(ulong instance, TimeSpan heardAt) => Find(instance) ?? Add(instance, heardAt);
+    public NodeInstance Registered(ulong instance, TimeSpan heardAt) => Find(instance) ?? Add(instance, heardAt);
 
     public void RemoveRivalsSilentSince(TimeSpan heardBefore, ulong? registered) =>
         _processes.RemoveAll(c => c.Instance != registered && c.HeardAt <= heardBefore);

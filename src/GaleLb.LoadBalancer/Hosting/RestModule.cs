@@ -51,7 +51,7 @@ internal sealed class RestModule : IAsyncDisposable
             () => cluster.Survey.ReadProgress(new(plane.Tables.View.KernelIndex, cluster.Identity.IsWitness)), time);
         RestOptions status = options with { Sources = () => nodes.Sources.Problems, AddressUsers = machines.UsersIn };
         ServiceStates summaries = new(
-            (node, service) => nodes.Checker.FindLastResult(node.Name, service)?.Detail ?? nodes.Heartbeats.Of(node.Name).CheckFailure);
+            (node, service) => FailedCheck.Of(nodes.Checker.FindLastResult(node.Name, service), nodes.Heartbeats.Of(node.Name)));
         Findings = new FindingSources(parts, options, cluster, nodes, Pending, states, new ServiceFaults(summaries, time));
         Server = ApiServer.Build(
             options,

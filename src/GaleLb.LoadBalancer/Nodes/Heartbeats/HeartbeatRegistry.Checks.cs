@@ -93,7 +93,7 @@ internal sealed partial class HeartbeatRegistry
 
     private ulong TakeDigest()
     {
-        if (_confirmedAt is { } last && time.GetElapsedTime(last).TotalMilliseconds < machine.State.NodeHealth.HeartbeatIntervalMs)
+        if (_confirmedAt is { } last && time.GetElapsedTime(last).TotalMilliseconds < store.State.NodeHealth.HeartbeatIntervalMs)
             return 0;
         _confirmedAt = time.GetTimestamp();
         if (_roundAt is { } round && _isStuck != time.GetElapsedTime(round) >= StuckTime)

@@ -22,6 +22,15 @@ namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 /// Keeps the last heartbeat of each node process that is connected to this replica. The leader evaluates heartbeats at once, also those
 /// that followers send in batches. On a follower they wait for <see cref="ObservationForwarder"/>.
 /// </summary>
+/// <remarks>
+/// A stored heartbeat is in one of two states:
+/// <list type="bullet">
+/// <item>Unsent: it waits in the queue for the leader. A newer heartbeat of the process replaces it and keeps its turn.</item>
+/// <item>Sent: this replica has evaluated it as the leader, or <see cref="TakeUnsent"/> has put it into a batch. If the batch is lost, it
+/// is unsent again.</item>
+/// </list>
+/// A new heartbeat keeps the last verdict about its process until the leader gives another one.
+/// </remarks>
 internal sealed partial class HeartbeatRegistry(
     StateStore store, SynchronizedHealthEvaluator health, ReplicaIdentity identity, IReplica replica, PeerDirectory directory,
     TimeProvider time)
@@ -61,6 +70,7 @@ internal sealed partial class HeartbeatRegistry(
             Note(key, health.Observe(heartbeat, TimeSpan.Zero, identity.Address));
     }
 
+    /// <summary>Returns the answer to a heartbeat, from the replicated state and the leader's last verdict.</summary>
     public HeartbeatResponse Answer(Heartbeat heartbeat, ulong sequence)
     {
         HeartbeatResponse response = health.Answer(

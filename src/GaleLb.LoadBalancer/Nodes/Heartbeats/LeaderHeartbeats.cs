@@ -57,7 +57,8 @@ internal sealed class LeaderHeartbeats(IReplica replica, PeerNetwork network, He
             return registry.Liveness(node);
         return new NodeLiveness(
             heartbeats.Passes, (long)(heartbeats.AgeMs + since.TotalMilliseconds),
-            heartbeats.Replica.Length > 0 ? heartbeats.Replica : null, heartbeats.CheckFailure);
+            heartbeats.Replica.Length > 0 ? heartbeats.Replica : null, heartbeats.CheckFailure,
+            heartbeats.HasMayBeOtherRole ? heartbeats.MayBeOtherRole : null);
     }
 
     private sealed record Answer(MemberId Leader, long At, FrozenDictionary<string, NodeHeartbeats> Nodes);

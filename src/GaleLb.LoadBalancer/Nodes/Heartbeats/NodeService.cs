@@ -27,6 +27,7 @@ internal sealed class NodeService(
     /// <summary>What the nodes with a stream to this replica report about their hosts. Thread-safe.</summary>
     public IEnumerable<NodeFault> Faults => _faults.Current;
 
+    /// <summary>Returns the settings for nodes. Fails with UNAVAILABLE while this replica has no leader or no cluster.</summary>
     public override Task<GetConfigResponse> GetConfig(GetConfigRequest request, ServerCallContext context)
     {
         if (contact.Lost.IsCancellationRequested || !store.State.IsBootstrapped)
@@ -34,7 +35,7 @@ internal sealed class NodeService(
         return Task.FromResult(_config.Current);
     }
 
-    /// <summary>One node's stream. Ends with UNAVAILABLE when this replica cannot serve nodes any more.</summary>
+    /// <summary>Answers each heartbeat of one node's stream. Ends with UNAVAILABLE when this replica cannot serve nodes any more.</summary>
     public override async Task Heartbeat(
         IAsyncStreamReader<HeartbeatRequest> requests, IServerStreamWriter<HeartbeatResponse> responses, ServerCallContext context)
     {
@@ -78,6 +79,7 @@ internal sealed class NodeService(
 
     private static RpcException Unavailable(string reason) => new(new Status(StatusCode.Unavailable, reason));
 
+    /// <summary>Validates a request and gives it to the registry. A refusal is recorded for the findings, and ends the stream.</summary>
     private Heartbeat Hear(HeartbeatRequest request, IPAddress source, SecondAddressFilter filter, ref string? name)
     {
         try
@@ -102,6 +104,7 @@ internal sealed class NodeService(
         Interval = TimeSpan.FromMilliseconds(store.State.NodeHealth.HeartbeatIntervalMs),
     });
 
+    /// <summary>Converts a request to a heartbeat, or throws INVALID_ARGUMENT with the first wrong field.</summary>
     private Heartbeat Validate(HeartbeatRequest request, IPAddress source, ref string? name)
     {
         if (NameRules.CheckNode(request.Node) is { } wrongName)

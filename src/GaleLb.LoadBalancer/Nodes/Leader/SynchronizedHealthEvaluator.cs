@@ -167,7 +167,7 @@ internal sealed class SynchronizedHealthEvaluator(
             _leads = false;
             _now.ExpectNothing();
             _now.Round();
-            _evaluator.Follow(store.State, _now.Time);
+            _evaluator.NoteSettings(store.State, _now.Time);
         }
     }
 
@@ -208,7 +208,7 @@ internal sealed class SynchronizedHealthEvaluator(
                 return null;
             return new NodeLiveness(
                 (uint)_evaluator.Passes(node), (long?)_evaluator.SinceHeard(node, _now.Time)?.TotalMilliseconds, _evaluator.HeardVia(node),
-                _evaluator.CheckFailure(node));
+                _evaluator.CheckFailure(node), _evaluator.MayBeOtherRole(node));
         }
     }
 
