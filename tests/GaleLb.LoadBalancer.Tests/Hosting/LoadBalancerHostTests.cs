@@ -27,7 +27,7 @@ public sealed class LoadBalancerHostTests : IDisposable
         await using (LoadBalancerHost host = await StartAsync(log))
         {
             log.Take().Should().Equal(
-                "TrafficMeter", "LocalMachine", "HistoryRepair", "InputLagMeter",
+                "TrafficMeter", "ConnectionLog", "LocalMachine", "HistoryRepair", "InputLagMeter",
                 "3 ports",
                 "ConfigurationDriftMonitor", "MajorityFileRecorder", "StateVersionKeeper", "MachineSharing", "TableDivergenceMonitor",
                 "ClusterTraffic",
@@ -42,7 +42,7 @@ public sealed class LoadBalancerHostTests : IDisposable
 
         // The leader's loop stops before the ports, since all nodes seem silent while those close.
         log.Take().Should().Equal(
-            "TrafficMeter", "IdleCollector", "LeaderLoop",
+            "TrafficMeter", "ConnectionLog", "IdleCollector", "LeaderLoop",
             "FileReloader",
             "LeadershipHandover", "NodeChangeLog", "ReplicaStatusMonitor", "FailedNodeMonitor", "FailedNodeMonitor",
             "0 ports",

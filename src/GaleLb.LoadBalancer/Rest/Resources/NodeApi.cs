@@ -1,5 +1,6 @@
 using GaleLb.Api;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Documents;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Rest.Requests;
