@@ -1,9 +1,5 @@
 using System.Net;
-using System.Net.Sockets;
 using GaleLb.Configuration.Options;
-using GaleLb.Node.Forwarding;
-using GaleLb.Node.Heartbeats;
-using GaleLb.Node.Hosting;
 using GaleLb.Node.Tests.Support;
 using GaleLb.Rpc.V1;
 using Grpc.Core;

@@ -46,7 +46,7 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Check
         ServiceReport report = failed.Count - draining.Count == ports.Length
             ? new ServiceReport(ServingStatus.NotServing, [], detail)
             : new ServiceReport(ServingStatus.Serving, ServicesAt(failed), detail) { Draining = ServicesAt(draining) };
-        return report with { MayBeOtherRole = Array.TrueForAll(results, one => one.Outcome == CheckOutcome.Passed || one.MayBeOtherRole) };
+        return report with { MayBeOtherRole = Array.Exists(results, one => one.MayBeOtherRole) };
     }
 
     private ImmutableArray<(string, CheckResult)> AnswersOf(PortTarget[] ports, CheckResult?[] results)

@@ -15,7 +15,7 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     /// <summary>Those of <see cref="NotServing"/> that work, and only ask for a drain.</summary>
     public ImmutableArray<string> Draining { get; init; } = [];
 
-    /// <summary>Whether checks fail, and <see cref="CheckResult.MayBeOtherRole"/> holds for all of these.</summary>
+    /// <summary>Whether <see cref="CheckResult.MayBeOtherRole"/> holds for a failing check.</summary>
     public bool MayBeOtherRole { get; init; }
 
     /// <summary>The services whose check still runs. The report repeats their last result.</summary>

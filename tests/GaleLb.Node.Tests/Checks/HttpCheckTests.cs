@@ -43,7 +43,9 @@ public sealed class HttpCheckTests : IDisposable
 
         CheckResult result = await _server.EndAsync(answer);
 
-        result.Should().Be(detail.Length == 0 ? CheckResult.Passed : new(CheckOutcome.Failed, $"http://{_server.EndPoint}/ {detail}"));
+        bool hasStatus = detail.Split(' ') is ["answered", [>= '1' and <= '5', ..], ..];
+        CheckResult failed = new(CheckOutcome.Failed, $"http://{_server.EndPoint}/ {detail}") { HasOtherAnswer = hasStatus };
+        result.Should().Be(detail.Length == 0 ? CheckResult.Passed : failed);
     }
 
     [Fact]

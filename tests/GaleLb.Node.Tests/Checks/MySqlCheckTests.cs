@@ -4,7 +4,6 @@ using System.Text;
 using GaleLb.Checks;
 using GaleLb.Node.Tests.Support;
 using GaleLb.State.Services;
-using GaleLb.Testing;
 
 namespace GaleLb.Node.Tests.Checks;
 

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Node.Forwarding;
-using GaleLb.Node.Tests.Support;
 
 namespace GaleLb.Node.Tests.Forwarding;
 
