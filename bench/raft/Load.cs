@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 
 namespace GaleLb.Bench.Raft;
 

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;

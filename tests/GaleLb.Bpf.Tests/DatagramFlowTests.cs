@@ -1,7 +1,6 @@
 using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
-using GaleLb.DataPlane.Native;
 
 namespace GaleLb.Bpf.Tests;
 

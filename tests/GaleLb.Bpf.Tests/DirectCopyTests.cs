@@ -240,7 +240,10 @@ public sealed class DirectCopyTests : IClassFixture<PacketRig>, IClassFixture<Tc
             using BpfMappedArray copies = rig.Map("node_copies").MapMemory();
             copies.Bytes.Clear();
             (Rig, _connections) = (rig, new DirectConnections(Timeout, time));
-            Copier = new DirectCopier(name => rig.Map(name).MapMemory(), Timeout, Timeout, time) { HasSpoken = _connections.HasSpoken };
+            Copier = new DirectCopier(name => rig.Map(name).MapMemory(), Timeout, Timeout, time)
+            {
+                HasSpoken = _connections.HasSpoken,
+            };
             Copier.Use(true);
         }
 

@@ -1,4 +1,3 @@
-using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;

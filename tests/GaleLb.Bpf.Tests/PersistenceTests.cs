@@ -15,7 +15,10 @@ public sealed class PersistenceTests(PacketRig rig) : IClassFixture<PacketRig>, 
 
     private readonly ChoiceRig _service = new(rig);
     private readonly DirectCopier _copier =
-        new(name => rig.Map(name).MapMemory(), TimeSpan.FromHours(1), TimeSpan.FromHours(1), TimeProvider.System);
+        new(name => rig.Map(name).MapMemory(), TimeSpan.FromHours(1), TimeSpan.FromHours(1), TimeProvider.System)
+        {
+            HasSpoken = _ => true,
+        };
 
     public static TheoryData<ForwardingMode> Modes => TurnTests.Modes;
 

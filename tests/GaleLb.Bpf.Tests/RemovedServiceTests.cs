@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
-using GaleLb.State.Forwarding;
 
 namespace GaleLb.Bpf.Tests;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using GaleLb.Configuration.Options;
-using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Tests;

@@ -3,7 +3,6 @@ using System.Text;
 using GaleLb.Configuration.Options;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;

@@ -1,7 +1,6 @@
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
 using GaleLb.Storage;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 

@@ -1,5 +1,4 @@
 using GaleLb.Storage;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 

@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 

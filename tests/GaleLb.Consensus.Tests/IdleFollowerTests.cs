@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 

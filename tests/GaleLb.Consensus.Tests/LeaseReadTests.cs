@@ -1,6 +1,5 @@
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 

@@ -3,7 +3,6 @@ using GaleLb.Consensus.Log;
 using GaleLb.Consensus.Tests.Campaign;
 using GaleLb.State.Log;
 using GaleLb.Storage;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 

@@ -3,7 +3,6 @@ using GaleLb.Consensus.Tests.Campaign;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
 using GaleLb.Storage;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using GaleLb.Consensus.Wire;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 

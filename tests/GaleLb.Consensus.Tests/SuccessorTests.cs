@@ -1,5 +1,4 @@
 using GaleLb.State.Log;
-using GaleLb.Testing;
 using GaleLb.TestKit;
 
 namespace GaleLb.Consensus.Tests;

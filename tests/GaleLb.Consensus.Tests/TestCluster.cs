@@ -5,7 +5,6 @@ using System.Text;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
 using GaleLb.Storage;
-using GaleLb.Testing;
 using GaleLb.TestKit;
 
 namespace GaleLb.Consensus.Tests;

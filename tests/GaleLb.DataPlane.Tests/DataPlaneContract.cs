@@ -1,7 +1,6 @@
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
-using GaleLb.DataPlane.Tests.Kernel;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
 

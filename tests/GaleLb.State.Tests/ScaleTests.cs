@@ -6,7 +6,6 @@ using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Snapshots;
-using GaleLb.State.Tests.Health;
 using Xunit.Abstractions;
 
 namespace GaleLb.State.Tests;

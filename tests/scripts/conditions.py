@@ -44,12 +44,18 @@ def assembly_of(project: pathlib.Path) -> str:
     return named[1] if named else project.stem
 
 
+def is_tested_by(name: str, project: str) -> bool:
+    """Some libraries have no test project of their own."""
+    tested_with = {"GaleLb.Decisions": "State", "GaleLb.Import": "Cli", "GaleLb.Platform": "Cli Kube LoadBalancer Node"}
+    return name.lower() in f"{project} {tested_with.get(project, '')}".lower()
+
+
 def find_assemblies(names: list[str], changed: set[Line] | None) -> list[str]:
     """Returns those of the named projects, or of all, without those that have no changed line."""
     directories = {line.file.split("/")[1] for line in changed or []}
     return [
         assembly_of(project) for project in sorted(ROOT.glob("src/*/*.csproj"))
-        if (changed is None or project.stem in directories) and any(name.lower() in project.stem.lower() for name in names or [""])
+        if (changed is None or project.stem in directories) and any(is_tested_by(name, project.stem) for name in names or [""])
     ]
 
 

@@ -11,7 +11,8 @@ internal static class CommandTree
     {
         GlobalOptions globals = new(environment);
         RootCommand root = ProgramCommandLine.Root(
-            ProgramInfo.Of(typeof(CommandTree)), "Shows and controls a cluster of gale-lb load balancers. Exit codes: 0 success, 1 failure, 2 wrong usage.");
+            ProgramInfo.Of(typeof(CommandTree)),
+            "Shows and controls a cluster of gale-lb load balancers. Exit codes: 0 success, 1 failure, 2 wrong usage.");
         foreach (Option option in globals.All)
         {
             root.Options.Add(option);

@@ -42,7 +42,7 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
     public bool IsShared { get; set; }
 
     /// <summary>Whether the TCP connection in a word has sent a packet within its timeout, although not lately.</summary>
-    public Func<int, bool> HasSpoken { get; init; } = static _ => true;
+    public required Func<int, bool> HasSpoken { get; init; }
 
     public uint Now => Math.Max(1, unchecked((uint)((long)time.GetElapsedTime(_begun).TotalMilliseconds / TickMs)));
 

@@ -49,7 +49,7 @@ internal sealed class FlowEnder : IDisposable
     /// The service addresses that this replica holds. It keeps its copies for them, to reset clients that answer another replica's notice.
     /// Without a flow, their segments would be dropped for some seconds after a failover.
     /// </summary>
-    public Func<IEnumerable<IPAddress>> HeldAddresses { get; init; } = static () => [];
+    public required Func<IEnumerable<IPAddress>> HeldAddresses { get; init; }
 
     public void Start() => _thread.Start();
 

@@ -83,7 +83,7 @@ internal sealed class FlowSweeper : IDisposable
     }
 
     /// <summary>Gets the first and the last bucket of each step that has met idle connections. Set before the start.</summary>
-    public Action<int, int>? FoundIdle { get; set; }
+    public event Action<int, int>? FoundIdle;
 
     public void Start() => _thread.Start();
 

@@ -255,7 +255,7 @@ public sealed partial class KernelDataPlane
             Services = () => _state.Table?.Services ?? [],
             IsInherited = _setup.Programs.Former is not null,
         };
-        _sweeper.FoundIdle = idle.Mark;
+        _sweeper.FoundIdle += idle.Mark;
         return idle;
     }
 }

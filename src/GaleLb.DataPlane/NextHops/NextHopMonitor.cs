@@ -76,10 +76,10 @@ public sealed class NextHopMonitor : IDisposable
     /// <summary>
     /// Called every second, and when a traffic-control filter was removed, to check what other programs may have changed.
     /// </summary>
-    public Action CheckHost { get; init; } = () => { };
+    public required Action CheckHost { get; init; }
 
     /// <summary>Writes changed senders into their maps; called under this monitor's lock.</summary>
-    public Action<ReplicaSenders> WriteSenders { get; init; } = _ => { };
+    public required Action<ReplicaSenders> WriteSenders { get; init; }
 
     /// <summary>Why the network cannot be monitored at the moment; null if it can.</summary>
     public string? Failure => _failure;

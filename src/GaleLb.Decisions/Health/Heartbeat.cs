@@ -43,7 +43,7 @@ public sealed record Heartbeat(
     public bool ForwardsNothing { get; init; }
 
     /// <summary>
-    /// The results are for the services whose <see cref="Services.ServiceRecord.CheckChange"/> is at most this. Null if the sender does not
+    /// The results are for the services whose <c>Services.ServiceRecord.CheckChange</c> is at most this. Null if the sender does not
     /// say, as nodes of earlier releases.
     /// </summary>
     public ulong? ChecksIndex { get; init; }
@@ -54,7 +54,7 @@ public sealed record Heartbeat(
     /// <summary>One item for each service whose check asks a database. Earlier releases send none.</summary>
     public ImmutableArray<LoginResult> Logins { get; init; } = [];
 
-    /// <summary>Whether all failing checks got an answer that a healthy standby may give; null if the sender does not say.</summary>
+    /// <summary>Whether a failing check got an answer that a healthy standby may give; null if the sender does not say.</summary>
     public bool? MayBeOtherRole { get; init; }
 
     /// <summary>Null if the node has no second address.</summary>

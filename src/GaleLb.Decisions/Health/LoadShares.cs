@@ -7,7 +7,7 @@ using GaleLb.State.Scheduling;
 namespace GaleLb.Decisions.Health;
 
 /// <summary>
-/// Decides, on the leader, which part of its weight each node gets from <see cref="LeastLoadScheduler"/>. Compares the loads that nodes
+/// Decides, on the leader, which part of its weight each node gets from <c>LeastLoadScheduler</c>. Compares the loads that nodes
 /// report with that of the median node, relative to their weights (docs/decisions/0018-least-load-only-lowers-weights.md).
 /// </summary>
 /// <remarks>

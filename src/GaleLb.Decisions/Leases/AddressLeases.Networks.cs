@@ -14,7 +14,7 @@ public sealed partial class AddressLeases
     private ClusterNetworks _networks = ClusterNetworks.None;
 
     /// <summary>The interfaces in the last introductions of all members, also of failed ones. Requests have newer ones.</summary>
-    public Func<ClusterNetworks> IntroducedNetworks { get; init; } = static () => ClusterNetworks.None;
+    public required Func<ClusterNetworks> IntroducedNetworks { get; init; }
 
     private void FollowNetworks(LeaseRequest request, TimeSpan now)
     {

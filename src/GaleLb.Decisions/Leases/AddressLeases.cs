@@ -71,7 +71,7 @@ public sealed partial class AddressLeases
     public Term? Term => _term;
 
     /// <summary>How well each replica serves clients. It decides only which replica gets an address, never when a lease is over.</summary>
-    public Func<MemberId, ReplicaFitness> FitnessOf { get; init; } = static _ => ReplicaFitness.Unknown;
+    public required Func<MemberId, ReplicaFitness> FitnessOf { get; init; }
 
     /// <summary>Begins to grant leases. Called once this replica is the leader, or later.</summary>
     public void BecomeLeader(Term term, TimeSpan now)

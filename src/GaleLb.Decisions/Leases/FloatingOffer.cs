@@ -23,7 +23,7 @@ public enum Suitability : byte
 }
 
 /// <summary>What a replica says about one section of floating addresses.</summary>
-/// <param name="Position">Its place in <see cref="FloatingDefinition.Prefer"/>; the length of that list if it has none.</param>
+/// <param name="Position">Its place in <c>FloatingDefinition.Prefer</c>; the length of that list if it has none.</param>
 /// <param name="Detail">Why it does not pass, for people. Lease requests leave it out.</param>
 public readonly record struct FloatingOffer(Suitability Suitability, int Position, string Detail = "")
 {

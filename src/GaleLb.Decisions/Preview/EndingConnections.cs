@@ -93,7 +93,7 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
         return service.Protocol == Protocol.Tcp ? Timeouts.Established : Timeouts.Udp;
     }
 
-    private IEnumerable<(string Service, string Node)> FindDirect(ServiceRow row, IReadOnlySet<string> inUse)
+    private List<(string Service, string Node)> FindDirect(ServiceRow row, IReadOnlySet<string> inUse)
     {
         ServiceDefinition service = before.Services[row.Name].Definition;
         bool concernsAll = before.HashSeed != after.HashSeed || _newBlocks.Length > 0;

@@ -21,7 +21,7 @@ public enum AssignmentReason : byte
 }
 
 /// <summary>
-/// The replica that may hold a service address. It also needs a lease (<see cref="AddressLeases"/>), which is not replicated.
+/// The replica that may hold a service address. It also needs a lease (<c>AddressLeases</c>), which is not replicated.
 /// </summary>
 /// <param name="Epoch">The entry that assigned it. A later assignment has a higher one, also if the address was not in use between.</param>
 /// <param name="Next">The replica to which an operator moves it; none if it is to stay.</param>
@@ -35,7 +35,7 @@ public sealed record AddressAssignment(
 {
     public bool IsSource => !Home.IsNone;
 
-    /// <summary>The only <see cref="LeaseRequest.Machine"/> that gets leases in this epoch; zero for any.</summary>
+    /// <summary>The only <c>LeaseRequest.Machine</c> that gets leases in this epoch; zero for any.</summary>
     public ulong Machine { get; init; }
 
     /// <summary>A flag says whether the field is present, so it is never zero.</summary>

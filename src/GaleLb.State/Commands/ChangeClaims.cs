@@ -8,7 +8,7 @@ namespace GaleLb.State.Commands;
 public sealed record KeyAddress(string Key, IpKey Address);
 
 /// <summary>
-/// Releases and assigns addresses of pools for a group, which it creates if necessary. <see cref="ClaimPlanner"/> has chosen them. If one
+/// Releases and assigns addresses of pools for a group, which it creates if necessary. <c>ClaimPlanner</c> has chosen them. If one
 /// of them cannot be had any more, nothing changes. Requires state version <see cref="StateVersions.Pools"/>.
 /// </summary>
 /// <param name="Seen">The last change of the group's addresses that the plan was based on; zero for none.</param>

@@ -4,7 +4,6 @@ using GaleLb.State.Formats;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using GaleLb.State.Services;
 using GaleLb.State.Texts;
 
 namespace GaleLb.State.Commands;

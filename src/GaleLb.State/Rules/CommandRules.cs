@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using System.IO.Hashing;
 using GaleLb.State.Commands;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using GaleLb.State.Texts;
 
 namespace GaleLb.State.Rules;
 
@@ -26,7 +24,7 @@ public static class CommandRules
 
         CommandAnswer answer = CheckIfMatch(transition, envelope) ?? Run(transition, envelope.Command);
         HeldChangeRules.ReleasePorts(transition);
-        LastNodeRules.Apply(transition, state);
+        LastNodeRules.BlacklistOrSpare(transition, state);
         AddressRules.Release(transition, state);
         ServiceIdRules.Follow(transition);
         transition.AssignRings(state);

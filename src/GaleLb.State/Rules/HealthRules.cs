@@ -136,6 +136,7 @@ internal static class HealthRules
         }
 
         t.PutNode(node, after);
+        // LastNodeRules decides about a node at the limit, when all failures of this entry are counted.
         if (isAtLimit)
             t.AtFailLimit.Add((node.Name, cause));
         else

@@ -16,7 +16,7 @@ namespace GaleLb.State.Rules;
 /// </remarks>
 internal static class LastNodeRules
 {
-    public static void Apply(Transition t, ClusterState before)
+    public static void BlacklistOrSpare(Transition t, ClusterState before)
     {
         ClusterState state = t.State;
         bool isChanged = !ReferenceEquals(state.Nodes, before.Nodes) || !ReferenceEquals(state.Services, before.Services)

@@ -9,7 +9,7 @@ public enum Scheduler : byte
     /// <summary>A Maglev ring with the configured weights.</summary>
     Maglev = 0,
 
-    /// <summary>A Maglev ring in which slow nodes get a part of their weight. <see cref="LoadShares"/> decides which part.</summary>
+    /// <summary>A Maglev ring in which slow nodes get a part of their weight. <c>LoadShares</c> decides which part.</summary>
     LeastLoad = 1,
 
     /// <summary>A ring with one node, which <see cref="NodeChoice"/> selects.</summary>

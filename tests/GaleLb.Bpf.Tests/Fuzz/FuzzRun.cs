@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
-using GaleLb.DataPlane.Native;
 using static GaleLb.Bpf.Tests.Fuzz.InvariantException;
 
 namespace GaleLb.Bpf.Tests.Fuzz;

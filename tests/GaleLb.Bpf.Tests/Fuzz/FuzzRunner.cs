@@ -1,5 +1,4 @@
 using GaleLb.Bpf.Tests.Support;
-using GaleLb.DataPlane;
 
 namespace GaleLb.Bpf.Tests.Fuzz;
 

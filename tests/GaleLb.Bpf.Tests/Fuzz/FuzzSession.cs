@@ -1,6 +1,5 @@
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
-using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.Bpf.Tests.Fuzz;

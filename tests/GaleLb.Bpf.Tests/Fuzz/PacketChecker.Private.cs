@@ -1,5 +1,4 @@
 using GaleLb.Bpf.Tests.Support;
-using static System.Buffers.Binary.BinaryPrimitives;
 using static GaleLb.Bpf.Tests.Fuzz.InvariantException;
 
 namespace GaleLb.Bpf.Tests.Fuzz;

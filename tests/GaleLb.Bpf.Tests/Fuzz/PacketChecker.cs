@@ -1,5 +1,4 @@
 using GaleLb.Bpf.Tests.Support;
-using GaleLb.DataPlane.Layout;
 using static System.Buffers.Binary.BinaryPrimitives;
 using static GaleLb.Bpf.Tests.Fuzz.InvariantException;
 

@@ -1,4 +1,3 @@
-using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;

@@ -1,5 +1,4 @@
 using GaleLb.State.Log;
-using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests.Contract;
 

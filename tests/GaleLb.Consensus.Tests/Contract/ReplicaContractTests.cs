@@ -1,5 +1,3 @@
-using GaleLb.Testing;
-
 namespace GaleLb.Consensus.Tests.Contract;
 
 /// <summary>

@@ -5,7 +5,6 @@ using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
-using GaleLb.DataPlane.Tests.Kernel;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
 

@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
-using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Tests.Flows;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Tests.Support;
-using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Tests.Kernel;
 

@@ -1,7 +1,5 @@
 using System.Net;
-using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Kernel;
-using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Programs;

@@ -1,5 +1,4 @@
 using GaleLb.DataPlane.Kernel;
-using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Programs;

@@ -1,6 +1,5 @@
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
-using GaleLb.DataPlane.Tests.Support;
 
 namespace GaleLb.DataPlane.Tests.Layout;
 

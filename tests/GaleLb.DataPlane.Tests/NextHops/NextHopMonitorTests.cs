@@ -156,7 +156,11 @@ public sealed class NextHopMonitorTests
 
     private NextHopMonitor Start(NetworkNamespace space, Func<NodeRow, GaleNextHop>? inherit = null) => space.Do(() =>
     {
-        NextHopMonitor monitor = new(NatSources.Found([]), PublicHook.Xdp, Write, inherit ?? (_ => default), _ => { }, _time);
+        NextHopMonitor monitor = new(NatSources.Found([]), PublicHook.Xdp, Write, inherit ?? (_ => default), _ => { }, _time)
+        {
+            CheckHost = () => { },
+            WriteSenders = _ => { },
+        };
         monitor.Start();
         return monitor;
     });

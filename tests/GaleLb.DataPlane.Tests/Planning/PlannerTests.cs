@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Planning;
-using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane.Kernel;
-using GaleLb.DataPlane.Pins;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Tests.Support;

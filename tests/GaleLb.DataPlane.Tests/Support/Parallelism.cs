@@ -1,4 +1,2 @@
-using Xunit;
-
 // Most tests wait for the kernel or for packets. They have namespaces of their own.
 [assembly: CollectionBehavior(MaxParallelThreads = 5)]

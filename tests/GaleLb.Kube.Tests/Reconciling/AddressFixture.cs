@@ -11,7 +11,6 @@ using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
-using GaleLb.Testing;
 
 namespace GaleLb.Kube.Tests.Reconciling;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.Kube.Reconciling;
-using GaleLb.Testing;
 
 namespace GaleLb.Kube.Tests.Reconciling;
 

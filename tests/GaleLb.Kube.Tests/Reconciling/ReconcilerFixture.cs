@@ -1,7 +1,6 @@
 using GaleLb.Kube.Reconciling;
 using GaleLb.Kube.Tests.Planning;
 using GaleLb.Platform;
-using GaleLb.Testing;
 
 namespace GaleLb.Kube.Tests.Reconciling;
 

@@ -15,7 +15,11 @@ public sealed class FailoverTimeTests
     private static readonly Term Term = new(1);
 
     private Cluster _cluster = Cluster.Bootstrapped(null, Cluster.Service("vip", 80, "192.0.2.1"));
-    private AddressLeases _leases = new();
+    private AddressLeases _leases = new()
+    {
+        IntroducedNetworks = () => ClusterNetworks.None,
+        FitnessOf = _ => ReplicaFitness.Unknown,
+    };
     private TimeSpan _now;
 
     public FailoverTimeTests() => _leases.BecomeLeader(Term, _now);
@@ -115,7 +119,11 @@ public sealed class FailoverTimeTests
 
     private void ReplaceLeader()
     {
-        _leases = new AddressLeases();
+        _leases = new AddressLeases()
+        {
+            IntroducedNetworks = () => ClusterNetworks.None,
+            FitnessOf = _ => ReplicaFitness.Unknown,
+        };
         _leases.BecomeLeader(Term, _now);
     }
 

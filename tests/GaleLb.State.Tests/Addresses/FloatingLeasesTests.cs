@@ -24,7 +24,11 @@ public sealed class FloatingLeasesTests
 
     public FloatingLeasesTests()
     {
-        _leases = new AddressLeases { FitnessOf = _ => ReplicaFitness.Unknown with { IsCurrent = _disksWork } };
+        _leases = new AddressLeases
+        {
+            FitnessOf = _ => ReplicaFitness.Unknown with { IsCurrent = _disksWork },
+            IntroducedNetworks = () => ClusterNetworks.None,
+        };
         _leases.BecomeLeader(Term, _now);
         Define(Front);
     }

@@ -27,7 +27,11 @@ public sealed class LeavingReplicaTests
 
     public LeavingReplicaTests()
     {
-        _leases = new AddressLeases { FitnessOf = member => _fitness.GetValueOrDefault(member, ReplicaFitness.Unknown) };
+        _leases = new AddressLeases
+        {
+            FitnessOf = member => _fitness.GetValueOrDefault(member, ReplicaFitness.Unknown),
+            IntroducedNetworks = () => ClusterNetworks.None,
+        };
         _leases.BecomeLeader(Term, _now);
         Run(All);
         _cluster.Apply(new SetSourceAddresses(One, [Source]));

@@ -30,7 +30,11 @@ public sealed class LostLinkTests
 
     public LostLinkTests()
     {
-        _leases = new AddressLeases { IntroducedNetworks = () => _introduced };
+        _leases = new AddressLeases
+        {
+            IntroducedNetworks = () => _introduced,
+            FitnessOf = _ => ReplicaFitness.Unknown,
+        };
         _leases.BecomeLeader(Term, _now);
         Run(All);
         HeldBy(Two).Should().NotContain(Back);

@@ -28,7 +28,11 @@ public sealed class ReplicaFitnessTests
 
     public ReplicaFitnessTests()
     {
-        _leases = new AddressLeases { FitnessOf = member => _fitness.GetValueOrDefault(member, ReplicaFitness.Unknown) };
+        _leases = new AddressLeases
+        {
+            FitnessOf = member => _fitness.GetValueOrDefault(member, ReplicaFitness.Unknown),
+            IntroducedNetworks = () => ClusterNetworks.None,
+        };
         _leases.BecomeLeader(Term, _now);
         Run(One, Two, Three);
         HolderOf(Vip).Should().Be(One);

@@ -21,7 +21,11 @@ public sealed class SourceAddressTests
     private static readonly Term Term = new(1);
 
     private readonly Cluster _cluster = Cluster.Bootstrapped(null, Cluster.Service("vip", 80, "192.0.2.1"));
-    private readonly AddressLeases _leases = new();
+    private readonly AddressLeases _leases = new()
+    {
+        IntroducedNetworks = () => ClusterNetworks.None,
+        FitnessOf = _ => ReplicaFitness.Unknown,
+    };
     private readonly Dictionary<MemberId, HeldAddresses> _replicas = Voters.ToDictionary(v => v, v => new HeldAddresses(v, v.Value));
     private readonly HashSet<MemberId> _onlySources = [];
     private TimeSpan _now = TimeSpan.FromSeconds(100);

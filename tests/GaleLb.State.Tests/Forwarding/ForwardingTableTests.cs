@@ -3,7 +3,6 @@ using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
-using GaleLb.State.Nodes;
 
 namespace GaleLb.State.Tests.Forwarding;
 

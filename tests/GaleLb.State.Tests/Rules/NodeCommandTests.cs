@@ -5,7 +5,6 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;
 

@@ -1,6 +1,4 @@
-using System.Net;
 using GaleLb.State.Commands;
-using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;

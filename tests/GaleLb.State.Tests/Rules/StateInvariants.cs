@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;

@@ -1,7 +1,6 @@
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
-using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Snapshots;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 
 namespace GaleLb.State.Tests.Scheduling;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using GaleLb.State.Log;
 
 namespace GaleLb.State.Tests.Simulation;
 

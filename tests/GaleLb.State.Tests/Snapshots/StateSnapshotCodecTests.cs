@@ -4,7 +4,6 @@ using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
-using GaleLb.State.Nodes;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Tests.Snapshots;

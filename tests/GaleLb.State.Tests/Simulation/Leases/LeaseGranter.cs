@@ -11,7 +11,11 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
 {
     private static readonly TimeSpan ComparisonInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly AddressLeases _leases = new() { FitnessOf = fitnessOf ?? (_ => ReplicaFitness.Unknown) };
+    private readonly AddressLeases _leases = new()
+    {
+        FitnessOf = fitnessOf ?? (_ => ReplicaFitness.Unknown),
+        IntroducedNetworks = () => ClusterNetworks.None,
+    };
 
     /// <summary>The last term in which a read barrier has succeeded.</summary>
     private Term _confirmedTerm;
