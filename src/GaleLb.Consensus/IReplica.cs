@@ -8,17 +8,14 @@ namespace GaleLb.Consensus;
 /// The consensus engine, as the rest of the program uses it. An engine keeps the log, elects a leader and applies committed
 /// entries to the <see cref="IReplicatedStateMachine"/> that it was opened with. Thread-safe.
 /// </summary>
-public interface IReplica : IAsyncDisposable
+public interface IReplica : IStatusSource, IAsyncDisposable
 {
     MemberId Self { get; }
 
-    /// <summary>A snapshot of role, term, indexes, membership and progress, at most one event old.</summary>
-    ReplicaStatus Status { get; }
-
-    /// <summary>The last membership in the log. Cheaper than <see cref="Status"/>.</summary>
+    /// <summary>The last membership in the log. Cheaper than <see cref="IStatusSource.Status"/>.</summary>
     Membership Membership { get; }
 
-    /// <summary>Whether this replica is the leader. Cheaper than <see cref="Status"/>.</summary>
+    /// <summary>Whether this replica is the leader. Cheaper than <see cref="IStatusSource.Status"/>.</summary>
     bool IsLeading { get; }
 
     /// <summary>The first entries of the log, committed or not. Empty if a snapshot has replaced them.</summary>
