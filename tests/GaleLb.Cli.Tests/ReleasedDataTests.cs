@@ -1,5 +1,6 @@
 using System.Text.Json;
 using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.Platform.Credentials;
 using GaleLb.State;
 using GaleLb.State.Backups;
@@ -41,7 +42,9 @@ public sealed class ReleasedDataTests : IDisposable
         ClusterState state = source == "backup"
             ? Backup.Decode(ReleasedData.ReadBackup(version)).State
             : _data.ReadLog($"state-{version}-{source}").ReplayCluster();
-        ClusterTokens tokens = new(key, () => null, () => state.Access, () => true);
+        CatchUp catchUp = new();
+        catchUp.Publish(state.AppliedIndex);
+        ClusterTokens tokens = new(key, () => null, new Replayed(state), catchUp);
 
         string[] issued = File.ReadAllLines(ReleasedData.PathOf($"state-{version}.tokens"));
 
@@ -71,4 +74,6 @@ public sealed class ReleasedDataTests : IDisposable
 
         return JsonElement.DeepEquals(then, now) ? [] : [$"{path} was {then}, and is {now}"];
     }
+
+    private sealed record Replayed(ClusterState State) : IStateSource;
 }

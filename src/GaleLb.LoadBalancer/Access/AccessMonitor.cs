@@ -1,4 +1,5 @@
 using System.Text;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Security;
@@ -17,16 +18,16 @@ internal sealed class AccessMonitor : PeriodicWork
 
     private readonly TlsIdentity _tls;
     private readonly string _path;
-    private readonly Func<AccessState> _state;
-    private readonly Func<bool> _hasCaughtUp;
+    private readonly IStateSource _store;
+    private readonly CatchUp _catchUp;
     private volatile AccessReport _reviewed;
     private string _stored;
     private long? _servesSince;
 
-    public AccessMonitor(TlsIdentity tls, string directory, Func<AccessState> state, Func<bool> hasCaughtUp, TimeProvider time, ILogger log)
+    public AccessMonitor(TlsIdentity tls, string directory, IStateSource store, CatchUp catchUp, TimeProvider time, ILogger log)
         : base(TimeSpan.FromMilliseconds(500), time, log)
     {
-        (_tls, _path, _state, _hasCaughtUp) = (tls, Path.Combine(directory, "secured"), state, hasCaughtUp);
+        (_tls, _path, _store, _catchUp) = (tls, Path.Combine(directory, "secured"), store, catchUp);
         (Callers, Configured) = (new OpenCallers(tls, time), tls.Name);
         _reviewed = new AccessReport { Credentials = tls.Name };
         Allow(_stored = File.Exists(_path) ? File.ReadAllText(_path) : "");
@@ -45,8 +46,9 @@ internal sealed class AccessMonitor : PeriodicWork
 
     public IEnumerable<Finding> Read()
     {
-        TokenRecord[] foreign = [.. _state().Tokens.Values.Where(one => one.Key != _tls.Name && one.Key != _tls.Change?.Former?.Name)];
-        if (foreign.Length > 0 && _hasCaughtUp())
+        TokenRecord[] foreign =
+            [.. _store.State.Access.Tokens.Values.Where(one => one.Key != _tls.Name && one.Key != _tls.Change?.Former?.Name)];
+        if (foreign.Length > 0 && _catchUp.IsDone)
         {
             string names = Finding.Some(foreign.Select(token => $"{token.Name} of the key {token.Key}"));
             yield return new(FindingCode.TokenOfOtherKey, $"this replica uses {_tls.Name}, and refuses these tokens: {names}");
@@ -56,7 +58,7 @@ internal sealed class AccessMonitor : PeriodicWork
             yield break;
         if (!change.Fallbacks.Any())
         {
-            string stale = _hasCaughtUp() ? "" : $". If it was reopened without this replica, delete {_path} and restart";
+            string stale = _catchUp.IsDone ? "" : $". If it was reopened without this replica, delete {_path} and restart";
             yield return new(FindingCode.SecurityLeftover, $"this replica was started for a change that is finished{stale}");
             yield break;
         }
@@ -68,8 +70,8 @@ internal sealed class AccessMonitor : PeriodicWork
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
-        bool isCurrent = _hasCaughtUp();
-        AccessState state = _state();
+        bool isCurrent = _catchUp.IsDone;
+        AccessState state = _store.State.Access;
         string securedBy = isCurrent ? state.SecuredBy : _stored;
         Allow(securedBy);
         _servesSince ??= isCurrent ? Time.GetTimestamp() : null;

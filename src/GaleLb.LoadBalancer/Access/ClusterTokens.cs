@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.Platform.Credentials;
 using GaleLb.State.Access;
 
@@ -7,13 +8,13 @@ namespace GaleLb.LoadBalancer.Access;
 
 /// <summary>Makes and recognizes the tokens of a replica with a cluster key. Thread-safe.</summary>
 /// <param name="former">Returns the key that is being replaced, as long as it is accepted.</param>
-internal sealed class ClusterTokens(ClusterKey key, Func<ClusterKey?> former, Func<AccessState> state, Func<bool> hasCaughtUp)
+internal sealed class ClusterTokens(ClusterKey key, Func<ClusterKey?> former, IStateSource store, CatchUp catchUp)
 {
     /// <inheritdoc cref="LocalToken"/>
     public string Local { get; } = LocalToken.Create();
 
     /// <summary>Until then, the log may not have reached the entry that creates or revokes a token.</summary>
-    public bool HasCaughtUp => hasCaughtUp();
+    public bool HasCaughtUp => catchUp.IsDone;
 
     public (string Token, TokenRecord Record) Create(string name, string role)
     {
@@ -24,7 +25,9 @@ internal sealed class ClusterTokens(ClusterKey key, Func<ClusterKey?> former, Fu
     /// <summary>Returns null unless that is a valid token of the log.</summary>
     public TokenRecord? Find(string? token)
     {
-        if (token is null || ClusterToken.NameOf(token) is not { } name || !state().Tokens.TryGetValue(name, out TokenRecord? record))
+        if (token is null || ClusterToken.NameOf(token) is not { } name)
+            return null;
+        if (!store.State.Access.Tokens.TryGetValue(name, out TokenRecord? record))
             return null;
         ClusterKey? signer = record.Key == key.Id ? key : former();
         return signer is not null && AreEqual(signer.DigestOf(record.Role, token), record.Digest) ? record : null;

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
@@ -17,8 +19,8 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// </summary>
 /// <param name="forwardAfterStop">How long the kernel opens connections after this process has stopped.</param>
 internal sealed class AddressAnnouncer(
-    StateStore store, IDataPlane dataPlane, Func<bool> isReady, TimeSpan forwardAfterStop, TimeProvider time,
-    ILogger<AddressAnnouncer> log)
+    MemberId self, StateStore store, IDataPlane dataPlane, LatestFitness latestFitness, ICopyFlusher copies, Func<bool> isReady,
+    TimeSpan forwardAfterStop, TimeProvider time, ILogger<AddressAnnouncer> log)
     : PeriodicWork(Interval, time, log, Work.Leases)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
@@ -35,16 +37,6 @@ internal sealed class AddressAnnouncer(
     private bool _hasBeenReady;
     private volatile bool _isOffered;
     private volatile bool _isStopping;
-
-    public Func<FitnessView> Fitness { get; init; } = static () => FitnessView.Empty;
-
-    public MemberId Self { get; init; }
-
-    /// <summary>Copies new connections to the other replicas without delay until a task ends. Null if that is not needed.</summary>
-    public Func<Task, Task>? FlushUntil { get; init; }
-
-    /// <summary>Tells the other replicas that the routes of this one are about to change.</summary>
-    public Func<Task> TellOthers { get; init; } = static () => Task.CompletedTask;
 
     /// <summary>Whether this replica offers addresses.</summary>
     public bool IsOffering => _isOffered;
@@ -93,22 +85,22 @@ internal sealed class AddressAnnouncer(
                 Offer(ready && !isRelieved);
         }
 
-        if (isLeaving && FlushUntil is not null)
-            await FlushUntil(Task.Delay(RoutedAddresses.Withdrawal, Time, stop));
+        if (isLeaving)
+            await copies.FlushUntilAsync(Task.Delay(RoutedAddresses.Withdrawal, Time, stop));
     }
 
     /// <summary>Routers spread all connections anew, so each replica can get some that are too young to have been copied.</summary>
     private async Task PrepareChangeAsync()
     {
         dataPlane.ExpectCopies();
-        await TellOthers().WaitAsync(TellingTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await copies.AnnounceRouteChangeAsync().WaitAsync(TellingTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Whether this replica leaves all clients to others. A drained one serves only while no other does.</summary>
     private bool IsRelieved()
     {
-        FitnessView fitness = Fitness() with { Drained = store.State.DrainedMembers };
-        if (!fitness.Drained.Contains(Self))
+        FitnessView fitness = latestFitness.View with { Drained = store.State.DrainedMembers };
+        if (!fitness.Drained.Contains(self))
             return fitness.YieldsAll;
         return _isOffered ? fitness.HasRelief : !fitness.IsLastResort;
     }
@@ -135,7 +127,7 @@ internal sealed class AddressAnnouncer(
 
     private void Yield()
     {
-        FitnessView fitness = Fitness();
+        FitnessView fitness = latestFitness.View;
         if (_yielded.Count == 0 && !fitness.Own.IsImpaired)
             return;
         HashSet<IPAddress> yielded =

@@ -1,5 +1,6 @@
 using GaleLb.Configuration;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Addresses;

@@ -5,6 +5,8 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Decisions.Leases;
+using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
@@ -26,9 +28,9 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// <param name="isReady">Whether this replica can take clients' connections.</param>
 /// <param name="configured">That of this replica's file; null for the default.</param>
 internal sealed class AddressHolder(
-    IReplica replica, StateStore store, AddressLeader leader, PeerNetwork network, IDataPlane dataPlane, Func<bool> isReady,
-    TimeProvider time, ILogger<AddressHolder> log, FailoverTime? configured = null)
-    : PeriodicWork((configured ?? FailoverTime.Default).Interval, time, log, Work.Leases)
+    IReplica replica, StateStore store, AddressLeader leader, LeaseHeartbeats heartbeats, PeerNetwork network, IServiceAddresses dataPlane,
+    LatestFitness fitness, ICopyFlusher copies, Func<bool> isReady, FailoverTime configured, TimeProvider time, ILogger<AddressHolder> log)
+    : PeriodicWork(configured.Interval, time, log, Work.Leases)
 {
     /// <summary>Several times what another replica takes to announce an address once it has the lease.</summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromMilliseconds(100);
@@ -66,27 +68,19 @@ internal sealed class AddressHolder(
     public required SourceAddresses Sources { get; init; }
 
     /// <summary>Routers bring clients of all service addresses to each replica, so that only the NAT source addresses move.</summary>
-    public bool OnlySources { get; init; }
+    public required bool OnlySources { get; init; }
 
     /// <summary>
     /// Whether this replica only votes. It asks for no lease, but says when it last confirmed an earlier leader: after a failure, the next
     /// leader need not wait for leases of that one.
     /// </summary>
-    public bool IsWitness { get; init; }
-
-    /// <summary>Renews leases while nothing changes. Without it, this replica calls the leader each time.</summary>
-    public LeaseHeartbeats? Heartbeats { get; init; }
+    public required bool IsWitness { get; init; }
 
     /// <inheritdoc cref="LeaseRequest.Machine"/>
-    public ulong MachineToken { get; init; }
-
-    /// <summary>Copies the connections of this replica to the others.</summary>
-    public Func<Task>? Flush { get; init; }
-
-    public Func<FitnessView> Fitness { get; init; } = static () => FitnessView.Empty;
+    public required ulong MachineToken { get; init; }
 
     /// <summary>Null if this replica takes no floating addresses.</summary>
-    public FloatingHolder? Floating { get; init; }
+    public required FloatingHolder? Floating { get; init; }
 
     private FailoverTime Granted => store.State.FailoverTimes.Granted;
 
@@ -98,8 +92,8 @@ internal sealed class AddressHolder(
     /// </summary>
     private TimeSpan FlushTimeout => Granted.ShortLease / 4;
 
-    /// <summary>Called before the consensus engine starts.</summary>
-    public void FollowState() => store.WhenChanged(() =>
+    /// <summary>Begins a round at once whenever the log assigns addresses.</summary>
+    public void WakeOnAssignments() => store.WhenChanged(() =>
     {
         // A new assignment takes effect at once.
         if (ReferenceEquals(_seen, store.State.Addresses))
@@ -128,9 +122,9 @@ internal sealed class AddressHolder(
     /// <summary>Renews the leases once. Returns true if the next request is to follow at once.</summary>
     internal async Task<bool> RenewAsync(CancellationToken stop)
     {
-        PublicNetworks? networks = dataPlane.ReadPublicNetworks(Fitness().Networks.AreSeveral);
-        _networks = networks is null ? ClusterNetworks.None : Fitness().Networks.With([new(replica.Self, networks)]);
-        bool releasesAll = Fitness().ReleasesAddresses || LacksLinkDuringUpgrade();
+        PublicNetworks? networks = dataPlane.ReadPublicNetworks(fitness.View.Networks.AreSeveral);
+        _networks = networks is null ? ClusterNetworks.None : fitness.View.Networks.With([new(replica.Self, networks)]);
+        bool releasesAll = fitness.View.ReleasesAddresses || LacksLinkDuringUpgrade();
         bool isLeaving = _isStopping || (_hasBeenReady && releasesAll);
         bool takes = !isLeaving && isReady() && Sources.AreNamed(store.State);
         // Before, the state may lack addresses that an earlier process held. The kernel must not begin to answer for those.
@@ -148,7 +142,7 @@ internal sealed class AddressHolder(
             Machine = MachineToken,
             Networks = networks,
             Floating = offers,
-            FailoverTime = configured ?? FailoverTime.Default,
+            FailoverTime = configured,
         };
         object assigned = store.State.Addresses;
         bool isSame = _renewed == (status.Leader, takes, assigned, networks, offers) && _held.IsSettled && !_isStopping;
@@ -156,8 +150,8 @@ internal sealed class AddressHolder(
         TimeSpan asked = dataPlane.LeaseClock;
         LeaseAnswer? answer = isSame && status.Role == RaftRole.Leader ? leader.AnswerAtOnce(request, leader.Now) : null;
         if (!isSame)
-            Heartbeats?.Stop();
-        else if (Heartbeats?.Take() is { } renewal)
+            heartbeats.Stop();
+        else if (heartbeats.Take() is { } renewal)
             (answer, asked, _renewedAt) = (renewal.Answer, renewal.AskedAt, Time.GetTimestamp());
         else if (status.Role != RaftRole.Leader && Time.GetElapsedTime(_renewedAt) < HeartbeatTimeout)
             return false;
@@ -173,15 +167,15 @@ internal sealed class AddressHolder(
             _renewed = isRepeated ? (status.Leader, takes, assigned, networks, offers) : null;
             _renewedAt = Time.GetTimestamp();
             if (isRepeated)
-                Heartbeats?.Ask(status.Leader, request with { Returned = [], SinceEarlierLeader = null });
+                heartbeats.Ask(status.Leader, request with { Returned = [], SinceEarlierLeader = null });
         }
 
         if (answer is not null)
             _held.Answered(request, KeepSources(Floating?.AwaitPrograms(answer) ?? answer, isLeaving), asked);
         _isHandingOver |= _isStopping && !_held.IsSettled;
         // Nobody has an address from when it is given up here until its new holder announces it.
-        if (!_held.IsSettled && Flush is not null)
-            await Task.WhenAny(Flush(), Task.Delay(FlushTimeout, Time, stop));
+        if (!_held.IsSettled)
+            await Task.WhenAny(copies.FlushAsync(), Task.Delay(FlushTimeout, Time, stop));
         // Before the next request, which returns what is not used any more.
         Apply(_held);
         if (!request.TakesAddresses && _isStopping && IsHandedOver(answer))

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Commands;
@@ -15,8 +16,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// </summary>
 /// <param name="fitness">Returns how well the replicas serve clients; null if that is unknown.</param>
 internal sealed class AddressLeader(
-    IReplica replica, StateStore store, CommandProposer proposer, TimeProvider time, ILogger<AddressLeader> log,
-    Func<FitnessView>? fitness = null)
+    IReplica replica, StateStore store, CommandProposer proposer, LatestFitness fitness, TimeProvider time, ILogger<AddressLeader> log)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(1);
     private static readonly DecisionTexts Texts =
@@ -28,8 +28,8 @@ internal sealed class AddressLeader(
     private readonly Lock _gate = new();
     private readonly AddressLeases _leases = new()
     {
-        FitnessOf = member => fitness?.Invoke().Of(member) ?? ReplicaFitness.Unknown,
-        IntroducedNetworks = () => fitness?.Invoke().Networks ?? ClusterNetworks.None,
+        FitnessOf = member => fitness.View.Of(member),
+        IntroducedNetworks = () => fitness.View.Networks,
     };
 
     private readonly long _started = time.GetTimestamp();

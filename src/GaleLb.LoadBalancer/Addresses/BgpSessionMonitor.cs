@@ -9,7 +9,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// Watches whether the local routing daemon has a session. Without one, no router knows of the addresses on lo, so no other replica may
 /// leave its clients to this one. It never withdraws an address.
 /// </summary>
-internal sealed class BgpSessionMonitor(IDataPlane dataPlane, TimeProvider time, ILogger<BgpSessionMonitor> log)
+internal sealed class BgpSessionMonitor(IServiceAddresses dataPlane, TimeProvider time, ILogger<BgpSessionMonitor> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
     /// <summary>After the last new connection, the daemon has so many rounds to send its routes, and to open further sessions.</summary>

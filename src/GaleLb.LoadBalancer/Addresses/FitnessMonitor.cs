@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
-using System.Net;
 using System.Runtime.CompilerServices;
 using GaleLb.Consensus;
+using GaleLb.DataPlane;
 using GaleLb.Decisions.Leases;
+using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
@@ -15,11 +18,12 @@ using ServiceReach = GaleLb.Decisions.Leases.ServiceReach;
 namespace GaleLb.LoadBalancer.Addresses;
 
 /// <summary>Determines the fitness of this replica, and reads that of the others from their introductions.</summary>
-/// <param name="reach">The results of the <see cref="Paths.PathWatcher"/>; null before the first ones.</param>
 /// <param name="takesAddresses">Whether this replica is ready for clients, whatever its fitness.</param>
+/// <param name="paths">Null if this replica watches no paths.</param>
+/// <param name="floating">Null if this replica takes no floating addresses.</param>
 internal sealed class FitnessMonitor(
-    Func<ReplicaStatus> status, Func<TableView> table, PeerNetwork network, Func<ImmutableSortedDictionary<string, ServiceReach>?> reach,
-    Func<bool> takesAddresses, TimeProvider time, ILogger<FitnessMonitor> log)
+    IStatusSource replica, IStateSource store, ITableSource tables, PeerNetwork network, IServiceAddresses dataPlane, IPathReach? paths,
+    FloatingHolder? floating, Func<bool> takesAddresses, LatestFitness latest, TimeProvider time, ILogger<FitnessMonitor> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log, Work.Nodes)
 {
     /// <summary>Long enough for the introductions of replicas whose disks have failed at the same moment.</summary>
@@ -37,40 +41,27 @@ internal sealed class FitnessMonitor(
     private readonly HashSet<string> _answered = new(StringComparer.Ordinal);
     private (bool HasFailed, long Since) _disk;
     private long? _yieldsSince, _aloneSince;
-    private volatile FitnessView _view = FitnessView.Empty;
-
-    public FitnessView View => _view;
-
-    public Func<ClusterState> ReadState { get; init; } = static () => ClusterState.Empty;
-
-    /// <summary>Returns this replica's public interfaces, or null. It is told whether any replica has several.</summary>
-    public Func<bool, PublicNetworks?> ReadNetworks { get; init; } = static _ => null;
-
-    /// <inheritdoc cref="ReplicaFitness.Addresses"/>
-    public Func<ImmutableSortedDictionary<IPAddress, AddressAccess>?> ReadAccess { get; init; } = static () => null;
-
-    public Floating.FloatingHolder? Floating { get; init; }
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
-        ReplicaStatus now = status();
-        LogIndex index = table().KernelIndex;
+        ReplicaStatus now = replica.Status;
+        LogIndex index = tables.View.KernelIndex;
         ImmutableDictionary<MemberId, ReplicaFitness> others = network.Directory.All
             .Where(peer => peer is { Refusal: null, Introduction: not null } && network.IsReachable(peer))
             .DistinctBy(peer => peer.Id)
             .ToImmutableDictionary(peer => peer.Id, peer => _read.GetValue(peer.Introduction!, FitnessCodec.Read));
         bool hasFailed = now.DiskFailure is not null;
         bool isOutdated = IsOutdated(hasFailed, hasCaughtUp: others.Values.All(other => other.TableIndex <= index));
-        ImmutableSortedDictionary<string, ServiceReach>? services = reach();
+        ImmutableSortedDictionary<string, ServiceReach>? services = paths is null ? ReplicaFitness.Unknown.Services : paths.ReadReach();
         ReplicaFitness own = new(
             services is not null && takesAddresses(), !hasFailed && !isOutdated && now.LeaderContact, isOutdated,
             services ?? ReplicaFitness.Unknown.Services, index)
         {
-            Networks = ReadNetworks(_view.Networks.AreSeveral),
-            Addresses = ReadAccess() ?? ReplicaFitness.Unknown.Addresses,
-            Floating = Floating?.Offers ?? FloatingOffer.None,
+            Networks = dataPlane.ReadPublicNetworks(latest.View.Networks.AreSeveral),
+            Addresses = paths?.Access ?? ReplicaFitness.Unknown.Addresses,
+            Floating = floating?.Offers ?? FloatingOffer.None,
         };
-        ClusterState state = ReadState();
+        ClusterState state = store.State;
         FitnessView view = new(now.Self, own, others)
         {
             Unreached = FindUnreached(own, others.Values, state),
@@ -84,7 +75,7 @@ internal sealed class FitnessMonitor(
             ReleasesAddresses = HasSettled(yieldsAll, ref _yieldsSince),
             IsLastResort = HasSettled(view.Drained.Contains(now.Self) && now.LeaderContact && !view.HasRelief, ref _aloneSince),
         };
-        _view = view with { Unfitness = FindUnfitness(view, wasUnfit: _view.Unfitness is not null) };
+        latest.Publish(view with { Unfitness = FindUnfitness(view, wasUnfit: latest.View.Unfitness is not null) });
         return ValueTask.CompletedTask;
     }
 
@@ -112,7 +103,7 @@ internal sealed class FitnessMonitor(
     private bool YieldsAll(FitnessView view, ClusterState state, Membership members)
     {
         ReplicaFitness own = view.Own;
-        bool hasYielded = _view.YieldsAll;
+        bool hasYielded = latest.View.YieldsAll;
         // The leader itself moves the source addresses of a replica that reaches nothing.
         bool hasLostSome = hasYielded ? !own.Services.Keys.All(own.Reaches) : view.Unreached.Any(UsesSources) && !own.ReachesNothing;
         // The answers for open connections come to its source addresses, and cannot leave here.
@@ -148,7 +139,7 @@ internal sealed class FitnessMonitor(
         if (hasFailed != _disk.HasFailed)
             _disk = (hasFailed, Time.GetTimestamp());
         TimeSpan lasted = Time.GetElapsedTime(_disk.Since);
-        return _view.Own.IsOutdated ? hasFailed || lasted < DiskRecoveryTime || !hasCaughtUp : hasFailed && lasted >= DiskFailureTime;
+        return latest.View.Own.IsOutdated ? hasFailed || lasted < DiskRecoveryTime || !hasCaughtUp : hasFailed && lasted >= DiskFailureTime;
     }
 
     private ImmutableArray<string> FindUnreached(ReplicaFitness own, IEnumerable<ReplicaFitness> others, ClusterState state)

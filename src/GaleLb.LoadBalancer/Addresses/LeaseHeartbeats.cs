@@ -26,8 +26,8 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
     /// <param name="AskedAt">On this replica's clock.</param>
     internal sealed record Renewal(LeaseRequest Request, LeaseAnswer Answer, TimeSpan AskedAt);
 
-    /// <summary>Called when an answer has come.</summary>
-    public Action Renewed { get; set; } = static () => { };
+    /// <summary>Occurs when an answer has come.</summary>
+    public event Action? Renewed;
 
     /// <summary>Repeats a request, which returns no addresses, until another one replaces it.</summary>
     public void Ask(MemberId from, LeaseRequest request) => _standing = new Standing(from, request);
@@ -74,6 +74,6 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
         if (isForAnother || answer.AskedAt > (ulong)Math.Max(0, Volatile.Read(ref _askedAt)))
             return; // not an answer to this process
         Volatile.Write(ref _renewal, new Renewal(standing.Request, LeaseCodec.Read(answer), new TimeSpan((long)answer.AskedAt)));
-        Renewed();
+        Renewed?.Invoke();
     }
 }

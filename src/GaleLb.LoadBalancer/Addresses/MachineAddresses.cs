@@ -1,9 +1,9 @@
 using System.Net;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
-using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
 using GaleLb.State.Services;
@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// <summary>Keeps pools and services away from the addresses of replicas, nodes and gateways.</summary>
 /// <param name="movesAddresses">Whether a replica answers for each service address, and would so take it from its machine.</param>
 internal sealed class MachineAddresses(
-    ReplicaIdentity identity, Func<Membership> membership, Func<MachineView> local, PeerDirectory peers, bool movesAddresses)
+    ReplicaIdentity identity, IStatusSource replica, IMachineSource machine, PeerDirectory peers, bool movesAddresses)
 {
     private const int ShownMax = 3;
 
@@ -26,7 +26,7 @@ internal sealed class MachineAddresses(
     {
         IEnumerable<IPAddress> ofOthers = peers.All.SelectMany(peer => Read(peer.Introduction?.OwnAddresses ?? []));
         IEnumerable<IPAddress> listening = Listeners().Select(at => at.Address);
-        return [.. listening.Concat(local().Own).Concat(ofOthers).Select(IpKey.Of)];
+        return [.. listening.Concat(machine.View.Own).Concat(ofOthers).Select(IpKey.Of)];
     }
 
     /// <summary>Returns the addresses that the other replicas have on interfaces that GaleLB does not use.</summary>
@@ -36,7 +36,7 @@ internal sealed class MachineAddresses(
     /// <summary>Returns the endpoints at which the replicas are known to take calls of replicas and REST requests.</summary>
     public IEnumerable<IPEndPoint> Listeners()
     {
-        IEnumerable<string?> forPeers = membership().Members.Select(member => member.Address).Concat(identity.Peers);
+        IEnumerable<string?> forPeers = replica.Status.Membership.Members.Select(member => member.Address).Concat(identity.Peers);
         IEnumerable<string?> forApi = peers.All.Select(peer => peer.Introduction?.ApiAddress).Append(identity.ApiAddress);
         return forPeers.Concat(forApi).Select(text => IPEndPoint.TryParse(text ?? "", out IPEndPoint? at) ? at : null).OfType<IPEndPoint>();
     }
@@ -118,13 +118,13 @@ internal sealed class MachineAddresses(
     private Dictionary<IpKey, string> Describe(bool withReplicas)
     {
         Dictionary<IpKey, string> known = [];
-        foreach (string member in withReplicas ? membership().Members.Select(member => member.Address) : [])
+        foreach (string member in withReplicas ? replica.Status.Membership.Members.Select(member => member.Address) : [])
         {
             if (IPEndPoint.TryParse(member, out IPEndPoint? at))
                 known.TryAdd(IpKey.Of(at.Address), $"an address of replica {member}");
         }
 
-        Add(identity.Address, local().Own, local().Gateways);
+        Add(identity.Address, machine.View.Own, machine.View.Gateways);
         foreach (PeerRecord peer in peers.All)
         {
             if (peer is { Refusal: null, Introduction: { } theirs })

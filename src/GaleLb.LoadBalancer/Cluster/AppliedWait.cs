@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.Consensus;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
@@ -10,11 +11,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 internal sealed record AppliedReport(ImmutableArray<string> AppliedOn, ImmutableArray<string> Missing, ImmutableArray<string> Unreachable);
 
 /// <summary>Waits until the kernels of all reachable members forward by a change. Members that have not joined yet are ignored.</summary>
-/// <param name="kernelIndex">Returns the index that a member's kernel forwards by; null if it cannot be reached.</param>
-/// <param name="askAgain">Requests the indexes of members by address again, and takes at least a few milliseconds.</param>
-internal sealed class AppliedWait(
-    Func<Membership> membership, Func<Member, LogIndex?> kernelIndex, Func<IEnumerable<string>, CancellationToken, Task> askAgain,
-    TimeProvider time)
+internal sealed class AppliedWait(IStatusSource replica, IKernelProgress kernels, TimeProvider time)
 {
     private volatile Task _asking = Task.CompletedTask;
 
@@ -27,7 +24,7 @@ internal sealed class AppliedWait(
             string[] behind = Behind(report);
             if (behind.Length == 0 || time.GetElapsedTime(started) >= limit)
                 return report;
-            await askAgain(behind, cancellation);
+            await kernels.AskAgainAsync(behind, cancellation);
         }
     }
 
@@ -39,7 +36,7 @@ internal sealed class AppliedWait(
         long started = time.GetTimestamp();
         LogIndex? completion;
         while ((completion = findCompletion()) is null && time.GetElapsedTime(started) < limit)
-            await askAgain([], cancellation);
+            await kernels.AskAgainAsync([], cancellation);
         return await WaitAsync(completion ?? index, limit - time.GetElapsedTime(started), cancellation);
     }
 
@@ -50,7 +47,7 @@ internal sealed class AppliedWait(
     {
         string[] behind = Behind(Check(index));
         if (behind.Length > 0 && _asking.IsCompleted)
-            _asking = askAgain(behind, CancellationToken.None);
+            _asking = kernels.AskAgainAsync(behind, CancellationToken.None);
         return behind.Length;
     }
 
@@ -58,7 +55,7 @@ internal sealed class AppliedWait(
 
     private AppliedReport Check(LogIndex index)
     {
-        var members = membership().Members.Where(m => !m.Vacant).Select(m => (m.Address, Index: kernelIndex(m))).ToArray();
+        var members = replica.Status.Membership.Members.Where(m => !m.Vacant).Select(m => (m.Address, Index: kernels.IndexOf(m))).ToArray();
         return new AppliedReport(
             [.. members.Where(m => m.Index >= index).Select(m => m.Address)],
             [.. members.Where(m => m.Index is null || m.Index < index).Select(m => m.Address)],

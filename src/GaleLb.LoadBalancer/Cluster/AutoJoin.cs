@@ -2,16 +2,15 @@ using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Platform;
+using GaleLb.Rpc.Security;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>Makes the requests that <see cref="JoinPolicy"/> asks for, as an operator would, and notices its own removal.</summary>
-/// <param name="listed">Returns the addresses that the file has now.</param>
-/// <param name="acceptsPlain">Returns whether replicas can call without a certificate.</param>
 internal sealed class AutoJoin(
-    IReplica replica, PeerNetwork network, MembershipService members, Func<string[]> listed, Func<bool> acceptsPlain, TimeProvider time,
+    IReplica replica, PeerNetwork network, MembershipService members, FileOnDisk file, TlsIdentity? tls, TimeProvider time,
     ILogger<AutoJoin> log) : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
     /// <summary>So many rounds in a row must see the same. That outlasts an introduction, which counts for two seconds.</summary>
@@ -29,9 +28,9 @@ internal sealed class AutoJoin(
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
-        if (acceptsPlain())
+        if (tls?.Change?.AcceptsPlain == true)
             return;
-        network.Listed = listed();
+        network.Listed = [.. file.Options.Quorum.Addresses.Select(entry => entry.ToString())];
         ReplicaStatus status = replica.Status;
         // A leader answers only those that it lists or has as members.
         PeerRecord[] answering = [.. network.Directory.All.Where(peer => network.IsReachable(peer) && !peer.HasCallFailed)];

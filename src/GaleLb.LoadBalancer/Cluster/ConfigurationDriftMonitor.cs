@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
@@ -15,7 +16,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// </summary>
 internal sealed class ConfigurationDriftMonitor(
     ReplicaIdentity identity, FileSettings file, PeerHandshake introductions, PeerNetwork network,
-    Func<bool> hearsLeader, IDataPlane dataPlane, TimeProvider time,
+    IStatusSource replica, IFlowAdmission dataPlane, TimeProvider time,
     ILogger<ConfigurationDriftMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
     private string _lastLogged = "";
@@ -44,12 +45,12 @@ internal sealed class ConfigurationDriftMonitor(
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
-        Follow();
+        Enforce();
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Compares the current settings once.</summary>
-    internal void Follow()
+    /// <summary>Refuses or accepts new connections, depending on whether the cluster accepts this file.</summary>
+    internal void Enforce()
     {
         Introduction[] heard = [.. Heard.Select(p => p.Introduction!)];
         bool enforced = file.Enforce || heard.Any(theirs => theirs.EnforceSingleConfiguration);
@@ -74,7 +75,7 @@ internal sealed class ConfigurationDriftMonitor(
         bool isAlone = identity.Peers.Length <= 1;
         if (isAlone || introductions.IsOwnFileIn(introductions.WithMajority(agreed)))
             return null;
-        if (!file.Enforce && hearsLeader())
+        if (!file.Enforce && replica.Status.LeaderContact)
             return null;
         return $"this replica's configuration file differs from the cluster's in {Differences(agreed, heard)}; it accepts no new "
             + "connections. Restart it with the cluster's settings (on another replica: galectl config export --local). To keep this "

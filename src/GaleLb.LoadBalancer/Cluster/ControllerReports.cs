@@ -1,6 +1,6 @@
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
-using GaleLb.State;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Cluster;
@@ -9,7 +9,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// Keeps in memory whether the controllers of groups work. Introductions carry the reports that a replica has received itself, and all
 /// groups that it knows to have a controller, so that this knowledge survives a rolling restart. Thread-safe.
 /// </summary>
-internal sealed class ControllerReports(Func<ClusterState> state, PeerNetwork network, TimeProvider time)
+internal sealed class ControllerReports(IStateSource store, PeerNetwork network, TimeProvider time)
 {
     /// <summary>gale-kube reports every 2 s.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(6);
@@ -53,7 +53,7 @@ internal sealed class ControllerReports(Func<ClusterState> state, PeerNetwork ne
         Dictionary<string, ControllerReport> found = new(StringComparer.Ordinal);
         lock (_lock)
         {
-            foreach (GroupRecord group in state().Groups.Values)
+            foreach (GroupRecord group in store.State.Groups.Values)
             {
                 if (Combine(group, others) is not { } report)
                     continue;

@@ -4,10 +4,14 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
-/// <summary>This replica's configuration file as it is now. Not thread-safe.</summary>
+/// <summary>
+/// This replica's configuration file as it is now. Only <see cref="FileReloader"/> reads it again, and any thread may use its options.
+/// </summary>
 internal sealed class FileOnDisk(string path, LoadBalancerOptions started)
 {
     private (DateTime, long)? _stamp;
+
+    public string Path => path;
 
     /// <summary>The last valid content.</summary>
     public LoadBalancerOptions Options { get; private set; } = started;

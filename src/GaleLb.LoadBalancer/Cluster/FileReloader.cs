@@ -1,9 +1,10 @@
-using System.Net;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Preview;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
@@ -23,13 +24,9 @@ internal sealed record ReloadResult(bool IsOk, IReadOnlyList<string> Lines);
 /// Watches this replica's configuration file. It warns of differences from the cluster, and applies the file's changes on request.
 /// Without auto_reload, it otherwise only records that the cluster already has them, so that a later reload does not repeat them.
 /// </summary>
-/// <param name="findObstacle">Returns why this replica refuses services or nodes; null if it does not.</param>
-/// <param name="ownAddresses">Returns the addresses of the public interface that do not move.</param>
-/// <param name="followSecurity">Gets [security] of the file, and returns the options with which this process goes on.</param>
 internal sealed class FileReloader(
-    string path, FileSettings running, StateStore store, IReplica replica, CommandProposer proposer, MemberDigests members,
-    PendingChanges pending, Func<ClusterSettings, string?> findObstacle, Func<IEnumerable<IPAddress>> ownAddresses,
-    Func<LoadBalancerSecurityOptions, LoadBalancerSecurityOptions> followSecurity, TimeProvider time, ILogger<FileReloader> log)
+    FileOnDisk onDisk, FileSettings running, StateStore store, IReplica replica, CommandProposer proposer, MemberDigests members,
+    PendingChanges pending, IReloadGuard guard, IRunningSecurity security, CatchUp catchUp, TimeProvider time, ILogger<FileReloader> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log, Work.Files)
 {
     /// <summary>The other replicas often reload at the same time, and one change wins in each attempt.</summary>
@@ -41,7 +38,6 @@ internal sealed class FileReloader(
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
 
-    private readonly FileOnDisk _file = new(path, running.Started);
     private readonly SemaphoreSlim _turn = new(1);
     private volatile Finding[] _findings = [];
     private string? _failure;
@@ -53,20 +49,8 @@ internal sealed class FileReloader(
 
     public IReadOnlyList<Finding> Findings => _findings;
 
-    /// <summary>The last valid content of the file.</summary>
-    public LoadBalancerOptions OnDisk => _file.Options;
-
-    /// <summary>Returns why the nodes and services of a whole file cannot work together in this cluster; null if they can.</summary>
-    public Func<ClusterSettings, string?> FindConflict { get; init; } = static _ => null;
-
-    /// <summary>Whether the log is applied as far as it was committed at the start.</summary>
-    public Func<bool> HasCaughtUp { get; init; } = static () => true;
-
-    /// <summary>Returns how the files of the cluster keys differ from the keys in use. A reload only reports that.</summary>
-    public Func<IEnumerable<Finding>> CompareKeys { get; init; } = static () => [];
-
-    /// <summary>Called after each reload that has succeeded.</summary>
-    public Action Reloaded { get; init; } = static () => { };
+    /// <summary>Occurs after each reload that has succeeded.</summary>
+    public event Action? Reloaded;
 
     /// <summary>Applies what has changed in the file since the cluster last took it.</summary>
     public Task<ReloadResult> ReloadAsync(CancellationToken stop) => ReloadAsync(requiresChecks: false, stop);
@@ -80,25 +64,25 @@ internal sealed class FileReloader(
         await _turn.WaitAsync(stop);
         try
         {
-            _file.Read();
-            FollowSecurity();
-            foreach (ConfigurationMessage warning in _file.Warnings)
+            onDisk.Read();
+            EndFinishedSecurityChange();
+            foreach (ConfigurationMessage warning in onDisk.Warnings)
                 Log.LogWarning("{Warning}", warning);
             List<string> lines = [];
-            _failure = _file.Errors.Count > 0 ? string.Join("; ", _file.Errors) : await ApplyAsync(lines, requiresChecks, stop);
-            if (_failure is null && !_file.Options.Programs.IsEmpty && !running.Started.Quorum.IsWitness)
+            _failure = onDisk.Errors.Count > 0 ? string.Join("; ", onDisk.Errors) : await ApplyAsync(lines, requiresChecks, stop);
+            if (_failure is null && !onDisk.Options.Programs.IsEmpty && !running.Started.Quorum.IsWitness)
                 lines.Add("this machine reads exec, on_hold and on_release again; galectl addresses shows whether it passes");
-            lines.AddRange(CompareKeys().Select(finding => finding.Message));
+            lines.AddRange(security.CompareKeys().Select(finding => finding.Message));
             foreach (string line in lines)
-                Log.LogInformation("Reload of {File}: {Line}", path, line);
+                Log.LogInformation("Reload of {File}: {Line}", onDisk.Path, line);
             if (_failure is not null)
-                Log.LogError("Reload of {File} failed: {Reason}", path, _failure);
+                Log.LogError("Reload of {File} failed: {Reason}", onDisk.Path, _failure);
             else
-                Reloaded();
+                Reloaded?.Invoke();
             await CompareAsync(stop);
             return _failure is null
                 ? new(true, [.. lines, .. _findings.Select(finding => finding.Message)])
-                : new(false, [$"the reload of {path} failed: {_failure}"]);
+                : new(false, [$"the reload of {onDisk.Path} failed: {_failure}"]);
         }
         finally
         {
@@ -127,13 +111,13 @@ internal sealed class FileReloader(
         await _turn.WaitAsync(stop);
         try
         {
-            if (_file.HasChanged)
+            if (onDisk.HasChanged)
             {
-                _file.Read();
+                onDisk.Read();
                 (_failure, _isUnapplied, _compared) = (null, true, null);
             }
 
-            FollowSecurity();
+            EndFinishedSecurityChange();
             if (!HasSameDefinitions(_compared, store.State))
                 await CompareAsync(stop);
         }
@@ -168,16 +152,16 @@ internal sealed class FileReloader(
         for (int attempt = 1; ; attempt++)
         {
             if (!await ReadBarrier.PassAsync(replica, Time, stop) || store.State is not { IsBootstrapped: true } state)
-                return $"this replica has no leader, or the others refuse it. On a replica that has one: galectl apply {path}";
+                return $"this replica has no leader, or the others refuse it. On a replica that has one: galectl apply {onDisk.Path}";
             FileComparison file = Compare(state);
             if (file.Edits.IsEmpty)
             {
                 lines.Add("its services, nodes, pools and health settings have not changed since the cluster took them");
-                return await FollowChecksAsync(state.AppliedIndex, lines, requiresChecks, stop);
+                return await AwaitChecksAsync(state.AppliedIndex, lines, requiresChecks, stop);
             }
 
             if (state.StateVersion < StateVersions.AppliedFiles || state.IsBootstrapIncomplete)
-                return $"a reload needs state version {StateVersions.AppliedFiles}. Until then: galectl config stage {path}";
+                return $"a reload needs state version {StateVersions.AppliedFiles}. Until then: galectl config stage {onDisk.Path}";
             if (requiresChecks && state.StateVersion < StateVersions.HeldChanges)
                 return $"--require-checks needs state version {StateVersions.HeldChanges}; upgrade all replicas first";
             (CommandResult result, string? obstacle) = await ProposeAsync(file, state, stop);
@@ -185,7 +169,7 @@ internal sealed class FileReloader(
             {
                 await ReadBarrier.PassAsync(replica, Time, stop);
                 lines.AddRange(Describe(answer.Index));
-                return await FollowChecksAsync(answer.Index, lines, requiresChecks, stop);
+                return await AwaitChecksAsync(answer.Index, lines, requiresChecks, stop);
             }
 
             bool mayRepeat = result.Unknown || result.Answer?.Outcome == CommandOutcome.PreconditionFailed;
@@ -194,7 +178,7 @@ internal sealed class FileReloader(
         }
     }
 
-    private async Task<string?> FollowChecksAsync(LogIndex index, List<string> lines, bool requiresChecks, CancellationToken stop)
+    private async Task<string?> AwaitChecksAsync(LogIndex index, List<string> lines, bool requiresChecks, CancellationToken stop)
     {
         ChangedServices changed = pending.Of(command: null, index);
         if (requiresChecks)
@@ -209,7 +193,7 @@ internal sealed class FileReloader(
         try
         {
             ReloadSettings command = file.Reload(members.List());
-            string? obstacle = findObstacle(command.Edited) ?? FindConflict(file.File);
+            string? obstacle = guard.FindObstacle(command.Edited) ?? guard.FindConflict(file.File);
             return obstacle is not null ? (default, obstacle) : (await SubmitAsync(command, state, stop), null);
         }
         catch (InvalidDataException error)
@@ -229,9 +213,9 @@ internal sealed class FileReloader(
             new CommandEnvelope(command) { Origin = $"reload {replica.Self}", IfMatch = state.SettingsLastChange }, timeout.Token);
     }
 
-    private void FollowSecurity()
+    private void EndFinishedSecurityChange()
     {
-        LoadBalancerSecurityOptions remaining = followSecurity(_file.Options.Security);
+        LoadBalancerSecurityOptions remaining = security.NoteFile(onDisk.Options.Security);
         if (remaining == running.Started.Security)
             return;
         running.EndSecurityChange(remaining);
@@ -239,7 +223,7 @@ internal sealed class FileReloader(
     }
 
     private string Describe(CommandAnswer refusal) => OverrideNames.Find(refusal.Field) is not Overrides.None and var needed
-        ? $"{refusal.Message} (galectl apply {needed.Option()} {path})"
+        ? $"{refusal.Message} (galectl apply {needed.Option()} {onDisk.Path})"
         : $"{refusal.Field}: {refusal.Message}";
 
     private IEnumerable<string> Describe(LogIndex index) =>
@@ -250,25 +234,27 @@ internal sealed class FileReloader(
             : [$"committed at index {index}"];
 
     private FileComparison Compare(ClusterState state) => new(
-        _file.Settings, state, replica.Self, running.Started, replica.Status.Membership.Members.Length > 1 ? [.. ownAddresses()] : []);
+        onDisk.Settings, state, replica.Self, running.Started,
+        replica.Status.Membership.Members.Length > 1 ? [.. guard.ReadOwnAddresses()] : []);
 
     private async Task CompareAsync(CancellationToken stop)
     {
-        bool isReplaying = !HasCaughtUp();
+        bool isReplaying = !catchUp.IsDone;
         ClusterState state = _compared = store.State;
         List<Finding> found = [];
-        if (_file.Errors.Count > 0)
+        if (onDisk.Errors.Count > 0)
         {
-            string message = $"the configuration file has errors, so a reload or a restart fails: {_file.Errors[0].WithoutValues()}";
+            string message = $"the configuration file has errors, so a reload or a restart fails: {onDisk.Errors[0].WithoutValues()}";
             found.Add(new(FindingCode.FileInvalid, message));
         }
         else if (_failure is not null)
         {
-            found.Add(new(FindingCode.FileInvalid, $"the last reload of {path} failed: {_failure}"));
+            found.Add(new(FindingCode.FileInvalid, $"the last reload of {onDisk.Path} failed: {_failure}"));
         }
-        if (OwnSections.Differences(running.Started, _file.Options) is { IsEmpty: false } own)
+        if (OwnSections.Differences(running.Started, onDisk.Options) is { IsEmpty: false } own)
         {
-            found.Add(new(FindingCode.FileNotApplied, $"{path} has changes that need a restart (systemctl restart gale-lb): {List(own)}")
+            found.Add(
+                new(FindingCode.FileNotApplied, $"{onDisk.Path} has changes that need a restart (systemctl restart gale-lb): {List(own)}")
             {
                 // The log has the members, so a list that follows an added replica can wait.
                 Severity = own is ["load_balancer_quorum.addresses"] ? Severity.Note : Severity.Risk,
@@ -281,12 +267,12 @@ internal sealed class FileReloader(
         {
             FileComparison file = Compare(state);
             if (file.IsTaken)
-                running.Adopt(_file.Settings);
+                running.Adopt(onDisk.Settings);
             if (!isReplaying && (file.IsTaken || !await AcknowledgeAsync(file, state, stop)))
                 found.AddRange(FindDifferences(file, state));
         }
 
-        _findings = [.. found.Select(finding => finding with { Subject = path })];
+        _findings = [.. found.Select(finding => finding with { Subject = onDisk.Path })];
     }
 
     /// <summary>Returns whether the log now has the file as this replica's.</summary>
@@ -308,29 +294,32 @@ internal sealed class FileReloader(
 
     private IEnumerable<Finding> FindDifferences(FileComparison file, ClusterState state)
     {
-        if (state.Staged is { } staged && ListedSettings.DigestOf(staged.Settings) == ListedSettings.DigestOf(_file.Settings))
+        if (state.Staged is { } staged && ListedSettings.DigestOf(staged.Settings) == ListedSettings.DigestOf(onDisk.Settings))
             yield break;
         HashSet<string> edited = [.. file.Edits.SelectMany(change => change.Paths)];
         ILookup<bool, string> keys = file.FindDifferences().ToLookup(edited.Contains);
         bool canApply = state.StateVersion >= StateVersions.AppliedFiles;
         if (keys[true].Any())
         {
-            string apply = canApply ? "systemctl reload gale-lb" : $"galectl config stage {path}";
+            string apply = canApply ? "systemctl reload gale-lb" : $"galectl config stage {onDisk.Path}";
             if (Finding.Some(file.FindRemovals(), RemovalsShownMax) is [_, ..] removed)
                 apply += $" (this removes {removed} from the whole cluster)";
-            string former = $"{path} is an earlier file, as after a rollback of this machine. {Update}. Only if you want the earlier "
+            string former =
+                $"{onDisk.Path} is an earlier file, as after a rollback of this machine. {Update}. Only if you want the earlier "
                 + $"settings back: {apply}. It differs in {List(keys[true])}";
             yield return file.IsFormer
                 ? new(FindingCode.FileOutdated, former) { Severity = Severity.Risk }
-                : new(FindingCode.FileNotApplied, $"{path} has changes that are not in effect: {List(keys[true])}. To apply them: {apply}");
+                : new(
+                    FindingCode.FileNotApplied,
+                    $"{onDisk.Path} has changes that are not in effect: {List(keys[true])}. To apply them: {apply}");
         }
 
         if (keys[false].Any())
         {
             yield return new(
                 FindingCode.FileOutdated,
-                $"the cluster has changed since it read {path}, and differs from it in {List(keys[false])}. {Update}"
-                + (canApply ? $". To undo the changes: galectl apply {path}" : ""));
+                $"the cluster has changed since it read {onDisk.Path}, and differs from it in {List(keys[false])}. {Update}"
+                + (canApply ? $". To undo the changes: galectl apply {onDisk.Path}" : ""));
         }
     }
 

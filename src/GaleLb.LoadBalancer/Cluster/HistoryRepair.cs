@@ -8,7 +8,7 @@ using GaleLb.Storage;
 namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>Sets the log aside when the leader orders that, because it has another history. Reports the logs that are kept.</summary>
-internal sealed class HistoryRepair(string directory, Func<LogHistory> history, TimeProvider time, ILogger<HistoryRepair> log)
+internal sealed class HistoryRepair(string directory, IStatusSource replica, TimeProvider time, ILogger<HistoryRepair> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log, Work.Files)
 {
     private const string Prefix = "lost-changes-";
@@ -38,7 +38,7 @@ internal sealed class HistoryRepair(string directory, Func<LogHistory> history, 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         bool mayTry = _failure is null || Time.GetElapsedTime(_failedAt) >= RetryAfter;
-        if (history() != LogHistory.MustBeSetAside)
+        if (replica.Status.History != LogHistory.MustBeSetAside)
             _failure = null;
         else if (mayTry && !Copied.IsCompleted)
             Copy();
@@ -72,7 +72,7 @@ internal sealed class HistoryRepair(string directory, Func<LogHistory> history, 
             using (ReadOnlyDisk from = ReadOnlyDisk.Open(directory))
             using (FileDisk to = FileDisk.Open(partial))
                 ReplicaStore.Export(from, to, ConsensusKind.DotNext);
-            if (history() != LogHistory.MustBeSetAside)
+            if (replica.Status.History != LogHistory.MustBeSetAside)
                 return;
             // DiscardLog syncs this name before it deletes anything.
             Directory.Move(partial, path);

@@ -1,10 +1,9 @@
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
-using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
-using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 
@@ -16,9 +15,8 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// </summary>
 /// <param name="hasKey">Whether the file sets shared_machines.</param>
 internal sealed class MachineSharing(
-    bool hasKey, ReplicaIdentity identity, StateStore store, IReplica replica, Func<MachineView> local, PeerDirectory peers,
-    IDataPlane dataPlane, TableReconciler tables, TimeProvider time, ILogger<MachineSharing> log)
-    : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
+    bool hasKey, ReplicaIdentity identity, IStateSource store, IStatusSource replica, IMachineSource machine, PeerDirectory peers,
+    IForwardingControl dataPlane, ILogger<MachineSharing> log)
 {
     public const string Key = "[data_plane] shared_machines = true";
 
@@ -29,6 +27,9 @@ internal sealed class MachineSharing(
 
     public bool IsOn => _isOn;
 
+    /// <summary>Whether <see cref="Prepare"/> would now decide otherwise.</summary>
+    public bool IsOutdated => (FindReason(store.State) is not null) != _isOn;
+
     public IEnumerable<Finding> Findings => Finding.Each(FindingCode.SettingsDiffer, FindDifference())
         .Select(finding => finding with { Subject = "shared_machines", After = DifferenceGrace })
         .Concat(Finding.Each(FindingCode.LocalNodeConflict, FindMissingKey(store.State)));
@@ -36,7 +37,7 @@ internal sealed class MachineSharing(
     public IEnumerable<BalancerMachine> Balancers => identity.IsWitness ? Others : Others.Prepend(Own);
 
     private BalancerMachine Own =>
-        new(identity.Endpoint.Address, local().Own.Concat(local().Further), IsKnown: true, _isOn);
+        new(identity.Endpoint.Address, machine.View.Own.Concat(machine.View.Further), IsKnown: true, _isOn);
 
     private IEnumerable<BalancerMachine> Others => replica.Status.Membership.Members.Where(member => member.Address != identity.Address)
         .Select(member => BalancerMachine.Of(member.Address, peers.Find(member.Address)?.Introduction)).OfType<BalancerMachine>();
@@ -46,7 +47,7 @@ internal sealed class MachineSharing(
         .SelectMany(balancer => state.NodesAt(balancer.Address)).FirstOrDefault(node => IsOfOperator(state, node));
 
     /// <summary>Prepares the data plane for the table of a state. Only the reconciler calls this.</summary>
-    public void Follow(ClusterState state)
+    public void Prepare(ClusterState state)
     {
         string? reason = FindReason(state);
         bool isOn = reason is not null;
@@ -55,17 +56,9 @@ internal sealed class MachineSharing(
             return;
         _isOn = isOn;
         if (isOn)
-            Log.LogInformation("Shared machines are on, because {Reason}: moving addresses are on no interface", reason);
+            log.LogInformation("Shared machines are on, because {Reason}: moving addresses are on no interface", reason);
         else
-            Log.LogInformation("Shared machines are off, because no node is on a balancer's machine: moving addresses are on interfaces");
-    }
-
-    protected override ValueTask RoundAsync(CancellationToken stop)
-    {
-        // An introduction can change the decision without a change of the state.
-        if (tables.View.InKernel && (FindReason(store.State) is not null) != _isOn)
-            tables.Wake();
-        return ValueTask.CompletedTask;
+            log.LogInformation("Shared machines are off, because no node is on a balancer's machine: moving addresses are on interfaces");
     }
 
     /// <summary>Earlier releases refuse such a node in a file, but accept a command until the balancer has introduced itself.</summary>

@@ -25,7 +25,7 @@ internal sealed class PendingChanges(
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20), ProposalTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>How long other changes wait for their first results, so that their answers can have them.</summary>
-    public TimeSpan UsualTimeout { get; init; }
+    public required TimeSpan UsualTimeout { get; init; }
 
     public IEnumerable<Finding> Findings => store.State.Services.Values.Where(service => service.HasFailedChange)
         .Select(service => new Finding(FindingCode.ChangePending, Describe(service)) { Service = service.Name });

@@ -30,11 +30,11 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
     };
 
     /// <summary>Returns null if this replica has a leader, had one a moment ago, or has no cluster yet.</summary>
-    public static QuorumLossAdvice? Of(ReplicaStatus status, PeerNetwork network, LeaderContact contact)
+    public static QuorumLossAdvice? Of(ReplicaStatus status, PeerNetwork network, LeaderContact contact, IMachineSource machine)
     {
         if (status.LeaderContact || status.DirectoryEmpty)
             return null;
-        if (FindOwnCause(status, network) is { } own)
+        if (FindOwnCause(status, network, machine) is { } own)
             return new($"no leader: {own}", LacksQuorum: false, IsAlone: false);
         if (contact.Age < After)
             return null;
@@ -60,13 +60,13 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
     }
 
     /// <summary>Returns a cause on this machine, for which a recovery would only do harm; null if there is none.</summary>
-    public static string? FindOwnCause(ReplicaStatus status, PeerNetwork network)
+    public static string? FindOwnCause(ReplicaStatus status, PeerNetwork network, IMachineSource machine)
     {
         if (status.IsContradicted && network.Accepted.Any(theirs => theirs.LeaderId == theirs.MemberId))
             return Contradicted;
         if (status is { DiskFailure: { } disk, UsesReserve: false })
             return $"an election needs the disks, so repair or thaw this one. {disk.TrimEnd('.')}";
-        return network.HasOwnAddress()
+        return machine.HasReplicaAddress()
             ? null
             : $"this machine no longer has the IP address of {status.Membership.Find(status.Self)?.Address ?? "this replica"}, as after a "
                 + "lost DHCP lease. Give it that address again, and make it static";

@@ -12,7 +12,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// a bug or a hardware fault, and is reported in log, status and metrics.
 /// </summary>
 internal sealed class TableDivergenceMonitor(
-    Func<ReplicaStatus> status, Func<TableView> table, PeerNetwork network, TimeProvider time,
+    IStatusSource replica, ITableSource tables, PeerNetwork network, TimeProvider time,
     ILogger<TableDivergenceMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
     // A difference stays until a later comparison shows none. Tables can be compared only at equal indexes, which are rare in
@@ -25,7 +25,7 @@ internal sealed class TableDivergenceMonitor(
     public string? Alarm => _alarm;
 
     /// <summary>As <see cref="IReplica.Lacks"/>. The tables of different histories are not compared.</summary>
-    public Func<LogMark, bool> Lacks { get; init; } = static _ => false;
+    public required Func<LogMark, bool> Lacks { get; init; }
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
@@ -36,8 +36,8 @@ internal sealed class TableDivergenceMonitor(
     /// <summary>Compares the current tables once.</summary>
     internal void Follow()
     {
-        ReplicaStatus now = status();
-        TableView own = table();
+        ReplicaStatus now = replica.Status;
+        TableView own = tables.View;
         ImmutableSortedDictionary<string, string> before = _differences;
         foreach (string gone in before.Keys.Where(address => now.Membership.Find(address) is null))
             _differences = _differences.Remove(gone);

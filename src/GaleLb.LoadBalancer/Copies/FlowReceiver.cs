@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using GaleLb.Consensus;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
 using GaleLb.LoadBalancer.Peers;
@@ -8,7 +9,8 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Copies;
 
 /// <summary>Inserts copies of other replicas' flows into this replica's kernel. Thread-safe.</summary>
-internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, TimeProvider time, ILogger<FlowReceiver> log)
+internal sealed class FlowReceiver(
+    IFlowCopier copier, PeerNetwork network, IStatusSource replica, TimeProvider time, ILogger<FlowReceiver> log)
 {
     /// <summary>Every replica sends something each second. If nobody does for so long, they are gone, or this one is cut off.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
@@ -59,16 +61,13 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     private readonly HashSet<MemberId> _refused = [];
 
     /// <summary>Takes the flows of L2 and L3.</summary>
-    public IDirectCopier? Direct { get; init; }
+    public required IDirectCopier? Direct { get; init; }
 
     /// <summary>Called before another replica announces or withdraws its routes.</summary>
-    public Action RoutesChange { get; init; } = static () => { };
-
-    /// <summary>Returns whether this replica hears a leader, or leads a quorum.</summary>
-    public Func<bool> HasLeader { get; init; } = static () => false;
+    public required Action RoutesChange { get; init; }
 
     /// <summary>Prolongs <see cref="Silence"/>, so that a replica stays ready through a stall that its leases outlast.</summary>
-    public TimeSpan SilenceExtension { get; init; }
+    public required TimeSpan SilenceExtension { get; init; }
 
     /// <summary>
     /// Whether this replica has had the L4 flows of all others since it started, or was cut off. Before, connections would end if it took
@@ -147,7 +146,7 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     /// <summary>Returns whether this replica has kept its contact with the quorum since the last call, but for elections.</summary>
     private bool FollowLeader()
     {
-        bool hasLeader = HasLeader();
+        bool hasLeader = replica.Status.LeaderContact;
         // A process that was paused may hear its leader again before it looks.
         TimeSpan gapMax = hasLeader ? Silence + SilenceExtension : ElectionTime;
         bool isKept = _contact is var (_, last) && time.GetElapsedTime(last) < gapMax;

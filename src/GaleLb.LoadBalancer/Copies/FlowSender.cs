@@ -43,10 +43,10 @@ internal sealed class FlowSender(
     private long? _flushed;
 
     /// <summary>Whether another replica has sent all that it has since this process started.</summary>
-    public Func<MemberId, bool> HasHeardAll { get; init; } = static _ => true;
+    public required Func<MemberId, bool> HasHeardAll { get; init; }
 
     /// <summary>Has the flows of L2 and L3.</summary>
-    public IDirectCopier? Direct { get; init; }
+    public required IDirectCopier? Direct { get; init; }
 
     /// <summary>
     /// Completes when all others have the flows that this replica has now, or cannot be reached. Called when an address is about to move.

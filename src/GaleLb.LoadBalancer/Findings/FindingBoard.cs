@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Consensus;
+using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
@@ -14,44 +15,23 @@ namespace GaleLb.LoadBalancer.Findings;
 
 /// <summary>Collects the findings of this replica, and reads those of the other members from their introductions.</summary>
 /// <remarks>
-/// The board is in one of these states:
-/// <list type="bullet">
-/// <item>Empty: no round has ended. <see cref="Report"/> is null, and the view has no finding.</item>
-/// <item>Current: report and view are those of the last round.</item>
-/// <item>Stale: no round has ended for <see cref="StaleAfter"/>. The view keeps its findings, and says that it is stale.</item>
-/// </list>
 /// Only a round writes report and view, and it replaces each as a whole, so any thread may read them. A follower's report never has
 /// findings of the leader's scope.
 /// </remarks>
 /// <param name="address">The address of this replica.</param>
 /// <param name="forwards">Whether this replica forwards packets.</param>
+/// <param name="addresses">Knows the addresses that this replica holds; null if addresses do not move.</param>
 internal sealed class FindingBoard(
-    string address, bool forwards, IReplica replica, StateStore store, PeerNetwork network, TimeProvider time,
-    ILogger<FindingBoard> log)
+    string address, bool forwards, IReplica replica, StateStore store, PeerNetwork network, FindingSources sources, LatestPaths paths,
+    IServiceAddresses? addresses, LatestFindings latest, TimeProvider time, ILogger<FindingBoard> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
-    private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(15);
-
-    private readonly List<Func<IEnumerable<Finding>>> _sources = [];
     private readonly LastingFindings _lasting = new(time);
     private readonly FindingLog _changes = new(time, log);
-    private volatile FindingsView _view = FindingsView.Empty;
     private volatile FindingReport? _report;
-    private long _viewAt = time.GetTimestamp();
-
-    /// <summary>Returns what this replica knows about its paths to nodes. Set before the start.</summary>
-    public Func<ImmutableArray<PathVerdict>> Verdicts { get; set; } = static () => [];
-
-    /// <inheritdoc cref="ReplicaFindings.Served"/>
-    public Func<IReadOnlySet<IPAddress>?> Served { get; init; } = static () => null;
-
-    public FindingsView View => Time.GetElapsedTime(Volatile.Read(ref _viewAt)) < StaleAfter ? _view : _view with { IsStale = true };
 
     /// <summary>What this replica sends to the others; null before the first round.</summary>
     public FindingReport? Report => _report;
-
-    /// <summary>Adds a source before the start. It is called each second, and returns the findings that hold then.</summary>
-    public void Add(Func<IEnumerable<Finding>> source) => _sources.Add(source);
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
@@ -63,10 +43,10 @@ internal sealed class FindingBoard(
             .. members.Where(peer => peer is { Refusal: null, Introduction: not null } && network.IsReachable(peer))
                 .Select(peer => FindingCodec.Read(peer!.Introduction!)),
         ];
-        PathVerdict[] verdicts = Ask<PathVerdict>(() => Verdicts(), stop) ?? [];
+        PathVerdict[] verdicts = [.. paths.Verdicts];
         HashSet<PathVerdict> refuted = [.. others.SelectMany(o => o.Verdicts).Concat(verdicts).Where(v => v.State == PathState.Refuted)];
         (ClusterState state, bool leads) = (store.State, replica.IsLeading);
-        IReadOnlySet<IPAddress>? served = Served();
+        IReadOnlySet<IPAddress>? served = addresses?.HeldAddresses.ToHashSet();
         ClientImpact impact = new(state, replica.Self, forwards, served);
         bool followsReport = !leads && others.Any(other => other.Leads);
         // Followers time the leader's findings too, so that an election interrupts none.
@@ -84,15 +64,15 @@ internal sealed class FindingBoard(
         ImmutableArray<VisibleFinding> visible = Merge(reports, refuted);
         int forwarding = members.Count(peer => FindingCodec.Forwards(peer?.Introduction)) + (forwards ? 1 : 0);
         _report = FindingCodec.Write(leads ? own : own with { Findings = own.Findings.RemoveAll(IsOfLeader) });
-        _view = new FindingsView(visible, reports, forwarding)
+        FindingsView view = new(visible, reports, forwarding)
         {
             HasLeader = status.LeaderContact,
             MissesRunningReplicas = status.LeaderContact && reports.Length < status.Membership.Quorum,
             HasNodes = state.Services.Values.Any(service => service.Input.Nodes > 0),
             HasFloating = !state.Floating.IsEmpty,
         };
-        Volatile.Write(ref _viewAt, Time.GetTimestamp());
-        _changes.Write(_view.Visible.Where(f => f.Key.Replica.Length == 0 || f.Key.Replica == address), all.Select(KeyOf));
+        latest.Publish(view);
+        _changes.Write(view.Visible.Where(f => f.Key.Replica.Length == 0 || f.Key.Replica == address), all.Select(KeyOf));
         return ValueTask.CompletedTask;
 
         int Excess(bool beyondChecks) => Math.Max(0, isBeyond[beyondChecks].Count() - FindingCodec.FindingsMax);
@@ -102,7 +82,7 @@ internal sealed class FindingBoard(
 
     /// <summary>Returns the findings of all sources. A source that fails is a finding itself.</summary>
     private IEnumerable<Finding> AskSources(CancellationToken stop) =>
-        _sources.SelectMany(source => Ask(source, stop) ?? [new(FindingCode.FindingsIncomplete, "A source failed")]);
+        sources.All.SelectMany(source => Ask(source, stop));
 
     /// <summary>Gives each finding its final severity and message, and leaves out repetitions.</summary>
     private Finding[] Describe(IEnumerable<Finding> findings, ClientImpact impact)
@@ -192,8 +172,8 @@ internal sealed class FindingBoard(
         }
     }
 
-    /// <summary>Returns the items of a source; null if it fails. That must not freeze the findings of the others.</summary>
-    private T[]? Ask<T>(Func<IEnumerable<T>> source, CancellationToken stop)
+    /// <summary>Returns the findings of one source. Its failure must not freeze the findings of the others.</summary>
+    private Finding[] Ask(Func<IEnumerable<Finding>> source, CancellationToken stop)
     {
         try
         {
@@ -202,7 +182,7 @@ internal sealed class FindingBoard(
         catch (Exception error) when (!stop.IsCancellationRequested)
         {
             Log.LogError(error, "A source of findings failed; retrying");
-            return null;
+            return [new(FindingCode.FindingsIncomplete, "A source failed")];
         }
     }
 

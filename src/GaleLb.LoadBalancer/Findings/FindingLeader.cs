@@ -12,8 +12,7 @@ namespace GaleLb.LoadBalancer.Findings;
 
 /// <summary>As the leader, writes the events of findings to the log, and decides which nodes a service bypasses.</summary>
 internal sealed class FindingLeader(
-    Func<FindingsView> view, IReplica replica, StateStore store, CommandProposer proposer, TimeProvider time,
-    ILogger<FindingLeader> log)
+    LatestFindings findings, IReplica replica, StateStore store, CommandProposer proposer, TimeProvider time, ILogger<FindingLeader> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
     private const int BypassesPerRoundMax = 64;
@@ -27,7 +26,7 @@ internal sealed class FindingLeader(
         _events.Follow(state, isLeader);
         if (!isLeader || state.StateVersion < StateVersions.Findings)
             return;
-        FindingsView found = view();
+        FindingsView found = findings.View;
         LogTime now = new(store.Clock.NowMs);
         IEnumerable<SetBypass> bypasses = DecideBypasses(state, found, now).Take(BypassesPerRoundMax);
         foreach (Command entry in Batch.Pack([.. _events.Decide(found, now), .. bypasses]))

@@ -15,10 +15,11 @@ namespace GaleLb.LoadBalancer.Findings;
 internal sealed record ReplicaParts(
     ReplicaIdentity Identity, FileSettings File, StateStore Store, IReplica Replica, PeerNetwork Network, LeaderContact Contact,
     ConfigurationDriftMonitor Settings, TableDivergenceMonitor Digests, IDataPlane DataPlane, DataPlaneOptions Options,
-    TableReconciler Tables, CapacityMonitor Capacity, ConnectionLog Records, LocalNodes LocalNodes, Func<BootstrapStatus, string?> Missing)
+    TableReconciler Tables, CapacityMonitor Capacity, ConnectionLog Records, LocalNodes LocalNodes, IMachineSource Machine,
+    Func<BootstrapStatus, string?> Missing)
 {
     /// <summary>Why this replica has no leader; null if it has one.</summary>
-    public QuorumLossAdvice? Advice => QuorumLossAdvice.Of(Replica.Status, Network, Contact);
+    public QuorumLossAdvice? Advice => QuorumLossAdvice.Of(Replica.Status, Network, Contact, Machine);
 
     /// <summary>Says that new connections are refused because of dead_man; null if not.</summary>
     public string? ControlPlaneTimeout => Settings.Refusal is not null || DataPlane.TakesNewFlows

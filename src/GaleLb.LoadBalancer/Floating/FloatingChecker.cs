@@ -1,7 +1,7 @@
-using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Platform;
@@ -13,8 +13,8 @@ namespace GaleLb.LoadBalancer.Floating;
 /// <summary>Runs the checks of floating addresses on this machine.</summary>
 /// <param name="own">This replica's address in the quorum.</param>
 internal sealed class FloatingChecker(
-    FloatingHolder holder, Func<ImmutableArray<FloatingDefinition>> defined, IDataPlane dataPlane, CheckRunner probe, ProgramLink runner,
-    IPAddress own, TimeProvider time, ILogger<FloatingChecker> log)
+    FloatingHolder holder, IStateSource store, IServiceAddresses dataPlane, CheckRunner checks, ProgramLink runner, IPAddress own,
+    TimeProvider time, ILogger<FloatingChecker> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(100), time, log, Work.Checks)
 {
     private readonly Dictionary<string, (FloatingCheck Check, long At, Task Run)> _last = new(StringComparer.Ordinal);
@@ -24,11 +24,11 @@ internal sealed class FloatingChecker(
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
-        if (defined().IsEmpty)
+        if (store.State.Floating.IsEmpty)
             return ValueTask.CompletedTask;
         string? unfenced = dataPlane.FenceFloating();
         holder.IsFenced = unfenced is null;
-        foreach (string name in defined().Select(one => one.Name).Union(_last.Keys).ToArray())
+        foreach (string name in store.State.Floating.Select(one => one.Name).Union(_last.Keys).ToArray())
         {
             if (holder.PlanCheck(name) is not { } check)
                 _last.Remove(name);
@@ -77,11 +77,11 @@ internal sealed class FloatingChecker(
     private async Task<MachineResult> ProbeAsync(FloatingDefinition floating, TimeSpan timeout, CancellationToken stop)
     {
         ServiceCheck check = floating.CheckInForce;
-        if (probe.Secrets.FindFault(check) is { } fault)
+        if (checks.Secrets.FindFault(check) is { } fault)
             return new(CheckOutcome.Unreached, fault);
         using TimeLimit limit = new(timeout, Time, stop);
         IPEndPoint server = new(floating.StartsWithAddress ? floating.Addresses[0] : own, check.Port);
-        CheckResult result = await probe.RunAsync(new(check, server), limit.Token);
+        CheckResult result = await checks.RunAsync(new(check, server), limit.Token);
         if (result.Outcome == CheckOutcome.Passed)
             return new(CheckOutcome.Passed, "");
         // No network lies in between, so silence is a failure. A full database, or one that refuses the login, shows no role.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Leases;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.State.Addresses;
@@ -10,7 +11,7 @@ namespace GaleLb.LoadBalancer.Floating;
 /// <summary>Connects the leases of floating addresses with this replica's checks and programs. Thread-safe.</summary>
 /// <param name="own">This replica's address in the quorum.</param>
 /// <param name="clock">That of the leases.</param>
-internal sealed class FloatingHolder(IPAddress own, Func<ImmutableArray<FloatingDefinition>> defined, Func<TimeSpan> clock, ILogger log)
+internal sealed class FloatingHolder(IPAddress own, IStateSource store, Func<TimeSpan> clock, ILogger log)
 {
     private readonly Lock _gate = new();
     private ImmutableArray<FloatingDefinition> _defined = [];
@@ -183,7 +184,7 @@ internal sealed class FloatingHolder(IPAddress own, Func<ImmutableArray<Floating
     /// <summary>Called with the lock held.</summary>
     private FloatingSection[] Sections()
     {
-        ImmutableArray<FloatingDefinition> present = defined();
+        ImmutableArray<FloatingDefinition> present = store.State.Floating;
         if (present != _defined)
             Replace(present);
         return _sections;

@@ -1,5 +1,5 @@
 using GaleLb.Consensus;
-using GaleLb.State.Log;
+using GaleLb.LoadBalancer.Facts;
 
 namespace GaleLb.LoadBalancer.Forwarding;
 
@@ -8,18 +8,14 @@ namespace GaleLb.LoadBalancer.Forwarding;
 /// everything that was committed when this replica first found a leader. Losing the quorum later does not change that, since
 /// forwarding continues.
 /// </summary>
-internal sealed class Readiness(bool forwards)
+internal sealed class Readiness(bool forwards, CatchUp catchUp)
 {
-    private LogIndex? _target;
     private bool _reached;
 
-    /// <summary>Sets the index that was committed when this replica first found a leader. Later calls are ignored.</summary>
-    public void CaughtUp(LogIndex index) => _target ??= index;
-
-    /// <summary>Checks whether the kernel's table has reached that index. Called after every change of the table.</summary>
-    public void Follow(TableView table)
+    /// <summary>Checks whether the kernel's table has caught up. Called after every change of the table.</summary>
+    public void NoteTable(TableView table)
     {
-        if (_target is { } target && table.InKernel && table.Index >= target)
+        if (catchUp.Index is { } target && table.InKernel && table.Index >= target)
             _reached = true;
     }
 
@@ -35,7 +31,7 @@ internal sealed class Readiness(bool forwards)
             return null;
         if (bootstrap.Waiting)
             return bootstrap.Reason;
-        return _target is { } target
+        return catchUp.Index is { } target
             ? $"the table of index {target} is not in the kernel yet"
             : "since the start, no leader has confirmed the committed index";
     }

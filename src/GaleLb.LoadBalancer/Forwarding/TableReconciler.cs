@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 using GaleLb.DataPlane;
-using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
@@ -22,13 +22,14 @@ namespace GaleLb.LoadBalancer.Forwarding;
 /// </list>
 /// One loop writes all tables. It always takes the newest state, so several entries of the log may share a table.
 /// </remarks>
-internal sealed class TableReconciler : IAsyncDisposable
+internal sealed class TableReconciler : ITableSource, IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ShortestRest = TimeSpan.FromMilliseconds(10);
 
-    private readonly Func<ClusterState> _state;
-    private readonly IDataPlane _dataPlane;
+    private readonly IStateSource _store;
+    private readonly Action<ClusterState> _prepare;
+    private readonly IForwardingControl _dataPlane;
     private readonly TimeProvider _time;
     private readonly ILogger<TableReconciler> _log;
     private readonly Channel<bool> _signal = Channel.CreateBounded<bool>(
@@ -39,22 +40,18 @@ internal sealed class TableReconciler : IAsyncDisposable
     private volatile bool _released;
     private Task _running = Task.CompletedTask;
 
-    public TableReconciler(StateStore store, IDataPlane dataPlane, TimeProvider time, ILogger<TableReconciler> log)
-        : this(() => store.State, dataPlane, time, log) => store.WhenChanged(() => _signal.Writer.TryWrite(true));
-
-    internal TableReconciler(Func<ClusterState> state, IDataPlane dataPlane, TimeProvider time, ILogger<TableReconciler> log)
+    /// <param name="prepare">Called with a state before its table is written to the kernel.</param>
+    public TableReconciler(
+        IStateSource store, IForwardingControl dataPlane, Action<ClusterState> prepare, TimeProvider time, ILogger<TableReconciler> log)
     {
-        (_state, _dataPlane, _time, _log) = (state, dataPlane, time, log);
+        (_store, _dataPlane, _prepare, _time, _log) = (store, dataPlane, prepare, time, log);
         _view = new TableView(_builder.Next(ClusterState.Empty), InKernel: false, Error: null);
     }
 
     /// <summary>The newest table, and whether the kernel uses it.</summary>
     public TableView View => _view;
 
-    /// <summary>Called with a state before its table is written to the kernel. Set before <see cref="Release"/>.</summary>
-    public Action<ClusterState> Prepare { get; set; } = static _ => { };
-
-    /// <summary>Writes the table again, although the state has not changed.</summary>
+    /// <summary>Has the table of the newest state derived and written. It is called after each applied entry.</summary>
     public void Wake() => _signal.Writer.TryWrite(true);
 
     public void Start() => _running = Work.Tables.RunAsync(() => RunAsync(_stop.Token));
@@ -133,14 +130,14 @@ internal sealed class TableReconciler : IAsyncDisposable
     {
         // Read this before the state: a release is valid only for states that are read after it.
         bool released = _released;
-        ClusterState state = _state();
+        ClusterState state = _store.State;
         ForwardingTable table = _builder.Next(state);
         if (!released)
         {
             _view = new TableView(table, InKernel: false, Error: null);
             return;
         }
-        Prepare(state);
+        _prepare(state);
         ApplyResult result = _dataPlane.Apply(table);
         if (result.Operations > 0)
         {

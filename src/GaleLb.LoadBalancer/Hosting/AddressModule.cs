@@ -1,11 +1,15 @@
+using System.Net;
 using GaleLb.Checks;
 using GaleLb.Configuration.Options;
 using GaleLb.Consensus;
+using GaleLb.DataPlane;
 using GaleLb.DataPlane.Copies;
-using GaleLb.Decisions.Leases;
+using GaleLb.DataPlane.Flows;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Floating;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
@@ -22,12 +26,14 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// </summary>
 internal sealed class AddressModule : IAsyncDisposable
 {
+    private const string LastResort = "this replica is drained, but goes on serving, because no replica that is not drained is ready";
+
     private static readonly TimeSpan ReadinessInterval = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan FlushInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>A replica that stands back needs two rounds of fitness and an introduction to notice that this one stops.</summary>
     private static readonly TimeSpan StandInTime = TimeSpan.FromSeconds(3);
 
+    private readonly ReplicaContext _context;
     private readonly ClusterModule _cluster;
     private readonly DataPlaneModule _plane;
     private readonly TimeProvider _time;
@@ -38,113 +44,61 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly WithdrawalLeader _withdrawals;
     private readonly ProgramLink? _programs;
     private readonly FloatingChecker? _checker;
-    private FlowSender? _sender;
+    private readonly CopyFlusher _flusher;
     private volatile Readout? _ready;
     private bool _canRoute;
     private volatile bool _isStopping;
 
-    public AddressModule(
-        PublicInterfaceOptions options, ClusterModule cluster, DataPlaneModule plane, TimeProvider time, ILoggerFactory logging)
+    /// <param name="paths">Null if this replica watches no paths.</param>
+    public AddressModule(ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, IPathReach? paths)
     {
-        (_cluster, _plane, _time) = (cluster, plane, time);
-        plane.DataPlane.SetReplicaSource(() => ReplicaMachines.Of(
-            cluster.Replica.Status.Membership, cluster.Replica.Self, cluster.Network.Directory, cluster.LocalMachine()));
-        if (options.Failover == AddressFailover.Arp && !plane.Options.IsWitness)
-        {
-            System.Net.IPAddress own = cluster.Identity.Endpoint.Address;
-            Floating = new FloatingHolder(
-                own, () => cluster.Store.State.Floating, () => plane.DataPlane.LeaseClock, logging.CreateLogger<FloatingHolder>());
-            _programs = new ProgramLink(Floating, ProgramConnection.DefaultDirectory, time, logging.CreateLogger<ProgramLink>());
-            CheckRunner probe = new(new CheckSecrets(cluster.File.Started.Security.SecretsDirectory), time);
-            _checker = new FloatingChecker(
-                Floating, () => cluster.Store.State.Floating, plane.DataPlane, probe, _programs, own, time,
-                logging.CreateLogger<FloatingChecker>());
-        }
-        _fitness = new FitnessMonitor(
-            () => cluster.Replica.Status, () => plane.Tables.View, cluster.Network,
-            () => Paths is null ? ReplicaFitness.Unknown.Services : Paths.ReadReach(), TakesClients, time,
-            logging.CreateLogger<FitnessMonitor>())
-        {
-            ReadState = () => cluster.Store.State,
-            ReadNetworks = plane.DataPlane.ReadPublicNetworks,
-            ReadAccess = () => Paths?.PublicSide?.Access,
-            Floating = Floating,
-        };
-        Leader = new AddressLeader(
-            cluster.Replica, cluster.Store, cluster.Proposer, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
-        // The replica that leads need not be one that announces addresses.
-        _withdrawals = new WithdrawalLeader(
-            cluster.Replica, cluster.Store, cluster.Proposer, time, logging.CreateLogger<WithdrawalLeader>());
-        IFlowCopier? copier = plane.DataPlane.Copier;
-        Heartbeats = new LeaseHeartbeats(Leader, () => plane.DataPlane.LeaseClock);
-        cluster.Network.Leaving += Heartbeats.Leaving;
-        if (options.Failover == AddressFailover.Bgp && !plane.Options.IsWitness)
-        {
-            _sessions = new BgpSessionMonitor(plane.DataPlane, time, logging.CreateLogger<BgpSessionMonitor>());
-            // Without its source addresses, this replica opens no connections. Others take them over when it stops.
-            _announcer = new AddressAnnouncer(
-                cluster.Store, plane.DataPlane, CanRoute, copier is null ? plane.Options.ForwardAfterStop : TimeSpan.Zero, time,
-                logging.CreateLogger<AddressAnnouncer>())
-            {
-                Fitness = () => Fitness,
-                Self = cluster.Replica.Self,
-                FlushUntil = WithdrawAsync,
-                TellOthers = () => SendAsync(sender => sender.AnnounceRouteChangeAsync()),
-            };
-        }
-        IDirectCopier? direct = plane.DataPlane.DirectCopier;
-        if (copier is not null || direct is not null)
-        {
-            IFlowCopier nat = copier ?? NoNatFlows.Instance;
-            Copies = new FlowReceiver(nat, cluster.Network, time, logging.CreateLogger<FlowReceiver>())
-            {
-                Direct = direct,
-                RoutesChange = plane.DataPlane.ExpectCopies,
-                HasLeader = () => cluster.Replica.Status.LeaderContact,
-                SilenceExtension = plane.Options.FailoverTime.Extension,
-            };
-            _sender = new FlowSender(
-                nat, [.. plane.Options.SourceAddresses.Select(GaleAddress.From)], cluster.Network, time,
-                logging.CreateLogger<FlowSender>())
-            {
-                HasHeardAll = Copies.HasHeardAll,
-                Direct = direct,
-            };
-        }
-        if (plane.DataPlane.Idle is { } idle)
-        {
-            Idle = new IdleConnectionEnder(
-                idle, () => copier is null ? Membership.Empty : cluster.Replica.Status.Membership, cluster.Network, time,
-                logging.CreateLogger<IdleConnectionEnder>())
-            {
-                UsesArp = options.Failover == AddressFailover.Arp,
-            };
-        }
-        bool onlyAnnounces = _announcer is not null && copier is null;
-        if (options.Failover == AddressFailover.None || onlyAnnounces)
-            return;
-        _holder = new AddressHolder(
-            cluster.Replica, cluster.Store, Leader, cluster.Network, plane.DataPlane, IsReady, time,
-            logging.CreateLogger<AddressHolder>(), plane.Options.FailoverTime)
-        {
-            Sources = new SourceAddresses(
-                cluster.Replica.Self, copier is null ? [] : plane.Options.SourceAddresses,
-                member => cluster.Replica.Status.Membership.Find(member) is not null, cluster.Proposer, time,
-                logging.CreateLogger<SourceAddresses>()),
-            Flush = _sender is null ? null : () => SendAsync(sender => sender.FlushAsync()),
-            OnlySources = options.Failover == AddressFailover.Bgp,
-            IsWitness = plane.Options.IsWitness,
-            Heartbeats = Heartbeats,
-            Floating = Floating,
-            MachineToken = cluster.OwnMachine?.Token ?? 0,
-            Fitness = () => Fitness,
-        };
-        Heartbeats.Renewed = _holder.RunNow;
-        _holder.FollowState();
-    }
+        (_context, _cluster, _plane, _time) = (context, cluster, plane, context.Time);
+        (IReplica replica, StateStore store, PeerNetwork network) = (context.Replica, context.Store, context.Network);
+        IDataPlane dataPlane = plane.DataPlane;
+        LatestFitness fitness = context.Facts.Fitness;
+        dataPlane.SetReplicaSource(
+            () => ReplicaMachines.Of(replica.Status.Membership, replica.Self, network.Directory, context.Environment.Machine.View));
 
-    /// <summary>Null if this replica watches no paths.</summary>
-    public PathWatcher? Paths { get; init; }
+        if (context.Failover == AddressFailover.Arp && !plane.Options.IsWitness)
+        {
+            IPAddress own = context.Identity.Endpoint.Address;
+            Floating = new FloatingHolder(own, store, () => dataPlane.LeaseClock, context.Log<FloatingHolder>());
+            _programs = new ProgramLink(Floating, ProgramConnection.DefaultDirectory, _time, context.Log<ProgramLink>());
+            CheckRunner checks = new(new CheckSecrets(context.File.Started.Security.SecretsDirectory), _time);
+            _checker = new FloatingChecker(Floating, store, dataPlane, checks, _programs, own, _time, context.Log<FloatingChecker>());
+        }
+
+        _fitness = new FitnessMonitor(
+            replica, store, plane.Tables, network, dataPlane, paths, Floating, TakesClients, fitness, _time, context.Log<FitnessMonitor>());
+
+        // The replica that leads need not be one that holds or announces addresses.
+        Leader = new AddressLeader(replica, store, cluster.Proposer, fitness, _time, context.Log<AddressLeader>());
+        _withdrawals = new WithdrawalLeader(replica, store, cluster.Proposer, _time, context.Log<WithdrawalLeader>());
+        Heartbeats = new LeaseHeartbeats(Leader, () => dataPlane.LeaseClock);
+        network.Leaving += Heartbeats.Leaving;
+
+        Copies = CreateReceiver();
+        _flusher = new CopyFlusher(Copies is null ? null : CreateSender(Copies), _time);
+        Idle = dataPlane.Idle is { } idle ? CreateIdleEnder(idle) : null;
+
+        if (context.Failover == AddressFailover.Bgp && !plane.Options.IsWitness)
+        {
+            _sessions = new BgpSessionMonitor(dataPlane, _time, context.Log<BgpSessionMonitor>());
+            // Without its source addresses, this replica opens no connections. Others take them over when it stops.
+            TimeSpan forwardAfterStop = dataPlane.Copier is null ? plane.Options.ForwardAfterStop : TimeSpan.Zero;
+            _announcer = new AddressAnnouncer(
+                replica.Self, store, dataPlane, fitness, _flusher, CanRoute, forwardAfterStop, _time, context.Log<AddressAnnouncer>());
+        }
+
+        bool onlyAnnounces = _announcer is not null && dataPlane.Copier is null;
+        if (context.Failover != AddressFailover.None && !onlyAnnounces)
+        {
+            _holder = CreateHolder();
+            Heartbeats.Renewed += _holder.RunNow;
+        }
+
+        AddFindings(context.Facts.Sources);
+    }
 
     /// <inheritdoc cref="AddressHolder.Floating"/>
     public FloatingHolder? Floating { get; }
@@ -159,41 +113,30 @@ internal sealed class AddressModule : IAsyncDisposable
     /// <summary>Null if this replica forwards no packets.</summary>
     public IdleConnectionEnder? Idle { get; }
 
-    public FitnessView Fitness => _fitness.View;
-
-    public IEnumerable<Finding> Findings => AddressFindings.Find(
-        Fitness, _cluster.Store.State, _plane.DataPlane.AddressConflicts, _holder is null ? null : _plane.Options.FailoverTime,
-        mac => _plane.DataPlane.Status.NextHops.FirstOrDefault(hop => hop.Mac?.ToString() == mac)?.Name,
-        OldImageAdvice.OfThisReplica(_cluster.Replica.Status, _cluster.Network)
-            ?? OldImageAdvice.OfAnotherReplica(_cluster.Network.Directory));
-
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
-        new PeriodicWork?[] { _fitness, _withdrawals, _sender, _holder, _sessions, _announcer, Idle, _programs, _checker }
+        new PeriodicWork?[] { _fitness, _withdrawals, _flusher.Sender, _holder, _sessions, _announcer, Idle, _programs, _checker }
             .OfType<PeriodicWork>();
 
-    public IEnumerable<Finding> ReadFloatingFindings() => Floating is null ? [] :
-    [
-        .. Floating.ReadFindings(),
-        .. AddressFindings.OfMachine(
-            _cluster.Store.State, _cluster.File.Started.HasSmallFlowTable, _cluster.LocalMachine()),
-    ];
+    private FitnessView Fitness => _context.Facts.Fitness.View;
 
     public void Start()
     {
+        _holder?.WakeOnAssignments();
         foreach (PeriodicWork part in Parts)
             part.Start();
     }
 
-    /// <summary>Called before this replica stops: others take its addresses over, if they are to.</summary>
+    /// <summary>Lets others take the addresses of this replica over, before it stops.</summary>
     public async Task HandOverAsync(TimeSpan timeout)
     {
         bool serves = TakesClients();
         _isStopping = true;
         for (long since = _time.GetTimestamp(); serves && AwaitsStandIn() && _time.GetElapsedTime(since) < StandInTime;)
             await Task.Delay(ReadinessInterval, _time);
+        // Until routers send all clients elsewhere, new connections come here. The other replicas need them at once.
         if (_announcer is not null)
-            await WithdrawAsync(_announcer.StopAsync());
+            await _flusher.FlushUntilAsync(_announcer.StopAsync());
         if (_holder is not null)
             await _holder.HandOverAsync(timeout);
         await StopSendingAsync();
@@ -208,31 +151,78 @@ internal sealed class AddressModule : IAsyncDisposable
         await StopSendingAsync();
     }
 
-    /// <summary>Until routers send all clients elsewhere, new connections come here. The other replicas need them at once.</summary>
-    private async Task WithdrawAsync(Task withdrawn)
+    private FlowReceiver? CreateReceiver()
     {
-        while (!withdrawn.IsCompleted && _sender is not null)
+        IDataPlane dataPlane = _plane.DataPlane;
+        if (dataPlane.Copier is null && dataPlane.DirectCopier is null)
+            return null;
+        return new FlowReceiver(
+            dataPlane.Copier ?? NoNatFlows.Instance, _context.Network, _context.Replica, _time, _context.Log<FlowReceiver>())
         {
-            await Task.WhenAny(withdrawn, SendAsync(sender => sender.FlushAsync()));
-            await Task.WhenAny(withdrawn, Task.Delay(FlushInterval, _time));
-        }
-        await withdrawn;
+            Direct = dataPlane.DirectCopier,
+            RoutesChange = dataPlane.ExpectCopies,
+            SilenceExtension = _plane.Options.FailoverTime.Extension,
+        };
     }
 
-    /// <summary>The thread of the leases neither reads flows nor waits for their lock.</summary>
-    private Task SendAsync(Func<FlowSender, Task> send) => _sender is null
-        ? Task.CompletedTask
-        : Work.Copies.RunAsync(() => _sender is { } sender ? send(sender) : Task.CompletedTask);
+    private FlowSender CreateSender(FlowReceiver receiver) => new(
+        _plane.DataPlane.Copier ?? NoNatFlows.Instance, [.. _plane.Options.SourceAddresses.Select(GaleAddress.From)], _context.Network,
+        _time, _context.Log<FlowSender>())
+    {
+        HasHeardAll = receiver.HasHeardAll,
+        Direct = _plane.DataPlane.DirectCopier,
+    };
+
+    private IdleConnectionEnder CreateIdleEnder(IIdleFlows flows) => new(
+        flows, () => _plane.DataPlane.Copier is null ? Membership.Empty : _context.Replica.Status.Membership, _context.Network, _time,
+        _context.Log<IdleConnectionEnder>())
+    {
+        UsesArp = _context.Failover == AddressFailover.Arp,
+    };
+
+    private AddressHolder CreateHolder()
+    {
+        IReplica replica = _context.Replica;
+        return new AddressHolder(
+            replica, _context.Store, Leader, Heartbeats, _context.Network, _plane.DataPlane, _context.Facts.Fitness, _flusher, IsReady,
+            _plane.Options.FailoverTime, _time, _context.Log<AddressHolder>())
+        {
+            Sources = new SourceAddresses(
+                replica.Self, _plane.DataPlane.Copier is null ? [] : _plane.Options.SourceAddresses,
+                member => replica.Status.Membership.Find(member) is not null, _cluster.Proposer, _time, _context.Log<SourceAddresses>()),
+            OnlySources = _context.Failover == AddressFailover.Bgp,
+            IsWitness = _plane.Options.IsWitness,
+            Floating = Floating,
+            MachineToken = _context.Environment.MachineIdentity?.Token ?? 0,
+        };
+    }
+
+    private void AddFindings(FindingSources findings)
+    {
+        findings.AddWarnings(() => Fitness.IsLastResort ? [new Finding(FindingCode.DrainOverridden, LastResort)] : []);
+        findings.AddWarnings(FindAddressFaults);
+        findings.Add(() => Idle?.Findings ?? []);
+        if (Floating is null)
+            return;
+        findings.Add(Floating.ReadFindings);
+        findings.Add(() => AddressFindings.OfMachine(
+            _context.Store.State, _context.File.Started.HasSmallFlowTable, _context.Environment.Machine.View));
+    }
+
+    private IEnumerable<Finding> FindAddressFaults() => AddressFindings.Find(
+        Fitness, _context.Store.State, _plane.DataPlane.AddressConflicts, _holder is null ? null : _plane.Options.FailoverTime,
+        mac => _plane.DataPlane.Status.NextHops.FirstOrDefault(hop => hop.Mac?.ToString() == mac)?.Name,
+        OldImageAdvice.OfThisReplica(_context.Replica.Status, _context.Network)
+            ?? OldImageAdvice.OfAnotherReplica(_context.Network.Directory));
 
     private bool AwaitsStandIn() => Fitness.AwaitsStandIn(isRouted: _announcer is not null);
 
-    /// <summary>Before the data plane ends.</summary>
+    /// <summary>Stops the parts that read flows, before the data plane ends.</summary>
     private async Task StopSendingAsync()
     {
         if (Idle is not null)
             await Idle.DisposeAsync();
-        if (Interlocked.Exchange(ref _sender, null) is { } sender)
-            await sender.DisposeAsync();
+        await _flusher.StopAsync();
     }
 
     /// <summary>
@@ -256,7 +246,7 @@ internal sealed class AddressModule : IAsyncDisposable
 
     private bool Forwards()
     {
-        ReplicaStatus status = _cluster.Replica.Status;
+        ReplicaStatus status = _context.Replica.Status;
         bool isAccepted = _cluster.Settings.Refusal is null && !status.IsContradicted;
         return isAccepted && _plane.DataPlane.TakesNewFlows && _plane.Missing(status.Bootstrap) is null;
     }

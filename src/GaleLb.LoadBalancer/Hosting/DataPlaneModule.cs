@@ -4,8 +4,10 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Programs;
+using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.State.Forwarding;
@@ -16,22 +18,32 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// <summary>The data plane of this replica, and the reconciler that writes forwarding tables to it.</summary>
 internal sealed class DataPlaneModule : IAsyncDisposable
 {
-    /// <param name="records">Null to keep the records of connections only in memory.</param>
-    public DataPlaneModule(
-        IDataPlane dataPlane, DataPlaneOptions options, StateStore store, TimeProvider time, ILoggerFactory logging,
-        ConnectionLogOptions? records = null)
+    public DataPlaneModule(ReplicaContext context)
     {
-        (DataPlane, Options) = (dataPlane, options);
-        Tables = new TableReconciler(store, dataPlane, time, logging.CreateLogger<TableReconciler>());
-        Capacity = new CapacityMonitor(dataPlane, options, () => Tables.View.Table, time);
-        Traffic = new TrafficMeter(dataPlane, time, logging.CreateLogger<TrafficMeter>()) { Capacity = Capacity };
-        Connections = new LocalConnections(dataPlane, () => Tables.View.Table, logging.CreateLogger<LocalConnections>());
-        Readiness = new Readiness(options.Forwards);
-        records ??= new ConnectionLogOptions { Output = RecordOutput.None };
+        DataPlane = context.DataPlane;
+        Options = context.PlaneOptions;
+        TimeProvider time = context.Time;
+        Sharing = new MachineSharing(
+            Options.SharedMachines, context.Identity, context.Store, context.Replica, context.Environment.Machine,
+            context.Network.Directory, DataPlane, context.Log<MachineSharing>());
+        Tables = new TableReconciler(context.Store, DataPlane, Sharing.Prepare, time, context.Log<TableReconciler>());
+        context.Store.WhenChanged(Tables.Wake);
+        Capacity = new CapacityMonitor(DataPlane, Options, Tables, time);
+        Traffic = new TrafficMeter(DataPlane, Capacity, time, context.Log<TrafficMeter>());
+        Connections = new LocalConnections(DataPlane, Tables, context.Log<LocalConnections>());
+        Readiness = new Readiness(Options.Forwards, context.Facts.CatchUp);
+        ConnectionLogOptions records = context.File.Started.ConnectionLog;
         Records = new ConnectionLog(
-            () => dataPlane.ConnectionRecords, () => Tables.View.Table.Services.Any(service => service.LogConnections), records,
-            RecordSinks.Of(records.Output), time, logging.CreateLogger<ConnectionLog>());
+            () => DataPlane.ConnectionRecords, () => Tables.View.Table.Services.Any(service => service.LogConnections), records,
+            RecordSinks.Of(records.Output), time, context.Log<ConnectionLog>());
+
+        FindingSources findings = context.Facts.Sources;
+        findings.AddWarnings(() => Sharing.Findings);
+        findings.AddWarnings(() => Capacity.Current.Findings);
+        findings.AddWarnings(() => Finding.Each(FindingCode.RecordsLost, Records.Warnings));
     }
+
+    public MachineSharing Sharing { get; }
 
     public IDataPlane DataPlane { get; }
 
@@ -54,7 +66,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
     /// <summary>Why clients' packets cannot be forwarded here yet; null if they can.</summary>
     public string? Missing(BootstrapStatus bootstrap)
     {
-        Readiness.Follow(Tables.View);
+        Readiness.NoteTable(Tables.View);
         (bool isAttached, string? obstacle) = DataPlane.Attachment;
         return Readiness.Missing(bootstrap, isAttached, obstacle);
     }
@@ -91,6 +103,13 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         options.PublicInterface.Failover != AddressFailover.None
         && options.DataPlane is { SourceNat: true, SourceAddresses.IsEmpty: false };
 
+    public void Start()
+    {
+        Tables.Start();
+        Traffic.Start();
+        Records.Start();
+    }
+
     /// <summary>Leaves the kernel as on_exit says. No table is written afterwards.</summary>
     public async Task StopAsync()
     {
@@ -112,6 +131,5 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         await Traffic.DisposeAsync();
         await Tables.DisposeAsync();
         await Records.DisposeAsync();
-        DataPlane.Dispose();
     }
 }

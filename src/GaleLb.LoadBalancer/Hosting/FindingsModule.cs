@@ -1,79 +1,113 @@
 using GaleLb.Configuration.Options;
-using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Findings.Configuration;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
+using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Hosting;
 
-/// <summary>Collects findings, shares them with the other replicas and, as the leader, acts on them.</summary>
+/// <summary>Probes the paths to nodes, collects findings, shares them with the other replicas and, as the leader, acts on them.</summary>
 internal sealed class FindingsModule : IAsyncDisposable
 {
-    private readonly FindingLeader _leader;
+    private readonly ReplicaContext _context;
+    private readonly WorkList _work;
 
-    public FindingsModule(ClusterModule cluster, DataPlaneModule plane, NodesModule nodes, TimeProvider time, ILoggerFactory logging)
+    public FindingsModule(ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, NodesModule nodes)
     {
-        bool hasFailover = cluster.File.Started.PublicInterface.Failover != AddressFailover.None;
+        _context = context;
+        ReplicaFacts facts = context.Facts;
+        Parts = new ReplicaParts(
+            context.Identity, context.File, context.Store, context.Replica, context.Network, cluster.Contact, cluster.Settings,
+            cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Records, nodes.LocalNodes,
+            context.Environment.Machine, plane.Missing);
+        Services = new ServiceStates(
+            (node, service) => FailedCheck.Of(nodes.Checker.FindLastResult(node.Name, service), nodes.Heartbeats.Of(node.Name)));
+        LastStop = new LastStop(context.File.Started.Quorum.DataDirectory, context.Time, context.Logging.CreateLogger("gale-lb"));
+
+        // The time until the view is stale begins now, since opening a large log can take as long.
+        facts.Findings.Publish(FindingsView.Empty);
+        Paths = CreatePathWatcher(plane, nodes);
         Board = new FindingBoard(
-            cluster.Identity.Address, cluster.Forwards, cluster.Replica, cluster.Store, cluster.Network, time,
-            logging.CreateLogger<FindingBoard>())
-        {
-            Served = () => hasFailover ? plane.DataPlane.HeldAddresses.ToHashSet() : null,
-        };
-        Board.Add(() => UnservedAddresses.Find(cluster.Store.State, Board.View, hasLog: !cluster.Replica.Status.DirectoryEmpty));
-        _leader = new FindingLeader(
-            () => Board.View, cluster.Replica, cluster.Store, cluster.Proposer, time, logging.CreateLogger<FindingLeader>());
-        Board.Add(() => LoginFindings.Read(nodes.Registry.BlockedLogins));
-        Board.Add(nodes.Refused.Read);
-        bool compares = hasFailover && !plane.Options.IsWitness;
-        if (plane.DataPlane.Paths is null && !compares)
-            return;
-        Paths = new PathWatcher(
-            () => cluster.Store.State, () => plane.Tables.View, plane.DataPlane.Paths, plane.Options.SourceNat,
-            () => nodes.Service.Faults, time, logging.CreateLogger<PathWatcher>())
-        {
-            Compares = compares,
-            OtherVerdicts = () => Board.View.Reports.Where(r => r.Replica != cluster.Identity.Address).SelectMany(r => r.Verdicts),
-            PublicSide = plane.DataPlane.Public is { } observer
-                ? new PublicSide(observer, cluster.File.Started.PublicInterface.Failover, cluster.Replica.Self)
-                : null,
-        };
-        Board.Add(() => Paths.Findings);
-        Board.Verdicts = () => Paths.Verdicts;
+            context.Identity.Address, plane.Forwards, context.Replica, context.Store, context.Network, facts.Sources, facts.Paths,
+            context.Failover == AddressFailover.None ? null : plane.DataPlane, facts.Findings, context.Time, context.Log<FindingBoard>());
+        FindingLeader leader = new(
+            facts.Findings, context.Replica, context.Store, cluster.Proposer, context.Time, context.Log<FindingLeader>());
+        _work = new WorkList(Paths, Board, leader);
+        AddFindings(facts.Sources);
     }
+
+    public ReplicaParts Parts { get; }
+
+    public ServiceStates Services { get; }
+
+    public LastStop LastStop { get; }
 
     public FindingBoard Board { get; }
 
     /// <summary>Null if this replica forwards nothing.</summary>
     public PathWatcher? Paths { get; }
 
-    /// <summary>Adds the findings that follow from the configuration and from controllers.</summary>
-    /// <param name="file">Returns the present content of this replica's file.</param>
-    public void AddConfiguration(ClusterModule cluster, DataPlaneOptions plane, LocalMachine local, Func<LoadBalancerOptions> file)
-    {
-        IEnumerable<Introduction> Members() => cluster.Replica.Status.Membership.Members.Where(member => member.Id != cluster.Replica.Self)
-            .Select(member => cluster.Network.Directory.Find(member.Id)?.Introduction).OfType<Introduction>();
-        ConfigurationFindings configuration = new(
-            plane, () => cluster.Store.State, () => local.View, Members, () => file().UnusedAddresses);
-        Board.Add(configuration.Read);
-        Board.Add(new AccessFindings(cluster.File.Started.Security, () => cluster.Store.State).Read);
-        Board.Add(new ControllerFindings(cluster.Controllers, () => cluster.Contact.Age).Read);
-    }
-
     public void Start()
     {
-        Paths?.Start();
-        Board.Start();
-        _leader.Start();
+        LastStop.NoteStart();
+        _work.Start();
     }
 
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => _work.DisposeAsync();
+
+    private PathWatcher? CreatePathWatcher(DataPlaneModule plane, NodesModule nodes)
     {
-        await _leader.DisposeAsync();
-        await Board.DisposeAsync();
-        if (Paths is not null)
-            await Paths.DisposeAsync();
+        bool compares = _context.Failover != AddressFailover.None && !plane.Options.IsWitness;
+        if (plane.DataPlane.Paths is null && !compares)
+            return null;
+        return new PathWatcher(
+            _context.Store, plane.Tables, plane.DataPlane.Paths, plane.Options.SourceNat, () => nodes.Service.Faults,
+            _context.Facts.Fitness, _context.Facts.Paths, _context.Time, _context.Log<PathWatcher>())
+        {
+            Compares = compares,
+            OtherVerdicts = ReadOtherVerdicts,
+            PublicSide = plane.DataPlane.Public is { } observer ? new PublicSide(observer, _context.Failover, _context.Replica.Self) : null,
+        };
+    }
+
+    /// <summary>Adds the findings that need the parts of several modules.</summary>
+    private void AddFindings(FindingSources findings)
+    {
+        StateStore store = _context.Store;
+        ReplicaFaults replica = new(Parts);
+        findings.AddWarnings(() => Finding.Each(FindingCode.ClientsRefused, Parts.Settings.Refusal ?? Parts.ControlPlaneTimeout));
+        findings.AddWarnings(replica.OfDataPlane);
+        findings.Add(replica.OfForwarding);
+        findings.Add(replica.OfConsensus);
+        findings.Add(replica.OfReplicas);
+        findings.Add(LastStop.Read);
+
+        ServiceFaults services = new(Services, _context.Time);
+        findings.Add(() => services.Find(store.State));
+        findings.Add(() => Paths?.Findings ?? []);
+        findings.Add(
+            () => UnservedAddresses.Find(store.State, _context.Facts.Findings.View, hasLog: !_context.Replica.Status.DirectoryEmpty));
+
+        ConfigurationFindings configuration = new(
+            _context.PlaneOptions, store, _context.Environment.Machine, ReadOtherMembers, () => _context.OnDisk.Options.UnusedAddresses);
+        findings.Add(configuration.Read);
+        findings.Add(new AccessFindings(_context.File.Started.Security, store).Read);
+    }
+
+    private IEnumerable<PathVerdict> ReadOtherVerdicts() => _context.Facts.Findings.View.Reports
+        .Where(report => report.Replica != _context.Identity.Address)
+        .SelectMany(report => report.Verdicts);
+
+    private IEnumerable<Introduction> ReadOtherMembers()
+    {
+        foreach (Member member in _context.Replica.Status.Membership.Members)
+        {
+            if (member.Id != _context.Replica.Self && _context.Network.Directory.Find(member.Id)?.Introduction is { } theirs)
+                yield return theirs;
+        }
     }
 }

@@ -26,12 +26,12 @@ internal sealed class PeerService(
     ILogger<PeerService> log) : Rpc.V1.PeerService.PeerServiceBase
 {
     /// <summary>Null if this replica takes no copies of flows.</summary>
-    public FlowReceiver? Copies { get; init; }
+    public required FlowReceiver? Copies { get; init; }
 
     /// <summary>Null if this replica forwards no packets.</summary>
-    public IdleConnectionEnder? Idle { get; init; }
+    public required IdleConnectionEnder? Idle { get; init; }
 
-    public LeaseHeartbeats? Leases { get; init; }
+    public required LeaseHeartbeats Leases { get; init; }
 
     public required NodeUseSurveyor NodeUse { get; init; }
 
@@ -101,7 +101,7 @@ internal sealed class PeerService(
         try
         {
             if (frame.LeaseRequest is not null || frame.LeaseAnswer is not null)
-                Leases?.Received(caller, frame);
+                Leases.Received(caller, frame);
         }
         catch (FormatException error)
         {

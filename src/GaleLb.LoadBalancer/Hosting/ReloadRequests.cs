@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Threading.Channels;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Hosting;
 
@@ -15,14 +14,13 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// The socket is in the abstract namespace, and named after the file. The caller sends nothing. The answer is a line with the exit code,
 /// followed by the lines to print. Like signals, it is for root and for the user of this process.
 /// </remarks>
-internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<ReloadResult>> reload, ILogger log) : IAsyncDisposable
+/// <param name="userOf">Returns the user of a caller, or of the listening socket.</param>
+internal sealed class ReloadRequests(
+    string file, Func<CancellationToken, Task<ReloadResult>> reload, Func<Socket, uint> userOf, ILogger log) : IAsyncDisposable
 {
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
-
-    /// <summary>Returns the user of a caller, or of the listening socket.</summary>
-    internal Func<Socket, uint> UserOf { get; init; } = PeerUser.Of;
 
     /// <summary>Asks the process that runs with a file to reload it. Returns the exit code.</summary>
     public static async Task<int> RequestAsync(string file, bool requiresChecks, TextWriter output, TextWriter errors)
@@ -44,7 +42,8 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
     }
 
     /// <param name="hangups">Has an item when SIGHUP has arrived.</param>
-    public void Start(ChannelReader<bool> hangups) => _running = Task.WhenAll(FollowAsync(hangups), ListenAsync(requiresChecks: false));
+    public void Start(ChannelReader<bool> hangups) =>
+        _running = Task.WhenAll(ReloadOnHangupsAsync(hangups), ListenAsync(requiresChecks: false));
 
     /// <summary>Takes the requests with --require-checks. They have their own socket, which earlier releases lack.</summary>
     public void StartRequiringChecks() => _running = ListenAsync(requiresChecks: true);
@@ -61,7 +60,7 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
         $"\0gale-lb/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.GetFullPath(file))))}"
         + (requiresChecks ? "/require-checks" : ""));
 
-    private async Task FollowAsync(ChannelReader<bool> hangups)
+    private async Task ReloadOnHangupsAsync(ChannelReader<bool> hangups)
     {
         await foreach (bool _ in hangups.ReadAllAsync(_stop.Token))
             await ReloadAsync();
@@ -87,7 +86,7 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
 
     private async Task AnswerAsync(Socket caller)
     {
-        ReloadResult result = UserOf(caller) is var user && (user == 0 || user == UserOf(_listener))
+        ReloadResult result = userOf(caller) is var user && (user == 0 || user == userOf(_listener))
             ? await ReloadAsync()
             : new ReloadResult(false, ["only root and the user of gale-lb may reload it"]);
         string answer = string.Concat(result.Lines.Prepend(result.IsOk ? "0" : "1").Select(line => line + "\n"));

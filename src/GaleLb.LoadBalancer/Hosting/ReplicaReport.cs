@@ -1,5 +1,7 @@
 using System.Net;
-using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.Rpc.V1;
 using Google.Protobuf;
@@ -9,26 +11,24 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// <summary>
 /// The part of an introduction that reports this replica's status. The links to peers start with it, so no introduction lacks a source.
 /// </summary>
-/// <param name="fitness">Returns how well this replica serves clients.</param>
-/// <param name="findings">Returns the findings that are sent with the fitness.</param>
-/// <param name="access">Returns who calls this replica.</param>
+/// <param name="access">Knows who calls this replica; null without TLS.</param>
 internal sealed class ReplicaReport(
-    ClusterModule cluster, IDataPlane dataPlane, Func<Fitness?> fitness, Func<FindingReport?> findings, Func<AccessReport?> access)
+    ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, FindingBoard findings, AccessMonitor? access)
 {
     public void WriteTo(Introduction own)
     {
         StateVersionHold hold = cluster.Versions.Current;
         own.HoldsStateVersion = hold.IsHeld;
         own.HoldIndex = hold.Index.Value;
-        own.TakesFlows = dataPlane.Copier is not null;
-        own.TakesDirectFlows = dataPlane.DirectCopier is not null;
+        own.TakesFlows = plane.DataPlane.Copier is not null;
+        own.TakesDirectFlows = plane.DataPlane.DirectCopier is not null;
         own.Controllers = cluster.Controllers.Share();
-        own.Access = access();
-        own.SharedMachines = cluster.Sharing.IsOn;
-        own.Fitness = fitness();
-        own.Fitness?.Findings = findings();
-        own.Machine = cluster.OwnMachine?.Describe();
-        MachineView local = cluster.LocalMachine();
+        own.Access = access?.Report;
+        own.SharedMachines = plane.Sharing.IsOn;
+        own.Fitness = FitnessCodec.Write(context.Facts.Fitness.View.Own);
+        own.Fitness.Findings = findings.Report;
+        own.Machine = context.Environment.MachineIdentity?.Describe();
+        MachineView local = context.Environment.Machine.View;
         own.OwnAddresses.AddRange(local.Own.Select(BytesOf));
         own.Gateways.AddRange(local.Gateways.Select(BytesOf));
         own.FurtherAddresses.AddRange(local.Further.Select(BytesOf));

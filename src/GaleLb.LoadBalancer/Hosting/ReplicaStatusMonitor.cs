@@ -7,36 +7,28 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// <summary>
 /// Passes changes of the replica's status to the parts that depend on it: streams, links, clock, readiness, dead_man and the log.
 /// </summary>
-internal sealed class ReplicaStatusMonitor(
-    ClusterModule cluster, NodesModule nodes, DataPlaneModule plane, TimeProvider time, ILogger<ReplicaStatusMonitor> log)
-    : PeriodicWork(WorkThread.Interval, time, log, Work.Leases)
+internal sealed class ReplicaStatusMonitor(ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, NodesModule nodes)
+    : PeriodicWork(WorkThread.Interval, context.Time, context.Log<ReplicaStatusMonitor>(), Work.Leases)
 {
     private (RaftRole Role, Term Term, MemberId Leader) _lastLogged;
     private string? _waiting;
     private Task<ReadResult>? _catchingUp;
-    private volatile bool _caughtUp;
-    private LogIndex _caughtUpAt;
-
-    public bool HasCaughtUp => _caughtUp;
-
-    /// <summary>The entry that was committed when this process first reached a leader; null before that.</summary>
-    public LogIndex? CaughtUpAt => _caughtUp ? _caughtUpAt : null;
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
-        ReplicaStatus status = cluster.Replica.Status;
+        ReplicaStatus status = context.Replica.Status;
         cluster.Contact.Set(status.LeaderContact, Patience());
-        cluster.Store.Clock.Run(status.LeaderContact);
-        cluster.Store.Clock.Reach(cluster.Network.LogTimeOf(status.Leader));
-        cluster.Network.Follow(status);
+        context.Store.Clock.Run(status.LeaderContact);
+        context.Store.Clock.Reach(context.Network.LogTimeOf(status.Leader));
+        context.Network.Follow(status);
         CatchUp(status, stop);
         // During an election, no other replica would serve nodes better, and thousands of new streams would only add work.
-        bool keepsNodes = !nodes.Contact.Lost.IsCancellationRequested && cluster.Network.IsElecting(status);
+        bool keepsNodes = !nodes.Contact.Lost.IsCancellationRequested && context.Network.IsElecting(status);
         // Nodes need both directions: this replica must hear the leader, and the leader must receive heartbeats from this replica.
         // From an old state, they would learn that services are gone, and remove their addresses.
-        bool servesNodes = _caughtUp && status.LeaderContact && nodes.Forwarder.Delivers;
+        bool servesNodes = context.Facts.CatchUp.IsDone && status.LeaderContact && nodes.Forwarder.Delivers;
         nodes.Contact.Set(servesNodes || keepsNodes, Patience());
-        plane.Readiness.Follow(plane.Tables.View);
+        plane.Readiness.NoteTable(plane.Tables.View);
         if (status.LeaderContact)
             plane.DataPlane.ConfirmControl();
         LogChanges(status);
@@ -46,7 +38,7 @@ internal sealed class ReplicaStatusMonitor(
     /// <summary>
     /// How long contact may be lost before streams end. Nodes then still have most of checks_timeout to reach another replica.
     /// </summary>
-    private TimeSpan Patience() => TimeSpan.FromMilliseconds(cluster.Store.State.NodeHealth.ChecksTimeoutMs / 4.0);
+    private TimeSpan Patience() => TimeSpan.FromMilliseconds(context.Store.State.NodeHealth.ChecksTimeoutMs / 4.0);
 
     /// <summary>
     /// After a start, the kernel may have a newer table than this replica's state. So nothing is written to the kernel before a read
@@ -54,18 +46,16 @@ internal sealed class ReplicaStatusMonitor(
     /// </summary>
     private void CatchUp(ReplicaStatus status, CancellationToken stop)
     {
-        if (_caughtUp || !status.LeaderContact)
+        if (context.Facts.CatchUp.IsDone || !status.LeaderContact)
             return;
         if (_catchingUp is { IsCompletedSuccessfully: true, Result.Index: { } index })
         {
-            _caughtUpAt = index;
-            _caughtUp = true;
-            plane.Readiness.CaughtUp(index);
+            context.Facts.CatchUp.Publish(index);
             plane.Tables.Release();
         }
         else if (_catchingUp is null or { IsCompleted: true })
         {
-            _catchingUp = cluster.Replica.ReadBarrierAsync(stop);
+            _catchingUp = context.Replica.ReadBarrierAsync(stop);
             _ = WakeAfterAsync(_catchingUp);
         }
     }
@@ -79,7 +69,7 @@ internal sealed class ReplicaStatusMonitor(
 
     private void LogChanges(ReplicaStatus status)
     {
-        string? waiting = status.Bootstrap.Waiting ? cluster.Network.ExplainBootstrap(status).Reason : null;
+        string? waiting = status.Bootstrap.Waiting ? context.Network.ExplainBootstrap(status).Reason : null;
         if (waiting != _waiting)
         {
             if (waiting is not null)

@@ -1,8 +1,11 @@
-using GaleLb.LoadBalancer.Addresses;
+using System.Net;
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Rest.Guards;
 using GaleLb.LoadBalancer.Rest.Requests;
@@ -18,91 +21,113 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// <summary>The REST API: one class for each resource.</summary>
 internal sealed class RestModule : IAsyncDisposable
 {
+    private readonly ReplicaContext _context;
+    private readonly RestOptions _options;
+    private readonly Action<ApiRoutes>[] _resources;
+
+    /// <param name="callers">Null without TLS.</param>
     public RestModule(
-        RestOptions options, ClusterModule cluster, DataPlaneModule plane, NodesModule nodes, TimeProvider time, ILoggerFactory logging)
+        ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, NodesModule nodes, FindingsModule findings,
+        RestOptions options, AccessMonitor? callers)
     {
+        (_context, _options) = (context, options);
+        (IReplica replica, StateStore store, ReplicaFacts facts) = (context.Replica, context.Store, context.Facts);
+        ReplicaParts parts = findings.Parts;
+        TimeProvider time = context.Time;
+
+        // Reading.
         Watchers = new WatchHub(options.Watching);
-        cluster.Store.WhenChanged(Watchers.Wake);
-        EventStreamEndpoints watches = new(Watchers, cluster.Replica, cluster.Contact, time, logging.CreateLogger<EventStreamEndpoints>());
-        StateReader states = new(
-            cluster.Replica, cluster.Store, new ForwardingTableCache(() => plane.Tables.View), cluster.Contact, time);
-        Pending = new(cluster.Store, cluster.Replica, cluster.Proposer, cluster.Files, nodes.Checker.FindFailureOfChange, time)
+        store.WhenChanged(Watchers.Wake);
+        EventStreamEndpoints watches = new(Watchers, replica, cluster.Contact, time, context.Log<EventStreamEndpoints>());
+        StateReader states = new(replica, store, new ForwardingTableCache(plane.Tables), cluster.Contact, time);
+        StatusSources status = new(facts.Fitness, facts.Findings, facts.Paths, facts.Sources, nodes.Sources, nodes.Machines);
+        SlowReads slow = new();
+        NodeConnections open = new(
+            cluster.Connections, store, () => cluster.Survey.ReadProgress(new(plane.Tables.View.KernelIndex, context.Identity.IsWitness)),
+            time);
+
+        // Writing.
+        Pending = new PendingChanges(store, replica, cluster.Proposer, cluster.Files, nodes.Checker.FindFailureOfChange, time)
         {
             UsualTimeout = options.ChecksTimeout,
         };
-        ReplicaParts parts = Parts = new(
-            cluster.Identity, cluster.File, cluster.Store, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
-            cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Records, nodes.LocalNodes, plane.Missing);
-        CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, Pending, time)
-        {
-            Endings = new ChangeReport(parts, SettingsInEffect.Of),
-        };
-        MachineAddresses machines = nodes.Machines;
-        SelfPorts selfPorts = new(machines, () => plane.DataPlane.SelfAddresses);
-        ServiceRequestParser services = new(
-            new ReservedPorts(plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.IsOwnAddress), machines,
-            plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership, () => cluster.Store.State);
-        NodeRequestParser definitions = new(nodes.Access, nodes.LocalNodes, () => cluster.Store.State);
-        Obstacles = new DefinitionObstacles(services, definitions, machines, selfPorts, nodes.LocalNodes, () => cluster.Store.State);
+        ChangeReport endings = new(parts, SettingsInEffect.Of);
+        Runner = new CommandRunner(cluster.Proposer, replica, states, cluster.Applied, Pending, endings, time);
+
+        // Checking definitions against this machine.
+        SelfPorts selfPorts = new(nodes.Machines, () => plane.DataPlane.SelfAddresses);
+        ReservedPorts reserved = new(plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.IsOwnAddress);
+        ServiceRequestParser services = new(reserved, nodes.Machines, plane.DataPlane.L2Obstacle, replica, store);
+        NodeRequestParser definitions = new(nodes.Access, nodes.LocalNodes, store);
+        Obstacles = new DefinitionObstacles(services, definitions, nodes.Machines, selfPorts, nodes.LocalNodes, store);
         GroupGuard guard = new(selfPorts, nodes.LocalNodes, nodes.OwnPortsIn, nodes.Sources.MachineServers);
-        SlowReads slow = new();
-        NodeConnections open = new(
-            cluster.Connections, () => cluster.Store.State,
-            () => cluster.Survey.ReadProgress(new(plane.Tables.View.KernelIndex, cluster.Identity.IsWitness)), time);
-        RestOptions status = options with { Sources = () => nodes.Sources.Problems, AddressUsers = machines.UsersIn };
-        ServiceStates summaries = new(
-            (node, service) => FailedCheck.Of(nodes.Checker.FindLastResult(node.Name, service), nodes.Heartbeats.Of(node.Name)));
-        Findings = new FindingSources(parts, options, cluster, nodes, Pending, states, new ServiceFaults(summaries, time));
-        Server = ApiServer.Build(
-            options,
-            [
-                new StatusApi(parts, states, watches, status, () => Findings.OfWarnings.SelectMany(find => find()), time).Map,
-                new ClusterApi(parts, cluster.Members, states, runner, time).Map,
-                new MemberDrainApi(parts, runner, options.Fitness, time).Map,
-                new StateVersionApi(runner).Map,
-                new AccessApi(parts, options.Access.Tokens, options.Callers, states, runner).Map,
-                new BackupApi(parts, options.Recovery, runner, slow, time).Map,
-                new RecoveryApi(parts, options.Recovery, slow, time).Map,
-                new TrafficApi(cluster.Traffic).Map,
-                new ConfigApi(parts, states, cluster.Files, Obstacles, runner).Map,
-                new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), guard, runner).Map,
-                new GroupBindingApi(states, cluster.Controllers, runner).Map,
-                new GroupControllerApi(states, cluster.Controllers, cluster.Identity.IsWitness).Map,
-                new PoolApi(states, machines).Map,
-                new ClaimApi(states, machines, runner).Map,
-                new NodeApi(
-                    cluster.Store, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, runner, cluster.Traffic, open).Map,
-                new ServiceApi(services, selfPorts, nodes.LocalNodes, plane.DataPlane, states, runner, options.Findings).Map,
-                new ServiceNodeApi(states, cluster.Connections, open, nodes.Checks, nodes.Heartbeats) { Findings = options.Findings }.Map,
-                new ServiceStateApi(states, summaries, nodes.Heartbeats, options.Findings).Map,
-                new ClusterConnectionApi(states, cluster.Connections).Map,
-                new ConnectionLogApi(states, cluster.Survey, plane.Records.Search, slow).Map,
-                new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, runner, options.Fitness)
-                {
-                    IsRouted = plane.Options.RoutesAddresses,
-                }.Map,
-                new BlockApi(plane.DataPlane, states, runner).Map,
-                new HistoryApi(cluster.Store, states, watches, slow).Map,
-                new PacketApi(cluster.Store, plane.Tables, states, plane.DataPlane, plane.Options, plane.Capacity, slow).Map,
-                new TraceApi(plane.Tables, plane.DataPlane, watches, time).Map,
-            ],
-            () => LocalInterface.ReadAddresses(plane.Options.PrivateInterface).Except(plane.DataPlane.HeldAddresses),
-            plane.DataPlane.WhenNetworkChanged,
-            time,
-            logging);
+
+        _resources =
+        [
+            new StatusApi(parts, states, watches, options, status, time).Map,
+            new ClusterApi(parts, cluster.Members, states, Runner, time).Map,
+            new MemberDrainApi(parts, Runner, facts.Fitness, time).Map,
+            new StateVersionApi(Runner).Map,
+            new AccessApi(parts, options.Access.Tokens, callers, states, Runner).Map,
+            new BackupApi(parts, cluster.Recovery, Runner, slow, time).Map,
+            new RecoveryApi(parts, cluster.Recovery, slow, time).Map,
+            new TrafficApi(cluster.Traffic).Map,
+            new ConfigApi(parts, states, cluster.Files, Obstacles, Runner).Map,
+            new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, context.File), guard, Runner).Map,
+            new GroupBindingApi(states, cluster.Controllers, Runner).Map,
+            new GroupControllerApi(states, cluster.Controllers, context.Identity.IsWitness).Map,
+            new PoolApi(states, nodes.Machines).Map,
+            new ClaimApi(states, nodes.Machines, Runner).Map,
+            new NodeApi(store, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, Runner, cluster.Traffic, open).Map,
+            new ServiceApi(services, selfPorts, nodes.LocalNodes, plane.DataPlane, states, Runner, facts.Findings).Map,
+            new ServiceNodeApi(states, cluster.Connections, open, nodes.Checks, nodes.Heartbeats, facts.Findings).Map,
+            new ServiceStateApi(states, findings.Services, nodes.Heartbeats, facts.Findings).Map,
+            new ClusterConnectionApi(states, cluster.Connections).Map,
+            new ConnectionLogApi(states, cluster.Survey, plane.Records.Search, slow).Map,
+            new AddressApi(context.Identity, replica, context.Network, plane.DataPlane, states, Runner, facts.Fitness)
+            {
+                IsRouted = plane.Options.RoutesAddresses,
+            }.Map,
+            new BlockApi(plane.DataPlane, states, Runner).Map,
+            new HistoryApi(store, states, watches, slow).Map,
+            new PacketApi(store, plane.Tables, states, plane.DataPlane, plane.Options, plane.Capacity, slow).Map,
+            new TraceApi(plane.Tables, plane.DataPlane, watches, time).Map,
+        ];
+
+        facts.Sources.AddWarnings(FindCertificateFaults);
+        facts.Sources.AddWarnings(() => Pending.Findings);
+        facts.Sources.AddWarnings(() => Finding.Each(FindingCode.NodePortIgnored, states.ConflictsIn(store.State).Warnings));
     }
 
     public DefinitionObstacles Obstacles { get; }
 
-    public FindingSources Findings { get; }
-
-    public ReplicaParts Parts { get; }
-
     public PendingChanges Pending { get; }
+
+    public CommandRunner Runner { get; }
 
     public WatchHub Watchers { get; }
 
-    public WebApplication Server { get; }
+    /// <summary>Null before the start.</summary>
+    public WebApplication? Server { get; private set; }
 
-    public ValueTask DisposeAsync() => Server.DisposeAsync();
+    public Task StartAsync()
+    {
+        Server = ApiServer.Build(
+            _options, _context.Facts.Stop, _resources, ReadOwnAddresses, _context.DataPlane.WhenNetworkChanged, _context.Time,
+            _context.Logging);
+        return Server.StartAsync();
+    }
+
+    public ValueTask DisposeAsync() => Server?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private IEnumerable<IPAddress> ReadOwnAddresses() =>
+        LocalInterface.ReadAddresses(_context.PlaneOptions.PrivateInterface).Except(_context.DataPlane.HeldAddresses);
+
+    private IEnumerable<Finding> FindCertificateFaults()
+    {
+        if (_options.Certificate() is not { } own)
+            yield break;
+        foreach ((int position, string warning) in own.Warnings.Index())
+            yield return new Finding(position < own.Faults ? FindingCode.CertificateFault : FindingCode.FileExposed, warning);
+    }
 }

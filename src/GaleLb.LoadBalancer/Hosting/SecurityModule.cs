@@ -7,13 +7,14 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Rest.Server;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Security;
-using GaleLb.State.Access;
 
 namespace GaleLb.LoadBalancer.Hosting;
 
 /// <summary>Certificates, tokens and the access rules of each port, as [security] configures them.</summary>
-internal sealed class SecurityModule : IAsyncDisposable
+internal sealed class SecurityModule : IRunningSecurity, IAsyncDisposable
 {
     private readonly CertificateWatch? _certificates;
     private readonly ConfiguredCredentials _configured = new();
@@ -22,8 +23,9 @@ internal sealed class SecurityModule : IAsyncDisposable
     /// <summary>The interface in whose subnets nodes may be; null if the configuration says something else.</summary>
     private readonly string? _interfaceOfNodes;
     private readonly ILogger _log;
+    private LocalTokenFile? _localToken;
 
-    /// <summary>The options of the start, without those that <see cref="FollowFile"/> has dropped.</summary>
+    /// <summary>The options of the start, without those that <see cref="NoteFile"/> has dropped.</summary>
     private volatile LoadBalancerSecurityOptions _running;
 
     /// <summary>The options that the next start would have.</summary>
@@ -32,8 +34,8 @@ internal sealed class SecurityModule : IAsyncDisposable
     /// <exception cref="StartException">A token file cannot be used.</exception>
     /// <exception cref="InvalidDataException">A certificate cannot be used.</exception>
     public SecurityModule(
-        LoadBalancerSecurityOptions options, string dataDirectory, ReplicaIdentity identity, LocalInterface privateSide, TimeProvider time,
-        ILoggerFactory logging)
+        LoadBalancerSecurityOptions options, string dataDirectory, ReplicaIdentity identity, LocalInterface privateSide, ReplicaFacts facts,
+        TimeProvider time, ILoggerFactory logging)
     {
         _log = logging.CreateLogger("gale-lb");
         Refusals = new Refusals(time, logging.CreateLogger<Refusals>()) { HasKey = options.ClusterKeyFile is not null };
@@ -45,12 +47,12 @@ internal sealed class SecurityModule : IAsyncDisposable
         Tls = Identify(options, [.. privateSide.Addresses.Select(a => a.Address).Union([identity.Endpoint.Address])], time);
         if (Tls is not null)
         {
-            Monitor = new(Tls, dataDirectory, () => State(), () => HasCaughtUp(), time, logging.CreateLogger<AccessMonitor>());
+            Monitor = new(Tls, dataDirectory, facts.Store, facts.CatchUp, time, logging.CreateLogger<AccessMonitor>());
             _certificates = Watch(Tls, identity.Endpoint.Address, time, _log);
         }
 
         if (_key is not null)
-            Tokens = new(_key.Key, () => Tls!.Change?.Former is null ? null : _formerKey!.Key, () => State(), () => HasCaughtUp());
+            Tokens = new(_key.Key, () => Tls!.Change?.Former is null ? null : _formerKey!.Key, facts.Store, facts.CatchUp);
         Api = new ApiAccess(options.ApiTokenFile is { } tokens ? ApiTokens.Load(tokens) : null, Tls is not null, Refusals)
         {
             Tokens = Tokens,
@@ -71,13 +73,9 @@ internal sealed class SecurityModule : IAsyncDisposable
             Tokens = Tokens,
             Callers = Monitor?.Callers,
         };
+        facts.Sources.AddWarnings(() => Finding.Each(FindingCode.FileExposed, Warnings));
+        facts.Sources.Add(ReadFindings);
     }
-
-    /// <summary>Returns what the log says about access. Set before the ports open.</summary>
-    public Func<AccessState> State { get; set; } = static () => AccessState.Empty;
-
-    /// <inheritdoc cref="ClusterTokens.HasCaughtUp"/>
-    public Func<bool> HasCaughtUp { get; set; } = static () => false;
 
     /// <summary>Null without a cluster key.</summary>
     public ClusterTokens? Tokens { get; }
@@ -106,16 +104,11 @@ internal sealed class SecurityModule : IAsyncDisposable
     private string? FormerId => Tls?.Change?.Former?.Name;
 
     public IEnumerable<Finding> ReadFindings() =>
-        [.. _key?.Read(_onDisk, FormerId) ?? [], .. Monitor?.Read() ?? [], .. Refusals.ReadFindings()];
+        [.. _key?.Read(_onDisk, FormerId) ?? [], .. Monitor?.Read() ?? [], .. Refusals.ReadFindings(), .. _localToken?.Read() ?? []];
 
-    /// <summary>Reads the files of the keys now, and says what a restart would change.</summary>
     public IEnumerable<Finding> CompareKeys() => _key?.Compare(_onDisk, FormerId) ?? [];
 
-    /// <summary>
-    /// Notes the credentials that the file names now. Drops accept_plain and former_cluster_key once their change is finished and the file
-    /// lacks them. Returns the options that remain. Not thread-safe.
-    /// </summary>
-    public LoadBalancerSecurityOptions FollowFile(LoadBalancerSecurityOptions onDisk)
+    public LoadBalancerSecurityOptions NoteFile(LoadBalancerSecurityOptions onDisk)
     {
         _onDisk = onDisk;
         Monitor?.Configured = _configured.Read(onDisk);
@@ -129,8 +122,25 @@ internal sealed class SecurityModule : IAsyncDisposable
     /// <summary>Begins to reload renewed certificates.</summary>
     public void Start() => _certificates?.Start();
 
-    /// <summary>Called when an address of this machine may have changed.</summary>
-    public void FollowNetwork()
+    /// <summary>Begins to watch the callers of the open ports, and writes the token for galectl on this machine.</summary>
+    public void StartAccess(int apiPort)
+    {
+        Monitor?.Start();
+        if (Tokens is not null)
+            _localToken = new LocalTokenFile(LocalToken.DirectoryOf(Environment.GetEnvironmentVariable), apiPort, Tokens.Local);
+    }
+
+    /// <summary>Ends what <see cref="StartAccess"/> has begun, before the ports close.</summary>
+    public async Task StopAccessAsync()
+    {
+        if (_localToken is not null)
+            await _localToken.DisposeAsync();
+        if (Monitor is not null)
+            await Monitor.DisposeAsync();
+    }
+
+    /// <summary>Reads the subnets in which nodes may be again, because an address of this machine may have changed.</summary>
+    public void RefreshNodeSubnets()
     {
         try
         {

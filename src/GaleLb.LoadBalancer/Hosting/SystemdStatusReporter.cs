@@ -12,7 +12,7 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// quorum does not trigger the watchdog, since a restart would not help.
 /// </summary>
 internal sealed class SystemdStatusReporter(
-    SystemdNotifier systemd, Func<long> turns, Func<ReplicaStatus> status, Func<NodeTally> nodes, Func<FindingsView> findings,
+    SystemdNotifier systemd, Func<long> turns, Func<ReplicaStatus> status, Func<NodeTally> nodes, LatestFindings findings,
     TimeProvider time, ILogger<SystemdStatusReporter> log)
     : PeriodicWork(systemd.WatchInterval, time, log, Work.Peers)
 {
@@ -43,7 +43,7 @@ internal sealed class SystemdStatusReporter(
         if (systemd.WatchdogTimeout is not null && now != _turns)
             Heard(systemd.Alive());
         _turns = now;
-        string text = Describe(status(), nodes(), findings());
+        string text = Describe(status(), nodes(), findings.View);
         if (text != _lastSent && Heard(systemd.Status(text)))
             _lastSent = text;
     }

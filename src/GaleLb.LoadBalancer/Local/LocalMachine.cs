@@ -21,8 +21,9 @@ internal sealed record MachineView(ImmutableArray<IPAddress> Own, ImmutableArray
 }
 
 /// <summary>Keeps the <see cref="MachineView"/> of this replica up to date. Handshakes need it, and must not wait for the kernel.</summary>
-internal sealed class LocalMachine(DataPlaneOptions options, IDataPlane dataPlane, TimeProvider time, ILogger<LocalMachine> log)
-    : PeriodicWork(TimeSpan.FromSeconds(5), time, log)
+internal sealed class LocalMachine(
+    IPAddress replicaAddress, DataPlaneOptions options, IServiceAddresses dataPlane, TimeProvider time, ILogger<LocalMachine> log)
+    : PeriodicWork(TimeSpan.FromSeconds(5), time, log), IMachineSource
 {
     private const int AddressesMax = 256;
 
@@ -31,12 +32,12 @@ internal sealed class LocalMachine(DataPlaneOptions options, IDataPlane dataPlan
 
     public MachineView View => _view;
 
-    /// <summary>Asks the kernel whether an interface has an address. A recent answer is used again.</summary>
-    public bool Has(IPAddress address)
+    /// <summary>Asks the kernel whether an interface has the address. A recent answer is used again.</summary>
+    public bool HasReplicaAddress()
     {
         if (_last is not { } last || Time.GetElapsedTime(last.At) >= TimeSpan.FromSeconds(1))
             _last = last = new Reading(LocalInterface.ReadNetwork(), Time.GetTimestamp());
-        return IPAddress.IsLoopback(address) || last.Network.Addresses.Any(own => own.Address.Equals(address));
+        return IPAddress.IsLoopback(replicaAddress) || last.Network.Addresses.Any(own => own.Address.Equals(replicaAddress));
     }
 
     // The kernel can take longer than the thread of the rounds may wait.

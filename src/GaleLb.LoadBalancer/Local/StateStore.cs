@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.Decisions.History;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.State.Settings;
@@ -11,7 +12,7 @@ namespace GaleLb.LoadBalancer.Local;
 /// <summary>
 /// The replicated state machine: the consensus engine applies entries to it, and the rest of the program reads its state.
 /// </summary>
-internal sealed class StateStore : IReplicatedStateMachine
+internal sealed class StateStore : IReplicatedStateMachine, IStateSource
 {
     /// <summary>
     /// If set, a replica behaves like an older release that supports state versions up to this one. Tests use it to rehearse upgrades.
@@ -31,7 +32,6 @@ internal sealed class StateStore : IReplicatedStateMachine
         _stateMachine = new ClusterStateMachine(versionMax) { Prepare = ListSettings };
     }
 
-    /// <summary>The state after the last applied entry. Immutable; safe on any thread.</summary>
     public ClusterState State => _stateMachine.Current;
 
     /// <summary>The settings of the baseline, for messages. They change a moment before <see cref="State"/> does.</summary>
@@ -62,8 +62,8 @@ internal sealed class StateStore : IReplicatedStateMachine
     }
 
     /// <summary>
-    /// Registers a callback for each applied entry and each restore. It runs on the applying thread and must not block. Call this
-    /// before the engine starts.
+    /// Registers a callback for each applied entry and each restore. It runs on the applying thread and must not block. Only the
+    /// thread that builds and starts the replica may call this.
     /// </summary>
     public void WhenChanged(Action follower) => _changed += follower;
 

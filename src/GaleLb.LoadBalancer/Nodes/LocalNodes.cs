@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <summary>Admits nodes on the machines of balancers, and finds the services that cannot work with them.</summary>
 /// <param name="self">The address of this replica in the quorum.</param>
 internal sealed class LocalNodes(
-    IPAddress self, MemberAddresses members, MachineSharing sharing, DataPlaneOptions options, IDataPlane dataPlane,
+    IPAddress self, MemberAddresses members, MachineSharing sharing, DataPlaneOptions options, IOwnAddresses dataPlane,
     Func<ClusterState, OwnPorts> ownPortsIn)
 {
     private const int WarningsMax = 3;

@@ -1,4 +1,5 @@
 using GaleLb.Decisions.History;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
@@ -12,8 +13,7 @@ using GaleLb.State.Texts;
 namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>Logs the events of nodes, with the number of nodes that their services have afterwards.</summary>
-/// <param name="caughtUpAt">Returns the last entry that this process has only replayed or caught up with; null until that is known.</param>
-internal sealed class NodeChangeLog(StateStore store, Func<LogIndex?> caughtUpAt, TimeProvider time, ILogger<NodeChangeLog> log)
+internal sealed class NodeChangeLog(StateStore store, CatchUp catchUp, TimeProvider time, ILogger<NodeChangeLog> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
     /// <summary>More nodes with the same change in one round share a line.</summary>
@@ -29,7 +29,7 @@ internal sealed class NodeChangeLog(StateStore store, Func<LogIndex?> caughtUpAt
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         ClusterState state = store.State;
-        if ((_logged ?? caughtUpAt()) is not { } after || after >= state.AppliedIndex)
+        if ((_logged ?? catchUp.Index) is not { } after || after >= state.AppliedIndex)
             return ValueTask.CompletedTask;
         _logged = state.AppliedIndex;
         if (!state.HasAllEventsAfter(after))

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
@@ -19,15 +21,14 @@ internal enum NodeReach
 
 /// <summary>Finds out whether an unanswered node works again, and whether a silent suspect is dead.</summary>
 /// <param name="clients">Null if this replica forwards nothing.</param>
-internal sealed class FailedNodeDiagnosis(
-    Func<ForwardingTable> table, Func<ClusterState> state, IPortProber prober, SuspectTraffic? clients)
+internal sealed class FailedNodeDiagnosis(ITableSource tables, IStateSource store, IPortProber prober, SuspectTraffic? clients)
 {
     private const int ComparedMax = 3;
 
     public async Task<ILookup<NodeReach, string>> RunAsync(string[] names, CancellationToken stop)
     {
-        ClusterState cluster = state();
-        ILookup<string, ServiceRow> rows = table().Services.ToLookup(row => row.Name, StringComparer.Ordinal);
+        ClusterState cluster = store.State;
+        ILookup<string, ServiceRow> rows = tables.View.Table.Services.ToLookup(row => row.Name, StringComparer.Ordinal);
         ProbedNode[] nodes = [.. names.Select(name => ProbedNode.Find(cluster, rows, name)).OfType<ProbedNode>()];
         PortState[][] found = await Task.WhenAll(nodes.Select(node => ProbeAsync(node, stop)));
 

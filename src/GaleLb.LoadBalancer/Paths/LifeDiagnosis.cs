@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Runtime.InteropServices;
+using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
@@ -10,7 +12,7 @@ using GaleLb.State.Services;
 namespace GaleLb.LoadBalancer.Paths;
 
 /// <summary>Finds out whether nodes that have not answered clients are alive. The leader asks all replicas for that at once.</summary>
-internal sealed class LifeDiagnosis(Func<ForwardingTable> table, Func<ClusterState> state, TimeProvider time)
+internal sealed class LifeDiagnosis(ITableSource tables, IStateSource store, TimeProvider time)
 {
     private static readonly TimeSpan Timeout = PathProber.ConnectTimeout;
 
@@ -25,7 +27,7 @@ internal sealed class LifeDiagnosis(Func<ForwardingTable> table, Func<ClusterSta
     /// <summary>Returns the nodes that answer, and those of which this replica cannot tell.</summary>
     public async Task<IReadOnlySet<string>> FindAnsweringAsync(IEnumerable<string> nodes, CancellationToken stop)
     {
-        ForwardingTable current = table();
+        ForwardingTable current = tables.View.Table;
         string[] names = [.. nodes.Distinct(StringComparer.Ordinal)];
         bool[] answers = await Task.WhenAll(names.Select(name => AnswersAsync(current, name, stop)));
         return names.Where((_, index) => answers[index]).ToHashSet(StringComparer.Ordinal);
@@ -41,7 +43,7 @@ internal sealed class LifeDiagnosis(Func<ForwardingTable> table, Func<ClusterSta
         ImmutableArray<Target> targets = TargetsOf(served, node);
         if (targets.IsEmpty)
             return true;
-        ClusterState cluster = state();
+        ClusterState cluster = store.State;
         IEnumerable<string> serviceNames = served.Select(row => row.Name).Distinct();
         ServiceRecord[] services = [.. serviceNames.Select(cluster.FindService).OfType<ServiceRecord>()];
         // The node may still work for a service that allows no probes.

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.DataPlane.Probes;
 using GaleLb.Decisions.Leases;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
@@ -16,9 +18,9 @@ namespace GaleLb.LoadBalancer.Paths;
 /// </summary>
 /// <param name="observer">Null if the data plane is off.</param>
 internal sealed class PathWatcher(
-    Func<ClusterState> readState, Func<TableView> readTable, IPathObserver? observer, bool hasSourceNat,
-    Func<IEnumerable<NodeFault>> readFaults, TimeProvider time, ILogger<PathWatcher> log)
-    : PeriodicWork(Interval, time, log, Work.Probes)
+    IStateSource store, ITableSource tables, IPathObserver? observer, bool hasSourceNat, Func<IEnumerable<NodeFault>> readFaults,
+    LatestFitness fitness, LatestPaths latest, TimeProvider time, ILogger<PathWatcher> log)
+    : PeriodicWork(Interval, time, log, Work.Probes), IPathReach
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
@@ -39,36 +41,29 @@ internal sealed class PathWatcher(
     private volatile Dictionary<string, PathRecord[]>? _sampled;
 
     /// <summary>Whether addresses move, so that replicas compare which nodes they reach.</summary>
-    public bool Compares { get; init; }
+    public required bool Compares { get; init; }
 
     /// <summary>Null if the data plane is off.</summary>
-    public PublicSide? PublicSide { get; init; }
+    public required PublicSide? PublicSide { get; init; }
 
-    /// <summary>Returns the fitness of the other replicas. Set before the start.</summary>
-    public Func<IEnumerable<ReplicaFitness>> OtherFitness { get; set; } = static () => [];
-
-    /// <summary>Returns the verdicts of the other replicas. Set before the start.</summary>
-    public Func<IEnumerable<PathVerdict>> OtherVerdicts { get; set; } = static () => [];
+    /// <summary>Returns the verdicts of the other replicas.</summary>
+    public required Func<IEnumerable<PathVerdict>> OtherVerdicts { get; init; }
 
     public SuspectTraffic Suspects { get; } = new(time);
 
     public ImmutableArray<Finding> Findings { get; private set; } = [];
 
-    public ImmutableArray<PathVerdict> Verdicts { get; private set; } = [];
-
-    /// <summary>The counts of the paths that have had clients within a minute, since they last had none for so long.</summary>
-    public ImmutableArray<(ClientPath Path, Handshakes Counts)> Handshakes { get; private set; } = [];
+    public ImmutableSortedDictionary<IPAddress, AddressAccess>? Access => PublicSide?.Access;
 
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
-    /// <summary>Returns the reach of the services that have nodes; null before the first round with a table in the kernel.</summary>
     public ImmutableSortedDictionary<string, ServiceReach>? ReadReach() => Compares
         ? _sampled?.ToImmutableSortedDictionary(s => s.Key, s => PathPolicy.ReachOf(s.Value, Now), StringComparer.Ordinal)
         : ReplicaFitness.Unknown.Services;
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
-        (ClusterState state, TableView view, TimeSpan now) = (readState(), readTable(), Now);
+        (ClusterState state, TableView view, TimeSpan now) = (store.State, tables.View, Now);
         if (!view.InKernel)
             return;
         ImmutableArray<PathHandshakes> handshakes = observer?.TakeHandshakes() ?? [];
@@ -77,7 +72,7 @@ internal sealed class PathWatcher(
         Suspects.Add(handshakes, state, view.Table);
         foreach (ClientPath path in _table.Unusual.Keys.Where(path => _traffic.SucceededAt(path, state) == now).ToArray())
             _table[path] = _table[path].AfterClient(now);
-        PathRound round = new(state, _table, _traffic, _samples.Of(state, view.Table), [.. OtherFitness()], now)
+        PathRound round = new(state, _table, _traffic, _samples.Of(state, view.Table), [.. fitness.View.Others.Values], now)
         {
             Faults = [.. readFaults().Where(fault => ClientPath.Probed(state, fault.Service, fault.Node).Any())],
         };
@@ -163,7 +158,7 @@ internal sealed class PathWatcher(
         if (_diagnosis is null)
             return;
         Findings = [.. FindAll(round, _diagnosis).DistinctBy(finding => finding with { Message = "" })];
-        Verdicts =
+        ImmutableArray<PathVerdict> worst =
         [
             .. from path in _table.Bypassed.Union(_table.Unusual.Keys)
                let clients = _traffic.FindFailing(path, round.State)
@@ -172,7 +167,7 @@ internal sealed class PathWatcher(
                group verdict.Value by (path.Service, path.Node) into verdicts
                select new PathVerdict(verdicts.Key.Service, verdicts.Key.Node, PathPolicy.Worst(verdicts)),
         ];
-        Handshakes = [.. _traffic.Nodes.Select(node => (node.Key, node.Value.Total))];
+        latest.Publish(worst, [.. _traffic.Nodes.Select(node => (node.Key, node.Value.Total))]);
     }
 
     private Finding[] FindAll(PathRound round, TrafficDiagnosis diagnosis)

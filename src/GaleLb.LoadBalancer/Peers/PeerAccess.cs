@@ -1,8 +1,8 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.State.Log;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Peers;
@@ -12,30 +12,27 @@ namespace GaleLb.LoadBalancer.Peers;
 /// mutual TLS, the source of the connection. A valid certificate is not enough, because nodes have one from the same authority.
 /// </summary>
 /// <param name="guests">See <see cref="PeerNetwork.Guests"/>.</param>
+/// <param name="callers">Null without TLS.</param>
+/// <param name="claimed">Called for each refused caller that claims to be a member at its own address.</param>
 internal sealed class PeerAccess(
-    ReplicaIdentity identity, Func<Membership> membership, Func<IEnumerable<string>> guests, bool mutualTls, Refusals refusals)
+    ReplicaIdentity identity, IStatusSource replica, Func<IEnumerable<string>> guests, bool mutualTls, Refusals refusals,
+    OpenCallers? callers, Action<MemberClaim> claimed)
 {
-    /// <summary>Called for each refused caller that claims to be a member at its own address.</summary>
-    public Action<MemberClaim> Claimed { get; init; } = static _ => { };
-
-    /// <summary>Null without TLS.</summary>
-    public OpenCallers? Callers { get; init; }
-
     public Status Check(HttpContext context)
     {
-        if (Callers?.IsOutdated(context, ListenerKind.Peer) == true)
+        if (callers?.IsOutdated(context, ListenerKind.Peer) == true)
             return Refuse(context, OpenCallers.Outdated).Status;
-        IEnumerable<string> expected = identity.Peers.Concat(membership().Members.Select(m => m.Address)).Concat(guests());
+        IEnumerable<string> expected = identity.Peers.Concat(replica.Status.Membership.Members.Select(m => m.Address)).Concat(guests());
         if (expected.Any(address => IsOf(address, context)))
         {
-            Callers?.Admit(context, ListenerKind.Peer);
+            callers?.Admit(context, ListenerKind.Peer);
             return Status.DefaultSuccess;
         }
 
         string reason = $"{Shown(context)} is neither listed in load_balancer_quorum.addresses nor a member";
         if (MemberClaim.Parse(context.Request.Headers[MemberClaim.Header]) is { } claim && IsOf(claim.Address, context))
         {
-            Claimed(claim);
+            claimed(claim);
             return Refuse(context, reason).Status;
         }
         // Replicas usually have the same port. The caller has its own advice, with the exact one.
@@ -68,5 +65,5 @@ internal sealed class PeerAccess(
         ? $"the replica that the certificate {context.Connection.ClientCertificate?.Subject} names"
         : $"{CallerAddress.Normalize(context.Connection.RemoteIpAddress)}";
 
-    private bool NeedsCertificate(HttpContext context) => mutualTls && Callers?.IsStillPlain(context) != true;
+    private bool NeedsCertificate(HttpContext context) => mutualTls && callers?.IsStillPlain(context) != true;
 }

@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
-using GaleLb.Configuration;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Preview;
 using GaleLb.LoadBalancer.Cluster;
@@ -20,8 +19,10 @@ namespace GaleLb.LoadBalancer.Rest;
 /// Runs write requests: checks conditions, submits the command and answers. With <c>?dry_run=true</c> it only shows what would
 /// change.
 /// </summary>
+/// <param name="endingsReport">Finds the connections that a request for one node or service would end.</param>
 internal sealed class CommandRunner(
-    CommandProposer proposer, IReplica replica, StateReader states, AppliedWait applied, PendingChanges pending, TimeProvider time)
+    CommandProposer proposer, IReplica replica, StateReader states, AppliedWait applied, PendingChanges pending, ChangeReport endingsReport,
+    TimeProvider time)
 {
     // Less than the 5 s that galectl waits, so that it gets the reason instead of a timeout.
     public static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(4);
@@ -33,9 +34,6 @@ internal sealed class CommandRunner(
     private static readonly TimeSpan WriteTimePerMiB = TimeSpan.FromSeconds(2);
 
     public LargeBodies Bodies { get; } = new();
-
-    /// <summary>Finds the connections that a request for one node or service would end.</summary>
-    public ChangeReport? Endings { get; init; }
 
     /// <summary>Runs a request without fields. Its body is ignored, unless it contains dry_run, which belongs in the query.</summary>
     public async Task<IResult> RunAsync(HttpRequest request, Func<RequestOptions, Command> build)
@@ -249,7 +247,7 @@ internal sealed class CommandRunner(
         CommandPreview preview = CommandPreview.Of(state, envelope);
         if (!preview.Answer.IsOk)
             return Refused(preview.Answer, envelope.Command);
-        ChangeReport? endings = envelope.Command is NodeCommand or ServiceCommand ? Endings : null;
+        ChangeReport? endings = envelope.Command is NodeCommand or ServiceCommand ? endingsReport : null;
         string[] forcing = options.Overrides.HasFlag(Overrides.SkipChecks) && MayChangeChecks(envelope.Command)
             ? pending.DescribeForcing(pending.Of(envelope.Command, preview.Answer.Index, preview.After))
             : [];

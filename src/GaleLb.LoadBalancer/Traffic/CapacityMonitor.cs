@@ -1,13 +1,12 @@
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Flows;
+using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Traffic;
 
 /// <summary>Follows the use of the flow table and of source ports.</summary>
-/// <param name="table">Returns the forwarding table that the kernel uses.</param>
-internal sealed class CapacityMonitor(IDataPlane dataPlane, DataPlaneOptions options, Func<ForwardingTable> table, TimeProvider time)
+internal sealed class CapacityMonitor(IFlowAccess dataPlane, DataPlaneOptions options, ITableSource tables, TimeProvider time)
 {
     /// <summary>How many ports of nodes other replicas learn of.</summary>
     private const int SharedPortsMax = 5;
@@ -26,8 +25,8 @@ internal sealed class CapacityMonitor(IDataPlane dataPlane, DataPlaneOptions opt
         bool isIdle = before.Flows == 0 && counters.Sweeper.Flows == 0 && connections == _connections;
         _connections = connections;
         Capacity now = Capacity.Of(
-            isIdle ? FlowCensus.Empty : dataPlane.CountFlows(FlowFilter.Everything, clientsMax: 0), table(), options.EstablishedFlows,
-            dataPlane.CountSourcePorts);
+            isIdle ? FlowCensus.Empty : dataPlane.CountFlows(FlowFilter.Everything, clientsMax: 0), tables.View.Table,
+            options.EstablishedFlows, dataPlane.CountSourcePorts);
         _current = now with
         {
             LacksSlots = _slots.Lasts(counters, now.IsTableNearlyFull),

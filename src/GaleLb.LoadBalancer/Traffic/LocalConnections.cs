@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Flows;
+using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Forwarding;
 using Google.Protobuf.Collections;
@@ -9,9 +10,8 @@ using Google.Protobuf.Collections;
 namespace GaleLb.LoadBalancer.Traffic;
 
 /// <summary>The connections through this replica, selected by names. It answers this replica's API and the other replicas.</summary>
-/// <param name="table">Returns the forwarding table that the kernel uses.</param>
 #pragma warning disable CA1001 // Of a semaphore only the wait handle needs disposal, and nobody asks for it.
-internal sealed class LocalConnections(IDataPlane dataPlane, Func<ForwardingTable> table, ILogger<LocalConnections> log)
+internal sealed class LocalConnections(IFlowAccess dataPlane, ITableSource tables, ILogger<LocalConnections> log)
 #pragma warning restore CA1001
 {
     public const int ClientsMax = 1000;
@@ -34,14 +34,14 @@ internal sealed class LocalConnections(IDataPlane dataPlane, Func<ForwardingTabl
         string selection = string.Join(", ", names.Where(one => one.Name.Length > 0).Select(one => $"{one.Kind} {one.Name}"));
         if (selection.Length == 0)
             throw new FormatException("a client, a service or a node expected");
-        long ended = Filters(query, table()).Sum(dataPlane.EndFlows);
+        long ended = Filters(query, tables.View.Table).Sum(dataPlane.EndFlows);
         log.LogInformation("Ended the connections of {Selection} for {Origin}: {Count} flows and copies", selection, origin, ended);
         return new ConnectionCounts { Total = (ulong)ended };
     }
 
     private ConnectionCounts Count(ConnectionQuery query)
     {
-        ForwardingTable current = table();
+        ForwardingTable current = tables.View.Table;
         Dictionary<ServiceId, string> services = current.Services.ToDictionary(row => row.Id, row => row.Name);
         Dictionary<(NodeIndex, Generation), string> nodes = current.Nodes.ToDictionary(row => (row.Index, row.Generation), row => row.Name);
         ConnectionCounts counts = new() { CountsDirect = query.WithDirect };

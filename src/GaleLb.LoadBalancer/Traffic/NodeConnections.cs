@@ -1,7 +1,7 @@
 using GaleLb.Api;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
-using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Services;
@@ -30,7 +30,7 @@ internal sealed record NodeCounts(
 
 /// <summary>Counts the open connections of all nodes. A count reads the tables of all replicas, so requests share it.</summary>
 internal sealed class NodeConnections(
-    ClusterConnections connections, Func<ClusterState> state, Func<Dictionary<MemberId, ReplicaProgress>> progress, TimeProvider time)
+    ClusterConnections connections, IStateSource store, Func<Dictionary<MemberId, ReplicaProgress>> progress, TimeProvider time)
 {
     /// <summary>The time from the end of one count to the start of the next, at least.</summary>
     public static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
@@ -71,7 +71,7 @@ internal sealed class NodeConnections(
         (long started, DateTimeOffset at) = (time.GetTimestamp(), time.GetUtcNow());
         try
         {
-            bool hasDirect = state().Services.Values.Any(IsDirect);
+            bool hasDirect = store.State.Services.Values.Any(IsDirect);
             // Read first: a replica that applies a drain during the count may have opened connections that the count lacks.
             Dictionary<MemberId, ReplicaProgress> before = progress();
             ReplicaAnswer<ConnectionCounts>[] answers =

@@ -6,7 +6,8 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.LoadBalancer.Traffic;
 
 /// <summary>Measures the traffic through this replica every 5 s, and keeps the last hour.</summary>
-internal sealed class TrafficMeter(IDataPlane dataPlane, TimeProvider time, ILogger<TrafficMeter> log)
+/// <param name="capacity">Gets the counters of each measurement too.</param>
+internal sealed class TrafficMeter(ITrafficCounters dataPlane, CapacityMonitor capacity, TimeProvider time, ILogger<TrafficMeter> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
     public const int StepsPerMinute = 12;
@@ -23,9 +24,6 @@ internal sealed class TrafficMeter(IDataPlane dataPlane, TimeProvider time, ILog
     private long _step;
     private long? _measuredAt;
 
-    /// <summary>Gets the counters of each measurement too.</summary>
-    public CapacityMonitor? Capacity { get; init; }
-
     public ReplicaTraffic Read()
     {
         lock (_gate)
@@ -37,7 +35,7 @@ internal sealed class TrafficMeter(IDataPlane dataPlane, TimeProvider time, ILog
                 Bytes = _bytes.ToMessage(),
                 Services = { _services.ToMessages() },
                 Nodes = { _nodes.ToMessages() },
-                Capacity = Capacity?.ToMessage(),
+                Capacity = capacity.ToMessage(),
             };
         }
     }
@@ -57,7 +55,7 @@ internal sealed class TrafficMeter(IDataPlane dataPlane, TimeProvider time, ILog
     private void Measure(long step)
     {
         Counters counters = dataPlane.ReadCounters();
-        Capacity?.Measure(counters);
+        capacity.Measure(counters);
         lock (_gate)
         {
             TimeSpan since = _measuredAt is { } last ? Time.GetElapsedTime(last) : Step;

@@ -20,7 +20,7 @@ public sealed class NodeAccessTests
     [InlineData("10.99.2.21", "Bearer new", StatusCode.PermissionDenied)]
     public void Check_WithNetworksAndTokens_NeedsOneOfEach(string caller, string? authorization, StatusCode expected)
     {
-        NodeAccess access = new([IPNetwork.Parse("fd00::/64"), IPNetwork.Parse("10.98.0.0/16")], ["old", "new"], _refusals);
+        NodeAccess access = WithoutKey.Nodes([IPNetwork.Parse("fd00::/64"), IPNetwork.Parse("10.98.0.0/16")], ["old", "new"], _refusals);
         DefaultHttpContext call = From(caller);
         call.Request.Headers.Authorization = authorization;
 
@@ -32,7 +32,7 @@ public sealed class NodeAccessTests
 
     [Fact]
     public void Check_WithoutLimits_AllowsEveryCaller() =>
-        new NodeAccess(allowed: null, tokens: null, _refusals).Check(From("192.0.2.1")).StatusCode.Should().Be(StatusCode.OK);
+        WithoutKey.Nodes(allowed: null, tokens: null, _refusals).Check(From("192.0.2.1")).StatusCode.Should().Be(StatusCode.OK);
 
     private static DefaultHttpContext From(string caller) => new() { Connection = { RemoteIpAddress = IPAddress.Parse(caller) } };
 }

@@ -74,7 +74,8 @@ public sealed class PeerAccessTests
     {
         ReplicaIdentity identity = new(IPEndPoint.Parse("10.98.2.1:9090"), ["10.98.2.1:9090", $"{Listed}:9090"], "10.98.2.1:5555", "1.0");
         Membership members = new([new Member(new MemberId(0x33), $"{Joined}:9090", MemberRole.Voter)]);
-        return new PeerAccess(identity, () => members, () => [$"{Guest}:9090"], mutualTls, _refusals) { Claimed = _claims.Add };
+        return new PeerAccess(
+            identity, Given.Members(() => members), () => [$"{Guest}:9090"], mutualTls, _refusals, callers: null, _claims.Add);
     }
 
     private static DefaultHttpContext From(string caller) => new() { Connection = { RemoteIpAddress = IPAddress.Parse(caller) } };

@@ -93,7 +93,7 @@ public sealed class SecurityChangeTests : IAsyncLifetime
     {
         await _lb.StartAsync(FromPlain);
         string next = ClusterKey.Read(_lb.Key("b")).Id;
-        _lb.Security.FollowFile(FromPlain);
+        _lb.Security.NoteFile(FromPlain);
         (await FinishAsync("?force=true")).Being(200)["detail"].Should().EndWith("revoked tokens: none");
 
         File.Copy(_lb.Key("b"), _lb.Key("a"), overwrite: true);
@@ -105,7 +105,7 @@ public sealed class SecurityChangeTests : IAsyncLifetime
 
         async Task IsRefusedAsync(LoadBalancerSecurityOptions onDisk, string named)
         {
-            _lb.Security.FollowFile(onDisk);
+            _lb.Security.NoteFile(onDisk);
             (await FinishAsync("?force=true")).Being(409)["detail"].Should().Contain($"its files name {named}. First restart");
         }
     }
@@ -135,17 +135,17 @@ public sealed class SecurityChangeTests : IAsyncLifetime
     {
         LoadBalancerSecurityOptions during = ToNextKey, after = during with { AcceptsPlain = false, FormerClusterKeyFile = null };
         await _lb.StartAsync(during);
-        _lb.Security.FollowFile(after).Should().Be(during, "callers may still need both");
+        _lb.Security.NoteFile(after).Should().Be(during, "callers may still need both");
         (await FinishAsync("?force=true")).Being(200);
-        _lb.Security.FollowFile(during).Should().Be(during);
+        _lb.Security.NoteFile(during).Should().Be(during);
 
-        _lb.Security.FollowFile(after).Should().Be(after);
+        _lb.Security.NoteFile(after).Should().Be(after);
         File.Delete(during.FormerClusterKeyFile!);
         await _lb.ReviewAsync(seconds: 10);
 
         _lb.Security.ReadFindings().Should().BeEmpty();
         (await _lb.Api.SendAsync("POST", "security/reopen")).Being(200);
-        _lb.Security.FollowFile(during).Should().Be(after, "another change needs a restart");
+        _lb.Security.NoteFile(during).Should().Be(after, "another change needs a restart");
         await _lb.ReviewAsync();
         _lb.Security.Tls!.Change!.Fallbacks.Should().BeEmpty();
         await _lb.Awaiting(lb => lb.ConnectAsync(tls: null)).Should().ThrowAsync<RpcException>();
@@ -159,7 +159,7 @@ public sealed class SecurityChangeTests : IAsyncLifetime
         File.Copy(_lb.Key("b"), _lb.Key("a"), overwrite: true);
         _lb.Security.CompareKeys().Should().ContainSingle().Which.Message.Should().Match("*until a restart*name it in former_cluster_key");
 
-        _lb.Security.FollowFile(FromPlain with { FormerClusterKeyFile = _lb.Key("former") });
+        _lb.Security.NoteFile(FromPlain with { FormerClusterKeyFile = _lb.Key("former") });
 
         var finding = _lb.Security.CompareKeys().Single();
         finding.Code.Should().Be("file_not_applied");
@@ -171,7 +171,7 @@ public sealed class SecurityChangeTests : IAsyncLifetime
     {
         LoadBalancerSecurityOptions during = ToNextKey;
         await _lb.StartAsync(during);
-        _lb.Security.FollowFile(during with { FormerClusterKeyFile = null });
+        _lb.Security.NoteFile(during with { FormerClusterKeyFile = null });
         File.Delete(during.FormerClusterKeyFile!);
         await _lb.ReviewAsync(seconds: 10);
 
@@ -227,10 +227,9 @@ public sealed class SecurityChangeTests : IAsyncLifetime
         await _lb.StartAsync(ToNextKey with { AllowedNodes = [System.Net.IPNetwork.Parse("10.98.2.0/24")] });
         DefaultHttpContext call = new() { Connection = { RemoteIpAddress = new([10, 98, 2, 2]) }, Request = { Method = "GET" } };
         call.Features.Set(hasFormerKey ? _lb.Security.Tls!.Change!.Former : null);
-        PeerAccess peers = new(_lb.Identity, () => Membership.Empty, () => ["10.98.2.2:9090"], mutualTls: true, _lb.Security.Refusals)
-        {
-            Callers = _lb.Security.Monitor!.Callers,
-        };
+        PeerAccess peers = new(
+            _lb.Identity, Given.Members(() => Membership.Empty), () => ["10.98.2.2:9090"], mutualTls: true, _lb.Security.Refusals,
+            _lb.Security.Monitor!.Callers, claimed: _ => { });
         Refusals().Should().NotContain(OpenCallers.Outdated).And.OnlyContain(refusal => refusal.Length > 0 == hasFormerKey);
 
         await FinishAsync("?force=true");

@@ -66,7 +66,7 @@ public sealed class TokenTests : IAsyncLifetime
     public async Task Replica_BeforeItHasCaughtUp_TakesOnlyTheLocalToken()
     {
         (string node, string token) = (await _lb.CreateAsync("a", "node"), await _lb.CreateAsync("b", "operator"));
-        _lb.Security.HasCaughtUp = () => false;
+        _lb.Api.Facts.CatchUp.Publish(null);
 
         (await TryAsync()).Should().Equal(200, 404, 200);
         (await _lb.Api.GetAsync("tokens?consistency=local")).Being(503);

@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
@@ -129,7 +130,9 @@ public sealed class AddressAnnouncerTests : IAsyncDisposable
     }
 
     private AddressAnnouncer Start(TimeSpan forwardAfterStop) =>
-        new(_store, _dataPlane, () => _isReady, forwardAfterStop, _time, NullLogger<AddressAnnouncer>.Instance);
+        new(
+            SoleReplica.Id, _store, _dataPlane, new LatestFitness(), new ScriptedFlusher(), () => _isReady, forwardAfterStop, _time,
+            NullLogger<AddressAnnouncer>.Instance);
 
     private ValueTask RoundAsync() => _announcer.RunOnceAsync(CancellationToken.None);
 

@@ -1,6 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Addresses;
@@ -13,15 +14,15 @@ public sealed class AddressLeaderTests : IAsyncDisposable
 {
     private static readonly MemberId Second = new(0x22);
 
+    private readonly LatestFitness _fitness = new();
     private readonly NodeSide _side = new(services: "[[services]]\nname = 'web'\nport = 80\naddresses = ['192.0.2.1']");
     private readonly ToldLogger<AddressLeader> _log = new();
     private readonly AddressLeader _leader;
-    private FitnessView _fitness = FitnessView.Empty;
 
     public AddressLeaderTests()
     {
         _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        _leader = new AddressLeader(_side.Replica, _side.Store, _side.Cluster.Proposer, _side.Time, _log, () => _fitness);
+        _leader = new AddressLeader(_side.Replica, _side.Store, _side.Cluster.Proposer, _fitness, _side.Time, _log);
     }
 
     public ValueTask DisposeAsync() => _side.DisposeAsync();
@@ -45,7 +46,7 @@ public sealed class AddressLeaderTests : IAsyncDisposable
         await AskForASecondAsync(SoleReplica.Id);
         TaskCompletionSource committed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _side.Store.WhenChanged(() => committed.TrySetResult());
-        _fitness = new FitnessView(SoleReplica.Id, Reaching(0), FitnessView.Empty.Others.Add(Second, Reaching(2)));
+        _fitness.Publish(new FitnessView(SoleReplica.Id, Reaching(0), FitnessView.Empty.Others.Add(Second, Reaching(2))));
 
         await AskForASecondAsync(Second, SoleReplica.Id);
 

@@ -3,13 +3,13 @@ using GaleLb.Configuration;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;
 

@@ -3,8 +3,10 @@ using System.Net;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -16,6 +18,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 {
     private static readonly ServiceReach Reached = new(2, 2, false), Recovering = new(2, 0, false), Unreached = new(2, 0, true);
 
+    private readonly LatestFitness _fitness = new();
     private readonly NodeSide _side = new();
     private readonly FitnessMonitor _monitor;
     private ImmutableArray<AddressConflict> _conflicts = [];
@@ -27,11 +30,12 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     {
         TableView table = new(new ForwardingTable(new LogIndex(7), [], [], []) { Digest = "7" }, InKernel: true, null);
         _monitor = new FitnessMonitor(
-            () => _side.Replica.Status with { DiskFailure = _disk }, () => table, _side.Network, () => Web(_reach), () => true, _side.Time,
-            NullLogger<FitnessMonitor>.Instance);
+            Given.Status(() => _side.Replica.Status with { DiskFailure = _disk }), Given.State(() => ClusterState.Empty),
+            Given.View(() => table), _side.Network, _side.Plane.DataPlane, Given.Reach(() => Web(_reach)), floating: null, () => true,
+            _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
     }
 
-    private string[] Warnings => AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null).Texts();
+    private string[] Warnings => AddressFindings.Find(_fitness.View, _side.State, _conflicts, configured: null).Texts();
 
     public async ValueTask DisposeAsync()
     {
@@ -109,10 +113,10 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 
         Warnings.Should().ContainSingle().Which.Should()
             .Match("another machine, 02:00:00:00:00:07 on pub, also answers for 192.0.2.1, *, 192.0.2.5 and 2 more; *");
-        AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null).Single().Subjects.Should().HaveCount(7);
-        AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null, nodeAt: mac => $"w{mac[^1]}").Texts()
+        AddressFindings.Find(_fitness.View, _side.State, _conflicts, configured: null).Single().Subjects.Should().HaveCount(7);
+        AddressFindings.Find(_fitness.View, _side.State, _conflicts, configured: null, nodeAt: mac => $"w{mac[^1]}").Texts()
             .Should().ContainMatch("*keepalived. That machine is the node w7");
-        AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null, otherLeader: "an image").Texts()
+        AddressFindings.Find(_fitness.View, _side.State, _conflicts, configured: null, otherLeader: "an image").Texts()
             .Should().ContainMatch("*and 2 more; an image");
     }
 
@@ -127,7 +131,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 
         await _monitor.RunOnceAsync(CancellationToken.None);
 
-        _monitor.View.Unfitness.Should().BeNull();
+        _fitness.View.Unfitness.Should().BeNull();
     }
 
     [Fact]
@@ -157,6 +161,6 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
             await _monitor.RunOnceAsync(CancellationToken.None);
         }
 
-        return _monitor.View;
+        return _fitness.View;
     }
 }

@@ -1,5 +1,5 @@
 using GaleLb.Decisions.Leases;
-using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;

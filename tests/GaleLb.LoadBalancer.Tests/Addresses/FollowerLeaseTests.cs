@@ -3,6 +3,7 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -22,6 +23,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     private static readonly AddressEpoch Vip = new(IPAddress.Parse("192.0.2.1"), new LogIndex(5));
     private static readonly AddressEpoch Source = new(IPAddress.Parse("10.98.2.51"), new LogIndex(5));
 
+    private readonly LatestFitness _fitness = new();
     private readonly List<LeaseRequest> _calls = [];
     private readonly ToldLogger<AddressHolder> _log = new();
     private LeaseAnswer? _answer = new([Vip, Source], []);
@@ -29,10 +31,10 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     private NodeSide _side = null!;
     private MemoryDataPlane _kernel = null!;
     private ScriptedDataPlane _plane = null!;
+    private LeaseHeartbeats _heartbeats = null!;
     private AddressHolder _holder = null!;
     private uint _version = ClusterState.StateVersionMax;
     private bool _isReady = true, _answersHeartbeats = true;
-    private FitnessView _fitness = FitnessView.Empty;
     private Action _afterCall = () => { };
     private Func<Task> _flush = () => Task.CompletedTask;
 
@@ -165,7 +167,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     public async Task Renew_ReplicaYieldsAllServices_TakesNoAddresses()
     {
         await RenewAsync();
-        _fitness = FitnessView.Empty with { ReleasesAddresses = true };
+        _fitness.Publish(FitnessView.Empty with { ReleasesAddresses = true });
 
         await RenewAsync();
 
@@ -251,15 +253,19 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
 
     private AddressHolder Holder(bool isWitness)
     {
-        AddressLeader own = new(_side.Replica, _side.Store, _side.Cluster.Proposer, _side.Time, NullLogger<AddressLeader>.Instance);
-        return new AddressHolder(_side.Replica, _side.Store, own, _side.Network, _plane, () => _isReady, _side.Time, _log)
+        AddressLeader own = new(
+            _side.Replica, _side.Store, _side.Cluster.Proposer, new LatestFitness(), _side.Time, NullLogger<AddressLeader>.Instance);
+        _heartbeats = new LeaseHeartbeats(own, () => _kernel.LeaseClock);
+        return new AddressHolder(
+            _side.Replica, _side.Store, own, _heartbeats, _side.Network, _plane, _fitness,
+            new ScriptedFlusher { Flush = () => _flush() }, () => _isReady, FailoverTime.Default, _side.Time, _log)
         {
             Sources = new(
                 SoleReplica.Id, [Source.Address], _ => true, _side.Cluster.Proposer, _side.Time, NullLogger<SourceAddresses>.Instance),
-            Heartbeats = new LeaseHeartbeats(own, () => _kernel.LeaseClock),
-            Flush = () => _flush(),
-            Fitness = () => _fitness,
             IsWitness = isWitness,
+            OnlySources = false,
+            MachineToken = 0,
+            Floating = null,
         };
     }
 
@@ -273,10 +279,10 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     private bool Beat()
     {
         RaftFrame frame = new();
-        _holder.Heartbeats!.Leaving(_leader.Id, frame);
+        _heartbeats.Leaving(_leader.Id, frame);
         if (frame.LeaseRequest is not { } request)
             return false;
-        _holder.Heartbeats.Received(_leader.Id, new() { LeaseAnswer = new(LeaseCodec.Write(_answer!)) { AskedAt = request.AskedAt } });
+        _heartbeats.Received(_leader.Id, new() { LeaseAnswer = new(LeaseCodec.Write(_answer!)) { AskedAt = request.AskedAt } });
         return true;
     }
 }

@@ -19,8 +19,9 @@ public sealed class MachineAddressesTests
         other.Gateways.Add(ByteString.CopyFrom(10, 98, 1, 253));
         api.Directory.Update("10.98.2.2:9090", record => record with { Introduction = other });
         return new MachineAddresses(
-            new ReplicaIdentity(IPEndPoint.Parse("10.98.2.1:9090"), [], "10.98.2.1:5555", "1.0"), () => api.Replica.Membership,
-            () => new MachineView([IPAddress.Parse("10.98.1.1")], [IPAddress.Parse("10.98.1.254")]), api.Directory, movesAddresses);
+            new ReplicaIdentity(IPEndPoint.Parse("10.98.2.1:9090"), [], "10.98.2.1:5555", "1.0"), api.Replica,
+            Given.Machine(() => new MachineView([IPAddress.Parse("10.98.1.1")], [IPAddress.Parse("10.98.1.254")])), api.Directory,
+            movesAddresses);
     }
 
     [Theory]

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
@@ -19,6 +20,7 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
     private static readonly ServiceDefinition Database =
         new("db", [IPAddress.Parse("192.0.2.2")], 5432, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 5432);
 
+    private readonly LatestFitness _fitness = new();
     private readonly HolderSide _side = new();
     private readonly NodeSide _peers = new();
     private readonly FitnessMonitor _monitor;
@@ -34,22 +36,11 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
         _side.Replica.Apply(new SetSourceAddresses(SoleReplica.Id, [IPAddress.Parse("10.98.2.51")]));
         _peers.Time.Advance(TimeSpan.FromSeconds(1));
         _monitor = new FitnessMonitor(
-            () => _side.Replica.Status, () => _peers.Tables.View, _peers.Network, () => Services(_database), () => true, _side.Time,
-            NullLogger<FitnessMonitor>.Instance)
-        {
-            ReadState = () => _side.Store.State,
-        };
+            _side.Replica, _side.Store, _peers.Tables, _peers.Network, _side.DataPlane, Given.Reach(() => Services(_database)),
+            floating: null, () => true, _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
         _announcer = new AddressAnnouncer(
-            _side.Store, _side.DataPlane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance)
-        {
-            Fitness = () => _monitor.View,
-            Self = SoleReplica.Id,
-            TellOthers = () =>
-            {
-                _offeredWhenTold.Add(_announcer!.IsOffering);
-                return _told;
-            },
-        };
+            SoleReplica.Id, _side.Store, _side.DataPlane, _fitness, new ScriptedFlusher { Announce = TellOthersAsync }, () => true,
+            TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance);
     }
 
     public async ValueTask DisposeAsync()
@@ -132,15 +123,15 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
     {
         _database = Unreached;
         (await CountRoutesAsync()).Should().Be(0);
-        _monitor.View.ReleasesAddresses.Should().BeFalse("routers still send new clients");
+        _fitness.View.ReleasesAddresses.Should().BeFalse("routers still send new clients");
 
         _database = Recovering;
         (await CountRoutesAsync()).Should().Be(0);
-        _monitor.View.Should().Match<FitnessView>(view => view.ReleasesAddresses && view.Unfitness != null);
+        _fitness.View.Should().Match<FitnessView>(view => view.ReleasesAddresses && view.Unfitness != null);
 
         _database = Reached;
         (await CountRoutesAsync()).Should().Be(2);
-        _monitor.View.Should().Match<FitnessView>(view => !view.ReleasesAddresses && view.Unfitness == null);
+        _fitness.View.Should().Match<FitnessView>(view => !view.ReleasesAddresses && view.Unfitness == null);
     }
 
     [Theory]
@@ -159,7 +150,7 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
         _database = Unreached;
 
         (await CountRoutesAsync(seconds: 3)).Should().Be(routes);
-        _monitor.View.ReleasesAddresses.Should().BeFalse();
+        _fitness.View.ReleasesAddresses.Should().BeFalse();
     }
 
     private static ImmutableSortedDictionary<string, ServiceReach> Services(ServiceReach database) =>
@@ -177,5 +168,11 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
 
         IPAddress[] routes = [.. _side.DataPlane.HeldAddresses];
         return routes.Length;
+    }
+
+    private Task TellOthersAsync()
+    {
+        _offeredWhenTold.Add(_announcer.IsOffering);
+        return _told;
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
@@ -15,17 +16,15 @@ public sealed class RouteWithdrawalTests : IAsyncDisposable
     private static readonly IPAddress Second = IPAddress.Parse("2001:db8::1");
     private static readonly ServiceReach Reached = new(2, 2, false), Recovering = new(2, 0, false), Unreached = new(2, 0, true);
 
+    private readonly LatestFitness _fitness = new();
     private readonly HolderSide _side = new();
     private readonly AddressAnnouncer _announcer;
-    private FitnessView _fitness = FitnessView.Empty;
 
     public RouteWithdrawalTests()
     {
         _announcer = new AddressAnnouncer(
-            _side.Store, _side.DataPlane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance)
-        {
-            Fitness = () => _fitness,
-        };
+            SoleReplica.Id, _side.Store, _side.DataPlane, _fitness, new ScriptedFlusher(), () => true, TimeSpan.Zero, _side.Time,
+            NullLogger<AddressAnnouncer>.Instance);
         _side.Replica.Apply(
             new AddService(new ServiceDefinition("second", [Second], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80)));
     }
@@ -58,11 +57,11 @@ public sealed class RouteWithdrawalTests : IAsyncDisposable
 
     private async Task<IPAddress[]> OfferedAsync(ServiceReach own, ServiceReach? other)
     {
-        _fitness = FitnessView.Empty with
+        _fitness.Publish(FitnessView.Empty with
         {
             Own = With(own),
             Others = other is { } reach ? FitnessView.Empty.Others.Add(new(0x22), With(reach)) : FitnessView.Empty.Others,
-        };
+        });
         await _announcer.RunOnceAsync(CancellationToken.None);
         return [.. _side.DataPlane.HeldAddresses];
     }

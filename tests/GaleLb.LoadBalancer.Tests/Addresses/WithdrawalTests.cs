@@ -2,7 +2,7 @@ using System.Net;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Addresses;
-using GaleLb.LoadBalancer.Findings;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Findings.Configuration;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -85,7 +85,9 @@ public sealed class WithdrawalTests : IAsyncDisposable
         await _leader.RunOnceAsync(CancellationToken.None);
         using MemoryDataPlane plane = new(Options, _side.Time);
         await using AddressAnnouncer announcer =
-            new(_side.Store, plane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance);
+            new(
+                SoleReplica.Id, _side.Store, plane, new LatestFitness(), new ScriptedFlusher(), () => true, TimeSpan.Zero, _side.Time,
+                NullLogger<AddressAnnouncer>.Instance);
         await announcer.RunOnceAsync(CancellationToken.None);
         return !plane.HeldAddresses.IsEmpty;
     }

@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Cluster;
@@ -87,7 +88,7 @@ public sealed class AppliedWaitTests
     {
         Membership membership = new(
             _kernels.Keys.Select((address, i) => new Member(new MemberId((ulong)i + 1), address, MemberRole.Voter)).Concat(more));
-        AppliedWait wait = new(() => membership, member => _kernels[member.Address], AskAsync, _time);
+        AppliedWait wait = new(Given.Members(() => membership), Given.Kernels(member => _kernels[member.Address], AskAsync), _time);
         return wait.WaitAsync(Write, TimeSpan.FromSeconds(5), CancellationToken.None);
     }
 

@@ -2,14 +2,12 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -42,9 +40,7 @@ public sealed class CommandProposerTests : IAsyncDisposable
         _network = new PeerNetwork(identity, _directory, tls: null, new ManualTime(), NullLogger<PeerNetwork>.Instance);
         _network.Start(
             SoleReplica.Id,
-            new PeerHandshake(
-                identity, file, () => _replica.Status, store,
-                () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
+            new PeerHandshake(identity, file, _replica, store, Given.EmptyTable, Given.Heard(() => [])),
             _ => { }, addReport: _ => { });
         _proposer = new CommandProposer(_replica, _network, new StateStore(clock, State.ClusterState.StateVersionMax), _time);
         _replica.Role = RaftRole.Follower;
@@ -98,9 +94,10 @@ public sealed class CommandProposerTests : IAsyncDisposable
         (side.Replica.Role, side.Replica.Follows) = (RaftRole.Follower, Two);
         leader.Called = _ => ProposalMessages.Write(new() { Outcome = outcome ?? throw new RpcException(new Status(code, "")) });
         using CancellationTokenSource timeout = new();
+        int timers = side.Time.Pending;
 
         Task<CommandResult> command = side.Cluster.Proposer.SubmitAsync(new CommandEnvelope(new UnstageSettings()), timeout.Token);
-        await Task.WhenAny(command, side.Time.UntilAsync(() => side.Time.Pending > 0));
+        await Task.WhenAny(command, side.Time.UntilAsync(() => side.Time.Pending > timers));
         await timeout.CancelAsync();
 
         (await command).Failure.Should().Contain(failure);

@@ -53,7 +53,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
 
         Heard("7s", enforce: true);
         _directory.Find(Other)!.Introduction!.MemberId = 2;
-        watch.Follow();
+        watch.Enforce();
 
         _dataPlane.TakesNewFlows.Should().BeTrue();
     }
@@ -75,7 +75,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         ConfigurationDriftMonitor watch = Watch("7s", founded: "5s");
 
         _store.Apply(2, new StageSettings(new FileSettings(SampleOptions.Of(checksTimeout: "7s")).Cluster));
-        watch.Follow();
+        watch.Enforce();
 
         watch.Refusal.Should().BeNull();
         _dataPlane.TakesNewFlows.Should().BeTrue();
@@ -88,11 +88,11 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         watch.Refusal.Should().BeNull();
 
         Heard("7s", enforce: true, baselineOf: "7s", since: 9);
-        watch.Follow();
+        watch.Enforce();
         watch.Refusal.Should().Contain("node_health.checks_timeout: 7000 there, 5000 here");
 
         _time.Advance(TimeSpan.FromMinutes(1));
-        watch.Follow();
+        watch.Enforce();
         watch.Refusal.Should().BeNull("what was heard a minute ago may not hold any more");
     }
 
@@ -103,7 +103,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         ConfigurationDriftMonitor watch = Watch("5s", founded: "5s");
 
         Heard("7s", enforce: true, baselineOf: "7s", since: 9, cluster: 0xC2);
-        watch.Follow();
+        watch.Enforce();
 
         watch.Refusal.Should().BeNull();
         _dataPlane.TakesNewFlows.Should().BeTrue();
@@ -120,12 +120,12 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         ConfigurationDriftMonitor watch = Watch("7s", founded: "5s", enforce: false);
         Heard("7s", enforce: true);
 
-        watch.Follow();
+        watch.Enforce();
         watch.Refusal.Should().BeNull();
         _dataPlane.TakesNewFlows.Should().BeTrue();
 
         _hearsLeader = false;
-        watch.Follow();
+        watch.Enforce();
         watch.Refusal.Should().Contain("node_health.checks_timeout");
         _dataPlane.TakesNewFlows.Should().BeFalse();
     }
@@ -146,7 +146,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         ConfigurationDriftMonitor watch = Watch("5s", founded: "5s");
         Heard("7s", enforce: true, baselineOf: "9s", since: 9);
 
-        watch.Follow();
+        watch.Enforce();
 
         watch.Refusal.Should().Contain("differs from the cluster's in the settings in log entry 9;");
     }
@@ -159,7 +159,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         Introduction theirs = _directory.Find(Other)!.Introduction!;
         theirs.MemberFiles.Add(new MemberFileDigest { MemberId = theirs.MemberId, Digest = theirs.ConfigDigest });
 
-        watch.Follow();
+        watch.Enforce();
 
         watch.Refusal.Should().Contain("the settings in log entry 9;");
     }
@@ -173,8 +173,8 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         Heard("7s", enforce: true);
         Heard(third, enforce: true, address: "10.98.2.3:9090");
 
-        watch.Follow();
-        watch.Follow();
+        watch.Enforce();
+        watch.Enforce();
 
         _log.Lines.Should().ContainSingle().Which.Should().StartWith(line);
     }
@@ -189,7 +189,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         _log.Lines.Last().Should().Contain("accepts no new connections");
 
         Heard(theirs, enforce: false);
-        watch.Follow();
+        watch.Enforce();
 
         _dataPlane.TakesNewFlows.Should().BeTrue();
         _log.Lines.Last().Should().EndWith("it accepts new connections");
@@ -230,12 +230,13 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
             new MemberId(1), RaftRole.Follower, Term.Zero, MemberId.None, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero,
             LogIndex.Zero,
             _members, [], LeaderContact: false, DirectoryEmpty: true, new BootstrapStatus(false, ""));
-        PeerHandshake introductions = new(identity, file, () => status, _store, () => view) { Heard = () => _network!.Heard };
+        PeerHandshake introductions = new(
+            identity, file, Given.Status(() => status), _store, Given.View(() => view), Given.Heard(() => _network!.Heard));
         _network = new PeerNetwork(identity, _directory, tls: null, _time, NullLogger<PeerNetwork>.Instance);
         ConfigurationDriftMonitor watch = new(
-            identity, file, introductions, _network, () => _hearsLeader, _dataPlane, _time,
+            identity, file, introductions, _network, Given.LeaderContact(() => _hearsLeader), _dataPlane, _time,
             _log);
-        watch.Follow();
+        watch.Enforce();
         return watch;
     }
 

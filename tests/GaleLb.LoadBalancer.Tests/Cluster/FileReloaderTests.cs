@@ -1,7 +1,9 @@
 using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
+using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
@@ -27,6 +29,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
     private static readonly MemberId Other = new(0x12);
 
+    private readonly CatchUp _catchUp = Given.CaughtUp();
     private readonly string _path = Path.GetTempFileName();
     private readonly ManualTime _time = new();
     private readonly Stack<IAsyncDisposable> _parts = [];
@@ -34,7 +37,6 @@ public sealed class FileReloaderTests : IAsyncLifetime
     private SoleReplica _replica = null!;
     private FileSettings _running = null!;
     private FileReloader _reloader = null!;
-    private bool _isReplaying;
     private bool _isSecurityFinished;
     private PeerHandshake _handshake = null!;
     private MemberDigests _members = null!;
@@ -125,11 +127,11 @@ public sealed class FileReloaderTests : IAsyncLifetime
     public async Task Restart_WhileTheLogIsReplayed_GivesAdviceOnlyAfterwards(bool hasLeader)
     {
         _replica.HasLeaderContact = hasLeader;
-        _isReplaying = true;
+        _catchUp.Publish(null);
         await StartAsync(Web + Db);
         _reloader.Findings.Should().BeEmpty();
 
-        _isReplaying = false;
+        _catchUp.Publish(_store.AppliedIndex);
         await _reloader.RunOnceAsync(CancellationToken.None);
 
         _reloader.Findings.Texts().Should().ContainMatch("*not in effect: services.db*");
@@ -576,21 +578,34 @@ public sealed class FileReloaderTests : IAsyncLifetime
         TableView view = new(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null);
         LoadBalancerOptions options = SampleOptions.Of(enforce: true, services: services);
         _running = new FileSettings(options with { Quorum = options.Quorum with { AutoReload = autoReload } });
-        _handshake = new PeerHandshake(identity, _running, () => _replica.Status, _store, () => view);
+        _handshake = new PeerHandshake(identity, _running, _replica, _store, Given.View(() => view), Given.Heard(() => []));
         _members = new MemberDigests(_replica, _store, _running, network.Directory, _handshake);
         CommandProposer proposer = new(_replica, network, _store, _time);
-        PendingChanges pending = new(_store, _replica, proposer, _members, _ => "w: refused", _time);
-        _reloader = new FileReloader(
-            _path, _running, _store, _replica, proposer, _members, pending, _ => _obstacle,
-            () => [IPAddress.Parse("10.98.1.1")], onDisk => _isSecurityFinished ? onDisk : options.Security, _time,
-            NullLogger<FileReloader>.Instance)
+        PendingChanges pending = new(_store, _replica, proposer, _members, _ => "w: refused", _time)
         {
-            FindConflict = whole => whole.Services.Length > 1 ? _conflict : null,
-            HasCaughtUp = () => !_isReplaying,
-            CompareKeys = () => Finding.Each(FindingCode.FileNotApplied, _keyChange),
+            UsualTimeout = TimeSpan.Zero,
         };
+        _reloader = new FileReloader(
+            new FileOnDisk(_path, options), _running, _store, _replica, proposer, _members, pending, new Guard(this),
+            new Security(this, options.Security), _catchUp, _time, NullLogger<FileReloader>.Instance);
         _parts.Push(network);
         _parts.Push(_reloader);
         return EditAsync(services);
+    }
+
+    private sealed class Guard(FileReloaderTests test) : IReloadGuard
+    {
+        public string? FindObstacle(ClusterSettings edited) => test._obstacle;
+
+        public string? FindConflict(ClusterSettings whole) => whole.Services.Length > 1 ? test._conflict : null;
+
+        public IEnumerable<IPAddress> ReadOwnAddresses() => [IPAddress.Parse("10.98.1.1")];
+    }
+
+    private sealed class Security(FileReloaderTests test, LoadBalancerSecurityOptions started) : IRunningSecurity
+    {
+        public IEnumerable<Finding> CompareKeys() => Finding.Each(FindingCode.FileNotApplied, test._keyChange);
+
+        public LoadBalancerSecurityOptions NoteFile(LoadBalancerSecurityOptions onDisk) => test._isSecurityFinished ? onDisk : started;
     }
 }

@@ -1,5 +1,6 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.Storage;
@@ -62,7 +63,7 @@ public sealed class HistoryRepairTests : IDisposable
         return StoredLog.Read(disk);
     }
 
-    private HistoryRepair Create() => new(_directory, () => _history, _time, NullLogger<HistoryRepair>.Instance);
+    private HistoryRepair Create() => new(_directory, Given.History(() => _history), _time, NullLogger<HistoryRepair>.Instance);
 
     private void WriteLog(ulong last)
     {

@@ -36,80 +36,80 @@ public sealed class MachineSharingTests : IAsyncDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Follow_WithoutNodes_ObeysTheKey(bool hasKey)
+    public void Prepare_WithoutNodes_ObeysTheKey(bool hasKey)
     {
-        await using MachineSharing sharing = Create(hasKey, wasOn: !hasKey);
+        MachineSharing sharing = Create(hasKey, wasOn: !hasKey);
 
-        Follow(sharing).Should().Be(hasKey);
+        Prepare(sharing).Should().Be(hasKey);
     }
 
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, false)]
-    public async Task Follow_OperatorsNodeAtAMember_ChangesNothingUntilItsRoleIsKnown(bool wasOn, bool isWitness)
+    public void Prepare_OperatorsNodeAtAMember_ChangesNothingUntilItsRoleIsKnown(bool wasOn, bool isWitness)
     {
-        await using MachineSharing sharing = Create(wasOn: wasOn);
+        MachineSharing sharing = Create(wasOn: wasOn);
         Define();
-        Follow(sharing).Should().Be(wasOn);
+        Prepare(sharing).Should().Be(wasOn);
 
         Meet(isWitness);
 
-        Follow(sharing).Should().Be(!isWitness);
+        Prepare(sharing).Should().Be(!isWitness);
         _log.Lines.Should().HaveCount(wasOn || isWitness ? 0 : 1);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Follow_NodeWithHeartbeats_KeepsTheWay(bool wasOn)
+    public void Prepare_NodeWithHeartbeats_KeepsTheWay(bool wasOn)
     {
-        await using MachineSharing sharing = Create(wasOn: wasOn);
+        MachineSharing sharing = Create(wasOn: wasOn);
         Meet(isShared: true);
         Register(Other);
 
-        Follow(sharing).Should().Be(wasOn);
+        Prepare(sharing).Should().Be(wasOn);
     }
 
     [Fact]
-    public async Task Follow_NodeThatAReleaseHasAccepted_WaitsForTheEndOfTheUpgrade()
+    public void Prepare_NodeThatAReleaseHasAccepted_WaitsForTheEndOfTheUpgrade()
     {
-        await using MachineSharing sharing = Create();
+        MachineSharing sharing = Create();
         Meet();
         Define();
 
-        sharing.Follow(_side.State with { StateVersion = 7 });
+        sharing.Prepare(_side.State with { StateVersion = 7 });
 
         sharing.IsOn.Should().BeFalse();
     }
 
     [Fact]
-    public async Task Follow_LastNodeIsRemoved_StaysOnUntilItsRowIsGone()
+    public void Prepare_LastNodeIsRemoved_StaysOnUntilItsRowIsGone()
     {
-        await using MachineSharing sharing = Create();
+        MachineSharing sharing = Create();
         Meet();
         Define();
-        Follow(sharing);
+        Prepare(sharing);
 
         _side.Apply(new RemoveNode("a", Force: true));
-        Follow(sharing).Should().BeTrue();
-        sharing.Follow(_side.State with { Retired = _side.State.Retired.Clear() });
+        Prepare(sharing).Should().BeTrue();
+        sharing.Prepare(_side.State with { Retired = _side.State.Retired.Clear() });
 
         _kernel.Status.IsMachineShared.Should().BeFalse();
         _log.Lines.Last().Should().StartWith("Shared machines are off");
     }
 
     [Fact]
-    public async Task Follow_RebootWithANodeOnThisMachine_FollowsTheOthersAndAsksForTheKey()
+    public void Prepare_RebootWithANodeOnThisMachine_FollowsTheOthersAndAsksForTheKey()
     {
-        await using MachineSharing sharing = Create();
+        MachineSharing sharing = Create();
         Register("127.0.0.1");
-        Follow(sharing).Should().BeFalse();
+        Prepare(sharing).Should().BeFalse();
 
         Meet(isShared: true);
 
-        Follow(sharing).Should().BeTrue();
-        (await WarningsAfterAsync(sharing, 0)).Should().ContainSingle().Which.Should().Contain("shared_machines = true");
+        Prepare(sharing).Should().BeTrue();
+        WarningsAfter(sharing, 0).Should().ContainSingle().Which.Should().Contain("shared_machines = true");
     }
 
     [Fact]
@@ -127,46 +127,46 @@ public sealed class MachineSharingTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Round_BalancersUseDifferentWays_WarnsOnlyWhileThatLasts()
+    public void Findings_BalancersUseDifferentWays_WarnsOnlyWhileThatLasts()
     {
-        await using MachineSharing sharing = Create(hasKey: true);
+        MachineSharing sharing = Create(hasKey: true);
         Meet();
 
-        (await WarningsAfterAsync(sharing, 60)).Should().BeEmpty();
-        (await WarningsAfterAsync(sharing, 10)).Should().ContainSingle().Which.Should().Contain($"on at 127.0.0.1 and off at {Other}");
+        WarningsAfter(sharing, 60).Should().BeEmpty();
+        WarningsAfter(sharing, 10).Should().ContainSingle().Which.Should().Contain($"on at 127.0.0.1 and off at {Other}");
         Meet(isWitness: true);
-        (await WarningsAfterAsync(sharing, 1)).Should().BeEmpty();
+        WarningsAfter(sharing, 1).Should().BeEmpty();
     }
 
     [Fact]
-    public async Task Round_OtherBalancerHasNoLogYet_DoesNotWarn()
+    public void Findings_OtherBalancerHasNoLogYet_DoesNotWarn()
     {
-        await using MachineSharing sharing = Create(hasKey: true);
+        MachineSharing sharing = Create(hasKey: true);
         _side.Meet(new Introduction { Address = $"{Other}:9090", Empty = true });
 
-        await WarningsAfterAsync(sharing, 60);
+        WarningsAfter(sharing, 60);
 
-        (await WarningsAfterAsync(sharing, 10)).Should().BeEmpty();
+        WarningsAfter(sharing, 10).Should().BeEmpty();
     }
 
     private MachineSharing Create(bool hasKey = false, bool wasOn = false)
     {
         _kernel.ShareMachine(wasOn);
         return new(
-            hasKey, _side.Cluster.Identity, _side.Store, _side.Cluster.Replica, _side.Cluster.LocalMachine, _side.Directory, _kernel,
-            _side.Tables, _side.Time, _log);
+            hasKey, _side.Context.Identity, _side.Store, _side.Context.Replica, _side.Environment, _side.Directory, _kernel, _log);
     }
 
-    private bool Follow(MachineSharing sharing)
+    private bool Prepare(MachineSharing sharing)
     {
-        sharing.Follow(_side.State);
+        (bool wasOn, bool wasOutdated) = (sharing.IsOn, sharing.IsOutdated);
+        sharing.Prepare(_side.State);
+        wasOutdated.Should().Be(sharing.IsOn != wasOn);
         return _kernel.Status.IsMachineShared;
     }
 
-    private async Task<IEnumerable<string>> WarningsAfterAsync(MachineSharing sharing, int seconds)
+    private string[] WarningsAfter(MachineSharing sharing, int seconds)
     {
         _side.Time.Advance(TimeSpan.FromSeconds(seconds));
-        await sharing.RunOnceAsync(CancellationToken.None);
         return (_lasting ??= new(_side.Time)).Of(sharing.Findings).Texts();
     }
 

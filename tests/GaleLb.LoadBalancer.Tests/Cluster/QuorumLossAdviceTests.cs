@@ -27,7 +27,7 @@ public sealed class QuorumLossAdviceTests : IAsyncDisposable
         _side.Time.Advance(TimeSpan.FromSeconds(seconds));
         ReplicaStatus status = _side.Replica.Status with { LeaderContact = hasLeader, DirectoryEmpty = isEmpty };
 
-        (QuorumLossAdvice.Of(status, _side.Network, _side.Cluster.Contact) is not null).Should().Be(advises);
+        (QuorumLossAdvice.Of(status, _side.Network, _side.Cluster.Contact, _side.Environment) is not null).Should().Be(advises);
     }
 
     [Fact]
@@ -104,9 +104,10 @@ public sealed class QuorumLossAdviceTests : IAsyncDisposable
     public void Of_CauseOnThisMachine_IsNamedAtOnceWithoutARecovery(string? disk, bool usesReserve, bool hasAddress, string expected)
     {
         _side.AddMember(Second, Other);
-        (_side.Replica.DiskFailure, _side.Replica.UsesReserve, _side.Network.HasOwnAddress) = (disk, usesReserve, () => hasAddress);
+        (_side.Replica.DiskFailure, _side.Replica.UsesReserve, _side.Environment.HasAddress) = (disk, usesReserve, hasAddress);
 
-        QuorumLossAdvice.Of(_side.Replica.Status with { LeaderContact = false }, _side.Network, _side.Cluster.Contact)!.Text
+        QuorumLossAdvice.Of(
+            _side.Replica.Status with { LeaderContact = false }, _side.Network, _side.Cluster.Contact, _side.Environment)!.Text
             .Should().Match(expected);
         Advice().Text.Should().Match(expected).And.NotContain("recover");
     }
@@ -134,6 +135,7 @@ public sealed class QuorumLossAdviceTests : IAsyncDisposable
     private QuorumLossAdvice Advice()
     {
         _side.Time.Advance(QuorumLossAdvice.After);
-        return QuorumLossAdvice.Of(_side.Replica.Status with { LeaderContact = false }, _side.Network, _side.Cluster.Contact)!;
+        return QuorumLossAdvice.Of(
+            _side.Replica.Status with { LeaderContact = false }, _side.Network, _side.Cluster.Contact, _side.Environment)!;
     }
 }

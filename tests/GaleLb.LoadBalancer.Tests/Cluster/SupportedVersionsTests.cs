@@ -1,5 +1,4 @@
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
 using GaleLb.State;

@@ -1,5 +1,4 @@
 using System.Net;
-using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
@@ -39,11 +38,11 @@ public sealed class TableDivergenceMonitorTests : IAsyncDisposable
         ReplicaIdentity identity = new(IPEndPoint.Parse(Own), [Own, Second, Third], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, _directory, tls: null, _time, NullLogger<PeerNetwork>.Instance);
         _watch = new TableDivergenceMonitor(
-            () => new ReplicaStatus(
-                new MemberId(1), RaftRole.Follower, Term.Zero, MemberId.None, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero,
-                LogIndex.Zero,
-                _members, [], LeaderContact: true, DirectoryEmpty: false, new BootstrapStatus(false, "")),
-            () => _view, _network, _time, _log);
+            Given.Status(() => Given.Follower with { Self = new MemberId(1), Membership = _members }), Given.View(() => _view), _network,
+            _time, _log)
+        {
+            Lacks = _ => false,
+        };
     }
 
     public ValueTask DisposeAsync() => _network.DisposeAsync();

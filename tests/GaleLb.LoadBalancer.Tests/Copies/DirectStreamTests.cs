@@ -106,12 +106,18 @@ public sealed class DirectStreamTests : IAsyncLifetime
             }
         };
         _side = await NodeSide.LinkedToAsync(_peer);
-        _receiver = new FlowReceiver(NoNatFlows.Instance, _side.Network, _time, new ToldLogger<FlowReceiver>())
+        _receiver = new FlowReceiver(
+            NoNatFlows.Instance, _side.Network, Given.LeaderContact(() => false), _time, new ToldLogger<FlowReceiver>())
         {
             Direct = _there,
             RoutesChange = () => _routeChanges++,
+            SilenceExtension = TimeSpan.Zero,
         };
-        _sender = new FlowSender(NoNatFlows.Instance, [], _side.Network, _time, new ToldLogger<FlowSender>()) { Direct = _here };
+        _sender = new FlowSender(NoNatFlows.Instance, [], _side.Network, _time, new ToldLogger<FlowSender>())
+        {
+            Direct = _here,
+            HasHeardAll = _ => true,
+        };
     }
 
     /// <summary>A table with one flow in each bucket.</summary>

@@ -24,7 +24,12 @@ public sealed class FlowReceiverTests : IAsyncDisposable
     public FlowReceiverTests()
     {
         _table = new Table(_time);
-        _receiver = new FlowReceiver(_table, _side.Network, _time, new ToldLogger<FlowReceiver>()) { HasLeader = () => _hasLeader };
+        _receiver = new FlowReceiver(_table, _side.Network, Given.LeaderContact(() => _hasLeader), _time, new ToldLogger<FlowReceiver>())
+        {
+            Direct = null,
+            RoutesChange = () => { },
+            SilenceExtension = TimeSpan.Zero,
+        };
     }
 
     public ValueTask DisposeAsync() => _side.DisposeAsync();

@@ -320,10 +320,16 @@ public sealed class FlowStreamTests : IAsyncLifetime
     {
         _peer.Copied = copied;
         _side = await NodeSide.LinkedToAsync(_peer);
-        _receiver = new FlowReceiver(_there, _side.Network, _time, _log);
+        _receiver = new FlowReceiver(_there, _side.Network, Given.LeaderContact(() => false), _time, _log)
+        {
+            Direct = null,
+            RoutesChange = () => { },
+            SilenceExtension = TimeSpan.Zero,
+        };
         _sender = new FlowSender(_here, _own, _side.Network, _senderTime, new ToldLogger<FlowSender>())
         {
             HasHeardAll = _ => _hasHeardAll,
+            Direct = null,
         };
     }
 

@@ -14,7 +14,7 @@ public sealed class AccessFindingsTests
     [InlineData(null, "ca", "tokens", "none")]
     [InlineData("key", null, null, "none")]
     public void Note_SaysWhoCanChangeTheCluster(string? key, string? ca, string? tokens, string expected) => new AccessFindings(
-            new() { ClusterKeyFile = key, CaFile = ca, ApiTokenFile = tokens, NodeTokenFile = tokens }, () => ClusterState.Empty)
+        new() { ClusterKeyFile = key, CaFile = ca, ApiTokenFile = tokens, NodeTokenFile = tokens }, Given.State(() => ClusterState.Empty))
         .Read().Select(finding => finding.Message).SingleOrDefault("none").Should().Match(expected);
 
     [Theory]
@@ -24,7 +24,7 @@ public sealed class AccessFindingsTests
     {
         await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(registered);
         api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        AccessFindings findings = new(new() { ClusterKeyFile = "key" }, () => api.State);
+        AccessFindings findings = new(new() { ClusterKeyFile = "key" }, Given.State(() => api.State));
         findings.Read().Should().BeEmpty();
 
         (await api.SendAsync("PUT", "nodes/static", """{"address":"10.98.2.50"}""")).Being(200);

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -18,9 +17,12 @@ public sealed class FindingBoardTests : IAsyncLifetime
 {
     private static readonly Finding Silent = new("node_silent", "why") { Service = "default", Node = "node-1" };
 
+    private readonly LatestPaths _paths = new();
+    private readonly FindingSources _sources = new();
     private readonly ToldLogger<FindingBoard> _log = new();
     private readonly Dictionary<int, Rpc.V1.Introduction> _others = [];
     private ApiHarness _api = null!;
+    private LatestFindings _latest = null!;
     private Finding[] _own = [];
 
     private FindingBoard Board { get; set; } = null!;
@@ -33,8 +35,11 @@ public sealed class FindingBoardTests : IAsyncLifetime
     {
         _api = (await ApiHarness.StartAsync()).WithRoutable(2);
         _api.Replica.Membership = new([.. Enumerable.Range(1, 3).Select(n => new Member(Id(n), Address(n), MemberRole.Voter))]);
-        Board = new FindingBoard(Address(1), forwards: true, _api.Replica, _api.Store, _api.Network, _api.Time, _log);
-        Board.Add(() => _own);
+        _latest = new LatestFindings(_api.Time);
+        Board = new FindingBoard(
+            Address(1), forwards: true, _api.Replica, _api.Store, _api.Network, _sources, _paths, addresses: null, _latest, _api.Time,
+            _log);
+        _sources.Add(() => _own);
         Leader = NewLeader();
     }
 
@@ -73,7 +78,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
         _own = [new(FindingCode.NoCertificates, "none."), new(FindingCode.DiskFailed, "full"), new(FindingCode.NoNodes, "gone")];
 
         await RunAsync(2);
-        Board.View.Summary.Should().Be("clients are served; risks: disk_failed");
+        _latest.View.Summary.Should().Be("clients are served; risks: disk_failed");
         await RunAsync(1);
 
         ApiAnswer status = await _api.GetAsync("status");
@@ -100,9 +105,9 @@ public sealed class FindingBoardTests : IAsyncLifetime
         await RunAsync(1);
 
         (await _api.GetAsync("status")).Json.GetProperty("health").GetProperty("state").GetString().Should().Be(state);
-        Board.View.Summary.Should().Match(summary);
+        _latest.View.Summary.Should().Match(summary);
         _api.Time.Advance(TimeSpan.FromSeconds(15));
-        Board.View.Summary.Should().Contain("too far behind");
+        _latest.View.Summary.Should().Contain("too far behind");
     }
 
     [Fact]
@@ -112,12 +117,12 @@ public sealed class FindingBoardTests : IAsyncLifetime
         Rpc.V1.FindingReport leader = Report(2, [new(FindingCode.NodeFailed, "") { Severity = Severity.Note }], []).Fitness.Findings;
         leader.Leads = true;
         await RunAsync(3);
-        Board.View.Visible.Select(f => (f.Key.Code, f.Severity)).Should().Equal(("node_failed", Severity.Note));
+        _latest.View.Visible.Select(f => (f.Key.Code, f.Severity)).Should().Equal(("node_failed", Severity.Note));
 
         leader.Leads = false;
         await RunAsync(1);
 
-        Board.View.Visible[0].Message.Should().Be("own");
+        _latest.View.Visible[0].Message.Should().Be("own");
         Board.Report!.Others.Should().BeEmpty();
     }
 
@@ -129,7 +134,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
 
         await RunAsync(3);
 
-        Board.View.Visible.Select(f => f.Key.Code).Should().Equal("capacity_low");
+        _latest.View.Visible.Select(f => f.Key.Code).Should().Equal("capacity_low");
     }
 
     [Fact]
@@ -143,7 +148,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
 
         await RunAsync(1);
 
-        Board.View.Visible.CountBy(f => f.Severity).Select(count => count.Value).Should().Equal(91, 10);
+        _latest.View.Visible.CountBy(f => f.Severity).Select(count => count.Value).Should().Equal(91, 10);
         (await _api.GetAsync("status")).Json.GetProperty("health").GetProperty("findings_omitted").GetInt32().Should().Be(140);
     }
 
@@ -154,7 +159,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
         await RunAsync(1);
         _own = [new(FindingCode.InterfaceFault, "second")];
         await RunAsync(59);
-        (Board.View.Visible.Single().Message, _log.Lines.Count).Should().Be(("second", 1));
+        (_latest.View.Visible.Single().Message, _log.Lines.Count).Should().Be(("second", 1));
 
         await RunAsync(1);
         _own = [.. _own, new(FindingCode.InterfaceFault, "third")];
@@ -175,7 +180,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
         Report(3, [], Vote('R'));
         await RunAsync(2);
 
-        Board.View.Visible.Select(f => f.Key.Code).Should().Equal("node_silent");
+        _latest.View.Visible.Select(f => f.Key.Code).Should().Equal("node_silent");
         _log.Lines.Select(line => line.Contains("Finding source_blocked", StringComparison.Ordinal)).Should().Equal(true, false);
     }
 
@@ -184,11 +189,11 @@ public sealed class FindingBoardTests : IAsyncLifetime
     {
         Upgrade();
         _own = [.. Many(2000), Silent with { Service = "rare" }, Silent with { Code = "rare" }];
-        Board.Verdicts = () => [.. Many(2000).Select(f => new PathVerdict("default", f.Node, PathState.Fails)), .. Vote('R')];
+        _paths.Publish([.. Many(2000).Select(f => new PathVerdict("default", f.Node, PathState.Fails)), .. Vote('R')], []);
 
         await RunAsync(3);
 
-        Board.View.Visible.Should().HaveCount(100).And.Contain(f => f.Key.Code == "rare").And.Contain(f => f.Key.Service == "rare");
+        _latest.View.Visible.Should().HaveCount(100).And.Contain(f => f.Key.Code == "rare").And.Contain(f => f.Key.Service == "rare");
         Board.Report!.Verdicts.Should().HaveCount(1024).And.Contain(v => v.Node == "node-1");
         (await _api.GetAsync("status"))["findings_omitted"].Should().Be("1902");
         Events.Should().HaveCount(FindingEvents.RaisedPerCodeAndHourMax + 1);
@@ -198,14 +203,14 @@ public sealed class FindingBoardTests : IAsyncLifetime
     public async Task Round_FailingSourceAndInvalidText_StillRecordsTheFinding()
     {
         Upgrade();
-        Board.Add(() => throw new IOException("broken"));
+        _sources.Add(() => throw new IOException("broken"));
         _own = [Silent with { Message = '\ud800' + new string('€', 5000) }];
 
         await RunAsync(1);
 
         (await _api.GetAsync("events?node=node-1&service=default")).Column("events", "kind").Should().Equal("finding_raised");
         _log.Lines.Should().ContainMatch("*A source of findings failed*");
-        Board.View.Visible.Select(finding => finding.Key.Code).Should().Contain("findings_incomplete");
+        _latest.View.Visible.Select(finding => finding.Key.Code).Should().Contain("findings_incomplete");
     }
 
     [Fact]
@@ -287,8 +292,8 @@ public sealed class FindingBoardTests : IAsyncLifetime
     public async Task Round_AllNodesAreConfirmed_ProposesOnlyWhatTheGuardsAllow()
     {
         Upgrade();
-        Board.Verdicts = () => [.. Vote('C'), new("default", "node-2", PathState.Confirmed), new("gone", "node-2", PathState.Confirmed)];
-        Report(2, [], Board.Verdicts());
+        _paths.Publish([.. Vote('C'), new("default", "node-2", PathState.Confirmed), new("gone", "node-2", PathState.Confirmed)], []);
+        Report(2, [], _paths.Verdicts);
         LogIndex before = _api.State.AppliedIndex;
 
         await RunAsync(10);
@@ -300,15 +305,13 @@ public sealed class FindingBoardTests : IAsyncLifetime
     public async Task Introduction_AfterARound_HasTheFindings()
     {
         await using NodeSide side = new();
-        await using FindingsModule module = new(side.Cluster, side.Plane, side.Nodes, side.Time, NullLoggerFactory.Instance);
-        ReplicaReport report = new(side.Cluster, side.Plane.DataPlane, () => new(), () => module.Board.Report, access: () => null);
         var own = side.Cluster.PeerHandshake.Own();
-        module.Board.Add(() => [Silent]);
+        side.Facts.Sources.Add(() => [Silent]);
 
-        await module.Board.RunOnceAsync(CancellationToken.None);
-        report.WriteTo(own);
+        await side.Modules.Findings.Board.RunOnceAsync(CancellationToken.None);
+        side.Modules.Report.WriteTo(own);
 
-        FindingCodec.Read(own).Findings.Should().Equal(Silent);
+        FindingCodec.Read(own).Findings.Should().Contain(Silent);
     }
 
     private static MemberId Id(int replica) => new(0x10 + (ulong)replica);
@@ -322,7 +325,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
 
     private void SetVotes(string votes)
     {
-        Board.Verdicts = () => Vote(votes[0]);
+        _paths.Publish(Vote(votes[0]), []);
         foreach (int other in Enumerable.Range(1, 2).Where(other => votes[other] != 'x'))
             Report(other + 1, [], Vote(votes[other])).Witness = votes[other] == 'w';
     }
@@ -337,7 +340,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
     private void Upgrade() => _api.Replica.Apply(new RaiseStateVersion(StateVersions.Findings));
 
     private FindingLeader NewLeader() =>
-        new(() => Board.View, _api.Replica, _api.Store, _api.Proposer, _api.Time, NullLogger<FindingLeader>.Instance);
+        new(_latest, _api.Replica, _api.Store, _api.Proposer, _api.Time, NullLogger<FindingLeader>.Instance);
 
     private async Task RunAsync(int seconds)
     {
@@ -349,6 +352,6 @@ public sealed class FindingBoardTests : IAsyncLifetime
             await Board.RunOnceAsync(CancellationToken.None);
             await Leader.RunOnceAsync(CancellationToken.None);
         }
-        _api.Findings = Board.View;
+        _api.Findings = _latest.View;
     }
 }

@@ -17,8 +17,8 @@ public sealed class HealthTests : IAsyncLifetime
 
     private ApiHarness _api = null!;
 
-    private IEnumerable<string> Codes => _api.FindingSources.All.SelectMany(find => find()).Select(finding => finding.Code)
-        .Except([FindingCode.DataPlaneRemark, FindingCode.StateVersionWaits]);
+    private IEnumerable<string> Codes => _api.Facts.Sources.All.SelectMany(find => find()).Select(finding => finding.Code)
+        .Except([FindingCode.ClusterOpen, FindingCode.DataPlaneRemark, FindingCode.StateVersionWaits]);
 
     public async Task InitializeAsync()
     {

@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -12,13 +13,14 @@ public sealed class ForwardingTableCacheTests
     {
         ForwardingTable table = ForwardingTableBuilder.Derive(At(7));
 
-        new ForwardingTableCache(() => new TableView(table, InKernel: true, Error: null)).Of(At(7)).Should().BeSameAs(table);
+        new ForwardingTableCache(Given.View(() => new TableView(table, InKernel: true, Error: null))).Of(At(7)).Should().BeSameAs(table);
     }
 
     [Fact]
     public void Of_AnotherState_IsDerivedForItsIndex()
     {
-        ForwardingTableCache archive = new(() => new TableView(ForwardingTableBuilder.Derive(At(7)), InKernel: true, Error: null));
+        ForwardingTableCache archive = new(
+            Given.View(() => new TableView(ForwardingTableBuilder.Derive(At(7)), InKernel: true, Error: null)));
 
         archive.Of(At(5)).Index.Should().Be(new LogIndex(5));
         archive.Of(At(6)).Index.Should().Be(new LogIndex(6));

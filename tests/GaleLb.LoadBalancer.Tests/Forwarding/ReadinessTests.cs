@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
@@ -11,21 +12,23 @@ public sealed class ReadinessTests
     private static readonly BootstrapStatus Bootstrapped = new(false, "");
     private static readonly BootstrapStatus Waiting = new(true, "waits for 10.98.2.2:9090");
 
+    private readonly CatchUp _catchUp = new();
+
     [Fact]
     public void Missing_BeforeALeaderConfirmed_SaysSo() =>
-        new Readiness(forwards: true).Missing(Bootstrapped, attached: true, obstacle: null).Should().Contain("no leader");
+        new Readiness(forwards: true, _catchUp).Missing(Bootstrapped, attached: true, obstacle: null).Should().Contain("no leader");
 
     [Fact]
     public void Missing_WhileBootstrapping_SaysWhatItWaitsFor() =>
-        new Readiness(forwards: true).Missing(Waiting, attached: true, obstacle: null).Should().Be(Waiting.Reason);
+        new Readiness(forwards: true, _catchUp).Missing(Waiting, attached: true, obstacle: null).Should().Be(Waiting.Reason);
 
     [Fact]
     public void Missing_KernelBehindTheTarget_NamesTheIndex()
     {
-        Readiness readiness = new(forwards: true);
-        readiness.CaughtUp(new LogIndex(7));
+        Readiness readiness = new(forwards: true, _catchUp);
+        _catchUp.Publish(new LogIndex(7));
 
-        readiness.Follow(Table(6, inKernel: true));
+        readiness.NoteTable(Table(6, inKernel: true));
 
         readiness.Missing(Bootstrapped, attached: true, obstacle: null).Should().Contain("7");
     }
@@ -33,10 +36,10 @@ public sealed class ReadinessTests
     [Fact]
     public void Missing_TableDerivedButNotWritten_IsNotReady()
     {
-        Readiness readiness = new(forwards: true);
-        readiness.CaughtUp(new LogIndex(7));
+        Readiness readiness = new(forwards: true, _catchUp);
+        _catchUp.Publish(new LogIndex(7));
 
-        readiness.Follow(Table(9, inKernel: false));
+        readiness.NoteTable(Table(9, inKernel: false));
 
         readiness.Missing(Bootstrapped, attached: true, obstacle: null).Should().NotBeNull();
     }
@@ -44,11 +47,11 @@ public sealed class ReadinessTests
     [Fact]
     public void Missing_OnceReached_StaysReadyWithoutLeaderOrNewTables()
     {
-        Readiness readiness = new(forwards: true);
-        readiness.CaughtUp(new LogIndex(7));
-        readiness.Follow(Table(7, inKernel: true));
+        Readiness readiness = new(forwards: true, _catchUp);
+        _catchUp.Publish(new LogIndex(7));
+        readiness.NoteTable(Table(7, inKernel: true));
 
-        readiness.CaughtUp(new LogIndex(1000));
+        _catchUp.Publish(new LogIndex(1000));
 
         readiness.Missing(Bootstrapped, attached: true, obstacle: null).Should().BeNull();
         readiness.Missing(Bootstrapped, attached: false, obstacle: null).Should().Contain("not attached");

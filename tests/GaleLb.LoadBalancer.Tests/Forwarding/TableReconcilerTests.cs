@@ -1,5 +1,6 @@
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -21,7 +22,7 @@ public sealed class TableReconcilerTests
     {
         using MemoryDataPlane plane = new(Options, new ManualTime());
         await using TableReconciler reconciler = new(
-            () => ClusterState.Empty, plane, new ManualTime(), NullLogger<TableReconciler>.Instance);
+            Given.State(() => ClusterState.Empty), plane, prepare: _ => { }, new ManualTime(), NullLogger<TableReconciler>.Instance);
 
         reconciler.Reconcile().Should().BeTrue();
 
@@ -43,8 +44,8 @@ public sealed class TableReconcilerTests
         using MemoryDataPlane plane = new(Options, new ManualTime());
         bool fails = true;
         await using TableReconciler reconciler = new(
-            () => fails ? throw new InvalidOperationException("no table can be made of this") : ClusterState.Empty,
-            plane, new ManualTime(), NullLogger<TableReconciler>.Instance);
+            Given.State(() => fails ? throw new InvalidOperationException("no table can be made of this") : ClusterState.Empty), plane,
+            prepare: _ => { }, new ManualTime(), NullLogger<TableReconciler>.Instance);
         reconciler.Release();
 
         reconciler.Reconcile().Should().BeFalse();
@@ -64,12 +65,12 @@ public sealed class TableReconcilerTests
         using MemoryDataPlane plane = new(Options, new ManualTime());
         TableReconciler? reconciler = null;
         await using TableReconciler owned = reconciler = new(
-            () =>
+            Given.State(() =>
             {
                 reconciler!.Release();
                 return ClusterState.Empty;
-            },
-            plane, new ManualTime(), NullLogger<TableReconciler>.Instance);
+            }),
+            plane, prepare: _ => { }, new ManualTime(), NullLogger<TableReconciler>.Instance);
 
         reconciler.Reconcile();
         plane.Status.AppliedIndex.Should().BeNull("the state was read before the release");

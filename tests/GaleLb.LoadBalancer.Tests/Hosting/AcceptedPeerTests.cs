@@ -3,6 +3,7 @@ using GaleLb.Consensus.Wire;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
@@ -31,10 +32,11 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
 
     public AcceptedPeerTests()
     {
-        AddressLeader leader = new(_side.Engine, _side.Store, _side.Cluster.Proposer, _side.Time, NullLogger<AddressLeader>.Instance);
+        AddressLeader leader = new(
+            _side.Engine, _side.Store, _side.Cluster.Proposer, new LatestFitness(), _side.Time, NullLogger<AddressLeader>.Instance);
         PeerAccess access = new(
-            _side.Cluster.Identity, () => _side.Replica.Membership, () => [], mutualTls: false,
-            new(new ManualTime(), NullLogger<Refusals>.Instance));
+            _side.Context.Identity, _side.Replica, () => [], mutualTls: false, new(new ManualTime(), NullLogger<Refusals>.Instance),
+            callers: null, claimed: _ => { });
         _leases = new LeaseHeartbeats(leader, () => TimeSpan.Zero);
         _peers = new PeerService(
             _side.Network, Receive, _side.Cluster.Proposer, _side.Cluster.Members, _side.Registry, null!, leader, access,
@@ -47,6 +49,8 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
             Connections = null!,
             Records = null!,
             Checks = _side.Nodes.Checks,
+            Copies = null,
+            Idle = null,
         };
         _side.AddMember(Caller, Address);
         _side.Meet(new Introduction { MemberId = Caller.Value, Address = Address });

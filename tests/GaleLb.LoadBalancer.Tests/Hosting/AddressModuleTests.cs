@@ -9,6 +9,7 @@ using GaleLb.DataPlane.Native;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
@@ -16,7 +17,6 @@ using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Hosting;
 
@@ -83,7 +83,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
 
         await RunAsync<FitnessMonitor>();
 
-        _module.Fitness.Own.TakesAddresses.Should().Be(takes);
+        _side.Facts.Fitness.View.Own.TakesAddresses.Should().Be(takes);
     }
 
     [Fact]
@@ -133,7 +133,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
         await RunAsync<AddressAnnouncer>();
         await RunAsync<FitnessMonitor>();
 
-        (IsRouted, _module.Fitness.Own.TakesAddresses).Should().Be((true, takes));
+        (IsRouted, _side.Facts.Fitness.View.Own.TakesAddresses).Should().Be((true, takes));
     }
 
     [Fact]
@@ -196,8 +196,6 @@ public sealed class AddressModuleTests : IAsyncLifetime
     {
         Create(AddressFailover.Arp, copies);
         AddressHolder holder = _module.Parts.OfType<AddressHolder>().Single();
-        // Each assignment wakes the holder on another thread. A stopped holder ignores that, so only this test runs its rounds.
-        await holder.DisposeAsync();
 
         for (int round = 0; round < 100; round++)
         {
@@ -223,11 +221,17 @@ public sealed class AddressModuleTests : IAsyncLifetime
         };
         _memory = new MemoryDataPlane(options, _side.Time);
         _kernel = new ScriptedDataPlane(_memory) { Copier = copies ? _copier : null };
-        _plane = new DataPlaneModule(_kernel, options, _side.Store, _side.Time, NullLoggerFactory.Instance);
-        _plane.Readiness.CaughtUp(isBehind ? _side.Store.AppliedIndex.Next() : _side.Store.AppliedIndex);
+        ReplicaContext context = _side.Context with
+        {
+            File = new FileSettings(_side.File.Started with { PublicInterface = new("pub", failover) }),
+            DataPlane = _kernel,
+            PlaneOptions = options,
+        };
+        _plane = new DataPlaneModule(context);
+        _side.Facts.CatchUp.Publish(isBehind ? _side.Store.AppliedIndex.Next() : _side.Store.AppliedIndex);
         _plane.Tables.Release();
         _plane.Tables.Reconcile();
-        _module = new AddressModule(new("pub", failover), _side.Cluster, _plane, _side.Time, NullLoggerFactory.Instance);
+        _module = new AddressModule(context, _plane, _side.Cluster, paths: null);
     }
 
     private async Task RunAsync<T>()

@@ -3,7 +3,6 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.Client;
@@ -46,7 +45,7 @@ public sealed class ClosedPortsTests : IDisposable
     [Fact]
     public async Task NodePort_FromAnotherNetwork_IsDeniedAndCounted()
     {
-        await using RpcServer server = await StartAsync(ListenerKind.Node, new NodeAccess([Elsewhere], null, _refusals).Check, tls: null);
+        await using RpcServer server = await StartAsync(ListenerKind.Node, WithoutKey.Nodes([Elsewhere], null, _refusals).Check, tls: null);
 
         (await CallAsync(server, tls: null)).Should().Be(StatusCode.PermissionDenied);
         (await CallAsync(server, tls: null)).Should().Be(StatusCode.PermissionDenied);
@@ -62,7 +61,7 @@ public sealed class ClosedPortsTests : IDisposable
     public async Task NodePort_WithoutAToken_IsUnauthenticatedAndCounted(string? authorization)
     {
         await using RpcServer server = await StartAsync(
-            ListenerKind.Node, new NodeAccess([Loopback], ["former", "secret"], _refusals).Check, tls: null);
+            ListenerKind.Node, WithoutKey.Nodes([Loopback], ["former", "secret"], _refusals).Check, tls: null);
 
         (await CallAsync(server, tls: null, authorization)).Should().Be(StatusCode.Unauthenticated);
 
@@ -75,7 +74,7 @@ public sealed class ClosedPortsTests : IDisposable
     public async Task NodePort_WithAToken_IsServed(string authorization)
     {
         await using RpcServer server = await StartAsync(
-            ListenerKind.Node, new NodeAccess([Loopback], ["former", "secret"], _refusals).Check, tls: null);
+            ListenerKind.Node, WithoutKey.Nodes([Loopback], ["former", "secret"], _refusals).Check, tls: null);
 
         (await CallAsync(server, tls: null, authorization)).Should().Be(StatusCode.OK);
     }
@@ -113,7 +112,7 @@ public sealed class ClosedPortsTests : IDisposable
     public async Task NodePort_WithACertificateFromAPlaceNotAllowed_IsDeniedAndCounted()
     {
         await using RpcServer server = await StartAsync(
-            ListenerKind.Node, new NodeAccess([Elsewhere], null, _refusals).Check, _certificates.Issue("replica"));
+            ListenerKind.Node, WithoutKey.Nodes([Elsewhere], null, _refusals).Check, _certificates.Issue("replica"));
 
         (await CallAsync(server, _certificates.Issue("caller"))).Should().Be(StatusCode.PermissionDenied);
 
@@ -211,11 +210,11 @@ public sealed class ClosedPortsTests : IDisposable
     }
 
     private Func<HttpContext, Status> AccessOf(ListenerKind port) =>
-        port == ListenerKind.Node ? new NodeAccess(allowed: null, null, _refusals).Check : Peers(mutualTls: true).Check;
+        port == ListenerKind.Node ? WithoutKey.Nodes(allowed: null, null, _refusals).Check : Peers(mutualTls: true).Check;
 
     private PeerAccess Peers(bool mutualTls, params string[] invited) => new(
         new ReplicaIdentity(IPEndPoint.Parse("10.98.2.1:9090"), ["10.98.2.1:9090", "10.98.2.2:9090"], "10.98.2.1:5555", "1.0"),
-        () => Membership.Empty, () => invited, mutualTls, _refusals);
+        Given.Members(() => Membership.Empty), () => invited, mutualTls, _refusals, callers: null, claimed: _ => { });
 
     private async Task<RpcServer> StartAsync(ListenerKind port, Func<HttpContext, Status> checker, TlsIdentity? tls)
     {

@@ -29,8 +29,8 @@ public sealed class LoadBalancerHostTests : IDisposable
             log.Take().Should().Equal(
                 "TrafficMeter", "ConnectionLog", "LocalMachine", "HistoryRepair", "InputLagMeter",
                 "3 ports",
-                "ConfigurationDriftMonitor", "MajorityFileRecorder", "StateVersionKeeper", "MachineSharing", "TableDivergenceMonitor",
-                "ClusterTraffic",
+                "ConfigurationDriftMonitor", "MajorityFileRecorder", "StateVersionKeeper", "MachineSharingMonitor",
+                "TableDivergenceMonitor", "ClusterTraffic",
                 "SourceFollower", "NodeChecker", "LeaderLoop", "ObservationForwarder",
                 "FitnessMonitor", "WithdrawalLeader",
                 "UnansweredNodeMonitor", "FailedNodeMonitor", "FailedNodeMonitor", "ReplicaStatusMonitor", "NodeChangeLog",
@@ -51,7 +51,7 @@ public sealed class LoadBalancerHostTests : IDisposable
             "FindingLeader", "FindingBoard",
             "SourceFollower", "NodeChecker", "ObservationForwarder",
             "InputLagMeter", "HistoryRepair", "LocalMachine",
-            "ClusterTraffic", "TableDivergenceMonitor", "MachineSharing", "StateVersionKeeper", "MajorityFileRecorder",
+            "ClusterTraffic", "TableDivergenceMonitor", "MachineSharingMonitor", "StateVersionKeeper", "MajorityFileRecorder",
             "ConfigurationDriftMonitor");
     }
 

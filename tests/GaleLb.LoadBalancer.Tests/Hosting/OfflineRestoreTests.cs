@@ -18,7 +18,7 @@ public sealed class OfflineRestoreTests : IAsyncLifetime
 
     private string BackupFile => Path.Combine(_directory, "backup");
 
-    private Recovery Restored => new(Data, _side.Cluster.Identity, _side.Time);
+    private Recovery Restored => new(Data, _side.Context.Identity, _side.Time);
 
     public Task InitializeAsync()
     {
@@ -74,7 +74,7 @@ public sealed class OfflineRestoreTests : IAsyncLifetime
         string copy = Restored.FromLog(new LogTime(0));
 
         Restored.ReadLog().Should().Match<ClusterState>(state => state.ClusterId != former && state.Nodes.ContainsKey("n1"));
-        new Recovery(copy, _side.Cluster.Identity, _side.Time).ReadLog().ClusterId.Should().Be(former);
+        new Recovery(copy, _side.Context.Identity, _side.Time).ReadLog().ClusterId.Should().Be(former);
     }
 
     /// <summary>Returns all that the command prints.</summary>

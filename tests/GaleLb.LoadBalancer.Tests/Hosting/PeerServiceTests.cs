@@ -1,6 +1,5 @@
 using System.Net;
 using GaleLb.LoadBalancer.Access;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -30,7 +29,8 @@ public sealed class PeerServiceTests : IAsyncDisposable
             IPEndPoint.Parse("10.98.2.1:9090"), ["10.98.2.1:9090", "10.98.2.2:9090", "10.98.2.3:9090"], "10.98.2.1:5555", "1.0");
         _directory.Update(
             "10.98.2.2:9090", r => r with { Introduction = new Introduction { MemberId = Second.Value, Address = r.Address } });
-        PeerAccess access = new(identity, () => Membership.Empty, () => [], mutualTls: false, _refusals);
+        PeerAccess access = new(
+            identity, Given.Members(() => Membership.Empty), () => [], mutualTls: false, _refusals, callers: null, claimed: _ => { });
         _network = new PeerNetwork(identity, _directory, tls: null, new ManualTime(), new ToldLogger<PeerNetwork>());
         // The services behind the check must not be reached.
         _peers = new PeerService(
@@ -43,6 +43,9 @@ public sealed class PeerServiceTests : IAsyncDisposable
             Connections = null!,
             Records = null!,
             Checks = null!,
+            Copies = null,
+            Idle = null,
+            Leases = null!,
         };
     }
 

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Platform;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Hosting;
@@ -21,7 +22,8 @@ public sealed class ReloadRequestsTests : IDisposable
     [InlineData(false, 1, "", "one\ntwo\n")]
     public async Task Request_ByTheResult_PrintsItsLinesAndSetsTheExitCode(bool isOk, int code, string output, string errors)
     {
-        await using ReloadRequests requests = new(_file, _ => Task.FromResult(new ReloadResult(isOk, ["one", "two"])), NullLogger.Instance);
+        await using ReloadRequests requests = new(
+            _file, _ => Task.FromResult(new ReloadResult(isOk, ["one", "two"])), PeerUser.Of, NullLogger.Instance);
         requests.Start(_hangups.Reader);
 
         (await RequestAsync()).Should().Be((code, output, errors));
@@ -33,10 +35,9 @@ public sealed class ReloadRequestsTests : IDisposable
     [InlineData(1000, 1, "", "only root and the user of gale-lb may reload it\n")]
     public async Task Request_ByItsUser_IsForRootAndTheUserOfTheProcess(uint caller, int code, string output, string errors)
     {
-        await using ReloadRequests requests = new(_file, _ => Task.FromResult(new ReloadResult(true, ["reloaded"])), NullLogger.Instance)
-        {
-            UserOf = socket => socket.Connected ? caller : 990,
-        };
+        await using ReloadRequests requests = new(
+            _file, _ => Task.FromResult(new ReloadResult(true, ["reloaded"])), socket => socket.Connected ? caller : 990,
+            NullLogger.Instance);
         requests.Start(_hangups.Reader);
 
         (await RequestAsync()).Should().Be((code, output, errors));
@@ -45,7 +46,8 @@ public sealed class ReloadRequestsTests : IDisposable
     [Fact]
     public async Task Request_RequiringChecks_HasItsOwnListener()
     {
-        await using ReloadRequests requests = new(_file, _ => Task.FromResult(new ReloadResult(true, ["passed"])), NullLogger.Instance);
+        await using ReloadRequests requests = new(
+            _file, _ => Task.FromResult(new ReloadResult(true, ["passed"])), PeerUser.Of, NullLogger.Instance);
         requests.StartRequiringChecks();
 
         (await RequestAsync("--require-checks")).Should().Be((0, "passed\n", ""));
@@ -65,7 +67,7 @@ public sealed class ReloadRequestsTests : IDisposable
     public async Task Hangup_ReloadThrows_IsLoggedAndLaterRequestsAreAnswered()
     {
         ToldLogger<ReloadRequests> log = new();
-        await using ReloadRequests requests = new(_file, _ => throw new InvalidOperationException("broken"), log);
+        await using ReloadRequests requests = new(_file, _ => throw new InvalidOperationException("broken"), PeerUser.Of, log);
         await _hangups.Writer.WriteAsync(true);
 
         requests.Start(_hangups.Reader);

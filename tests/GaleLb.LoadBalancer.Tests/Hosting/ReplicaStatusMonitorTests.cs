@@ -3,7 +3,6 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Log;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Hosting;
 
@@ -19,8 +18,10 @@ public sealed class ReplicaStatusMonitorTests : IAsyncDisposable
     {
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
         _kernel = new ScriptedDataPlane(new MemoryDataPlane(options, _side.Time));
-        _plane = new DataPlaneModule(_kernel, options, _side.Store, _side.Time, NullLoggerFactory.Instance);
-        _monitor = new ReplicaStatusMonitor(_side.Cluster, _side.Nodes, _plane, _side.Time, _log);
+        ReplicaContext context = _side.Context with { DataPlane = _kernel, Logging = new LoggerFactoryOf<ReplicaStatusMonitor>(_log) };
+        context.Facts.CatchUp.Publish(null);
+        _plane = new DataPlaneModule(context);
+        _monitor = new ReplicaStatusMonitor(context, _plane, _side.Cluster, _side.Nodes);
         // A barrier that succeeds begins a round on another thread.
         _side.Engine.FailBarriers();
     }
@@ -59,10 +60,10 @@ public sealed class ReplicaStatusMonitorTests : IAsyncDisposable
         await RunAsync(3);
         _plane.Tables.View.InKernel.Should().BeFalse();
 
-        _monitor.CaughtUpAt.Should().BeNull();
+        _side.Facts.CatchUp.Index.Should().BeNull();
         _side.Replica.HasLeaderContact = true;
         await RunAsync(2);
-        _monitor.CaughtUpAt.Should().Be(_side.State.AppliedIndex);
+        _side.Facts.CatchUp.Index.Should().Be(_side.State.AppliedIndex);
         _plane.Tables.View.InKernel.Should().BeTrue();
         _side.Contact.Lost.IsCancellationRequested.Should().BeFalse();
     }

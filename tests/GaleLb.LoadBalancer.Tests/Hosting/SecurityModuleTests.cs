@@ -31,7 +31,7 @@ public sealed class SecurityModuleTests : IDisposable
         string[] callers = ["10.98.2.7", "127.0.0.7", "192.0.2.7"];
         Admitted().Should().Be(atStart);
 
-        security.FollowNetwork();
+        security.RefreshNodeSubnets();
 
         Admitted().Should().Be(afterChange);
 
@@ -81,7 +81,8 @@ public sealed class SecurityModuleTests : IDisposable
 
     private static SecurityModule Of(LoadBalancerSecurityOptions options, string name = "lo") => new(
         options, "/nonexistent", new ReplicaIdentity(IPEndPoint.Parse(SoleReplica.Address), [], "127.0.0.1:5555", "1.0"),
-        new LocalInterface(name, [new LocalAddress(IPAddress.Parse("10.98.2.1"), 24)]), new ManualTime(), NullLoggerFactory.Instance);
+        new LocalInterface(name, [new LocalAddress(IPAddress.Parse("10.98.2.1"), 24)]), Given.NewFacts(), new ManualTime(),
+        NullLoggerFactory.Instance);
 
     private static DefaultHttpContext From(string address) =>
         new() { Connection = { RemoteIpAddress = IPAddress.Parse(address) }, Request = { Method = "GET", Path = "/api/v1/status" } };

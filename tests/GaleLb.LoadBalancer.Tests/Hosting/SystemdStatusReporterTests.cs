@@ -14,12 +14,12 @@ namespace GaleLb.LoadBalancer.Tests.Hosting;
 
 public sealed class SystemdStatusReporterTests : IDisposable
 {
+    private readonly LatestFindings _findings = new(new ManualTime());
     private readonly string _name = $"gale-watch-{Guid.NewGuid():N}";
     private readonly Socket _systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
     private readonly SystemdNotifier _notifier;
     private readonly ToldLogger<SystemdStatusReporter> _log = new();
     private ReplicaStatus _status = Status(RaftRole.Follower, leaderContact: false);
-    private FindingsView _findings = FindingsView.Empty;
     private long _turns;
 
     public SystemdStatusReporterTests()
@@ -38,7 +38,7 @@ public sealed class SystemdStatusReporterTests : IDisposable
     public async Task Round_WithAnOutage_NamesIt()
     {
         await using SystemdStatusReporter watch = Watch();
-        _findings = _findings with { Visible = [VisibleFinding.Of(new(FindingCode.AddressUnserved, ""), "a")] };
+        _findings.Publish(_findings.View with { Visible = [VisibleFinding.Of(new(FindingCode.AddressUnserved, ""), "a")] });
 
         watch.Round();
 
@@ -119,7 +119,7 @@ public sealed class SystemdStatusReporterTests : IDisposable
     }
 
     private SystemdStatusReporter Watch(SystemdNotifier? notifier = null) => new(
-        notifier ?? _notifier, () => _turns, () => _status, () => new NodeTally(3, 1, 2, 0, 0, 0, 0, 2), () => _findings,
+        notifier ?? _notifier, () => _turns, () => _status, () => new NodeTally(3, 1, 2, 0, 0, 0, 0, 2), _findings,
         new ManualTime(), _log);
 
     private static ReplicaStatus Status(RaftRole role, bool leaderContact) => new(

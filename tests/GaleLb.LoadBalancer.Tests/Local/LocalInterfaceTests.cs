@@ -1,6 +1,5 @@
 using System.Net;
 using GaleLb.DataPlane.Netlink;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
 

@@ -35,7 +35,7 @@ public sealed class HeldChangeTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _group.Side.Checker.Probe = (target, _) =>
+        _group.Side.Checks.Run = (target, _) =>
         {
             _askedPorts.Add(target.EndPoint.Port);
             bool isOpen = _open.Contains($"w{target.EndPoint.Address.GetAddressBytes()[3]}:{target.EndPoint.Port}");
@@ -221,7 +221,7 @@ public sealed class HeldChangeTests : IAsyncLifetime
         Put(Moved);
         await _group.RunAsync(1);
 
-        GetConfigResponse config = new NodeConfig(_group.Side.Store).Current;
+        GetConfigResponse config = new NodeConfig(_group.Side.Store, () => null).Current;
 
         (config.Services.Single(service => service.Name == "s1").TargetPort, config.Trials.Single().TargetPort).Should().Be((80u, 81u));
         config.Trials.Single().FormerTargetPort.Should().Be(80);
@@ -235,7 +235,8 @@ public sealed class HeldChangeTests : IAsyncLifetime
     {
         Put(Moved, force);
 
-        new NodeConfig(_group.Side.Store).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(former);
+        new NodeConfig(
+            _group.Side.Store, () => null).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(former);
     }
 
     [Fact]
@@ -244,7 +245,8 @@ public sealed class HeldChangeTests : IAsyncLifetime
         Put(_group.State.Services["s1"].Definition with { HealthCheck = new ServiceCheck { Port = 99 } });
 
         _group.State.Services["s1"].Pending!.Former.Should().NotBeNull();
-        new NodeConfig(_group.Side.Store).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(0);
+        new NodeConfig(
+            _group.Side.Store, () => null).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(0);
     }
 
     private void Put(ServiceDefinition service, bool force = false, ushort[]? ports = null)

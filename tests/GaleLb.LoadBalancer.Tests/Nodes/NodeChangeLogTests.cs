@@ -1,3 +1,4 @@
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
@@ -10,14 +11,14 @@ namespace GaleLb.LoadBalancer.Tests.Nodes;
 
 public sealed class NodeChangeLogTests : IAsyncDisposable
 {
+    private readonly CatchUp _catchUp = new();
     private readonly NodeSide _side = new();
     private readonly ToldLogger<NodeChangeLog> _told = new();
     private readonly NodeChangeLog _log;
-    private LogIndex? _caughtUpAt;
 
     public NodeChangeLogTests()
     {
-        _log = new(_side.Store, () => _caughtUpAt, _side.Time, _told);
+        _log = new(_side.Store, _catchUp, _side.Time, _told);
         _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
     }
 
@@ -46,7 +47,7 @@ public sealed class NodeChangeLogTests : IAsyncDisposable
     public async Task Round_AfterARestart_RepeatsNothing()
     {
         await StartAsync(3);
-        _caughtUpAt = _side.State.AppliedIndex.Next();
+        _catchUp.Publish(_side.State.AppliedIndex.Next());
         await RoundAsync();
         TakeDown("n1", DownReason.Timeout);
 
@@ -128,7 +129,7 @@ public sealed class NodeChangeLogTests : IAsyncDisposable
     {
         await _side.RunAsync(4, [.. Enumerable.Range(1, nodes).Select(i => ($"n{i}", $"10.98.2.{100 + i}"))]);
         await RoundAsync();
-        _caughtUpAt = _side.State.AppliedIndex;
+        _catchUp.Publish(_side.State.AppliedIndex);
     }
 
     private void AddService(string name, ushort port, Scheduler scheduler) =>

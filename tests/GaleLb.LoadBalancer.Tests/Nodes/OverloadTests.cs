@@ -38,10 +38,10 @@ public sealed class OverloadTests : IAsyncLifetime
     public async Task Round_HeartbeatsWaitInTheLeadersQueue_EjectsNobody()
     {
         _leaderHandles = false;
-        _leader.Lag = TimeSpan.FromSeconds(1);
+        _leader.Environment.Lag = TimeSpan.FromSeconds(1);
         await RunAsync(60);
         _leaderHandles = true;
-        _leader.Lag = TimeSpan.Zero;
+        _leader.Environment.Lag = TimeSpan.Zero;
         await RunAsync(10);
 
         Ejected().Should().Be(0);

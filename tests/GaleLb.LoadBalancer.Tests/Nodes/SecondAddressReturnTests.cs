@@ -83,7 +83,7 @@ public sealed class SecondAddressReturnTests : IAsyncDisposable
     [Fact]
     public Task Promotion_SecondAddressCannotBeChecked_IsReportedForTheFirst() => PromoteAsync(rise: 1, async () =>
     {
-        _side.Checker.Probe = (target, timeout) => target.EndPoint.Address.Equals(Six)
+        _side.Checks.Run = (target, timeout) => target.EndPoint.Address.Equals(Six)
             ? throw new SocketException((int)SocketError.AddressFamilyNotSupported)
             : ProbeAsync(target, timeout);
 
@@ -105,7 +105,7 @@ public sealed class SecondAddressReturnTests : IAsyncDisposable
             }));
         _side.Apply(new DefineNode(new NodeDefinition("a", IPAddress.Parse("10.0.0.21"), 0, 100, []) { SecondAddress = Six }));
         _side.Replica.Role = RaftRole.Follower;
-        _side.Checker.Probe = ProbeAsync;
+        _side.Checks.Run = ProbeAsync;
         for (int round = 0; round < 4; round++)
             await RunAsync(3_000);
         _first = CheckResult.Passed;

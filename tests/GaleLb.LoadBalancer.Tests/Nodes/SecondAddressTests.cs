@@ -56,7 +56,7 @@ public sealed class SecondAddressTests : IAsyncDisposable
     public async Task Checks_OneServerListensOnOneVersion_KeepOnlyItsOtherClientsAway()
     {
         bool listens = false;
-        Side.Checker.Probe = (target, _) =>
+        Side.Checks.Run = (target, _) =>
             Task.FromResult(listens || !target.EndPoint.Equals(new IPEndPoint(Six, 80)) ? CheckResult.Passed : ControlledGroup.Refused);
         Side.Apply(new DefineNode(new NodeDefinition("a", IPAddress.Parse("10.98.2.11"), 0, 100, []) { SecondAddress = Six }));
 
@@ -77,7 +77,7 @@ public sealed class SecondAddressTests : IAsyncDisposable
     [InlineData(false)]
     public async Task Checks_NewService_UsesTheSecondAddressOnlyAfterItHasPassed(bool listens)
     {
-        Side.Checker.Probe = (target, _) =>
+        Side.Checks.Run = (target, _) =>
             Task.FromResult(listens || !target.EndPoint.Equals(new IPEndPoint(Six, 81)) ? CheckResult.Passed : ControlledGroup.Refused);
         Side.Apply(new DefineNode(new NodeDefinition("a", IPAddress.Parse("10.98.2.11"), 0, 100, []) { SecondAddress = Six }));
         await _group.RunAsync(10);
@@ -115,7 +115,7 @@ public sealed class SecondAddressTests : IAsyncDisposable
     {
         await CheckAsync(new() { Type = CheckType.Http, Port = 81, DrainStatus = 503, RefusalGraceMs = 60_000 });
 
-        Side.Checker.Probe = (to, _) => Task.FromResult((to.EndPoint.Port, to.EndPoint.Address.Equals(Six) ? second : first) switch
+        Side.Checks.Run = (to, _) => Task.FromResult((to.EndPoint.Port, to.EndPoint.Address.Equals(Six) ? second : first) switch
         {
             (81, "drains") => ControlledGroup.NoPod,
             (81, "full") => new CheckResult(CheckOutcome.Failed, "full") { Login = State.Services.LoginOutcome.Full },
@@ -132,7 +132,7 @@ public sealed class SecondAddressTests : IAsyncDisposable
     public async Task Checks_NewPortIsClosedAtTheSecondAddress_KeepsItsClientsAway()
     {
         await CheckAsync(new() { Port = 81 });
-        Side.Checker.Probe = (target, _) =>
+        Side.Checks.Run = (target, _) =>
             Task.FromResult(target.EndPoint.Equals(new IPEndPoint(Six, 82)) ? ControlledGroup.Refused : CheckResult.Passed);
 
         Side.Apply(new ReplaceService(Side.State.Services["web"].Definition with { HealthCheck = new() { Port = 82 } }));
@@ -148,7 +148,7 @@ public sealed class SecondAddressTests : IAsyncDisposable
         Side.Apply(new AddService(new("four", [HolderSide.Vip], 54, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 54)));
         await CheckAsync(new() { TimeoutMs = 60_000 });
         List<IPEndPoint> targets = [];
-        Side.Checker.Probe = (target, _) =>
+        Side.Checks.Run = (target, _) =>
         {
             targets.Add(target.EndPoint);
             return target.EndPoint.Equals(new IPEndPoint(Six, 80))

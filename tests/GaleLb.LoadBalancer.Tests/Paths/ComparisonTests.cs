@@ -236,7 +236,7 @@ public sealed class ComparisonTests : IAsyncLifetime
         Standby.Fitness.Replaces(old, ["web"]).Should().BeFalse();
 
         Break(Standby, fault);
-        Standby.Monitor.OtherFitness = () => [old];
+        Standby.Hear(old);
         await Standby.RunAsync(2);
 
         Standby.Fitness.Replaces(old, ["web"]).Should().Be(moves);
@@ -266,8 +266,8 @@ public sealed class ComparisonTests : IAsyncLifetime
 
         static void Tell(WatchedPaths from, WatchedPaths to)
         {
-            (ReplicaFitness fitness, PathVerdict[] verdicts) = (from.Fitness, [.. from.Monitor.Verdicts]);
-            (to.Monitor.OtherFitness, to.Monitor.OtherVerdicts) = (() => [fitness], () => verdicts);
+            (ReplicaFitness fitness, PathVerdict[] verdicts) = (from.Fitness, [.. from.Latest.Verdicts]);
+            to.Hear(fitness, verdicts);
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.LoadBalancer.Paths;
@@ -8,7 +7,6 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Scheduling;
-using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Paths;
 
@@ -134,10 +132,11 @@ public sealed class LifeDiagnosisTests : IDisposable
         (await ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None)).Contains("active").Should().Be(answers);
     }
 
-    internal static LifeDiagnosis ProbeOf(ForwardingTable table) => new(() => table, () => ClusterState.Empty, new ManualTime());
+    internal static LifeDiagnosis ProbeOf(ForwardingTable table) => new(
+        Given.Table(() => table), Given.State(() => ClusterState.Empty), new ManualTime());
 
     private static LifeDiagnosis ProbeOf(NodeSide side) =>
-        new(() => ForwardingTableBuilder.Derive(side.State), () => side.State, side.Time);
+        new(Given.Table(() => ForwardingTableBuilder.Derive(side.State)), Given.State(() => side.State), side.Time);
 
     /// <summary>Returns a cluster whose service uses the node "active" at 127.0.0.2, and has a backup node.</summary>
     private NodeSide WithStandby(Scheduler scheduler, string standby)

@@ -18,7 +18,7 @@ internal sealed class ScriptedPorts : IPortProber
     public List<string> Probed { get; } = [];
 
     public FailedNodeDiagnosis DiagnosisOf(NodeSide side, SuspectTraffic? clients = null) =>
-        new(() => ForwardingTableBuilder.Derive(side.State), () => side.State, this, clients);
+        new(Given.Table(() => ForwardingTableBuilder.Derive(side.State)), Given.State(() => side.State), this, clients);
 
     public bool IsLocal(IPAddress address) => address.Equals(Local);
 

@@ -25,7 +25,7 @@ public sealed class SlowProbeTests : IAsyncLifetime
 
         _answer.SetResult();
         await _paths.RunAsync(2);
-        _paths.Monitor.Verdicts.Select(verdict => $"{verdict.State} {verdict.Node}").Should().BeEquivalentTo("Suspect n1", "Fails n2");
+        _paths.Latest.Verdicts.Select(verdict => $"{verdict.State} {verdict.Node}").Should().BeEquivalentTo("Suspect n1", "Fails n2");
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class SlowProbeTests : IAsyncLifetime
         _answer.SetResult();
         await _paths.RunAsync(2);
 
-        _paths.Monitor.Verdicts.Select(verdict => verdict.Node).Should().Equal("n2");
+        _paths.Latest.Verdicts.Select(verdict => verdict.Node).Should().Equal("n2");
     }
 
     [Fact]

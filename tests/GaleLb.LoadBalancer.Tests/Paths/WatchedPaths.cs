@@ -6,8 +6,10 @@ using GaleLb.DataPlane;
 using GaleLb.DataPlane.Probes;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Paths;
+using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -24,8 +26,10 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
     public static readonly IPAddress Gateway = IPAddress.Parse("203.0.113.1"), Peer = IPAddress.Parse("203.0.113.3");
     public static readonly Handshakes Succeeding = new(Begun: 4, Answered: 4, Completed: 4), Repeating = new(Begun: 4, Repeated: 4);
 
+    private readonly LatestFitness _fitness = new();
     private readonly ManualTime _time = new();
     private readonly ForwardingTable _table;
+    private PathVerdict[] _otherVerdicts = [];
     private ClusterState _state;
     private ulong _packets;
 
@@ -63,15 +67,25 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
             }),
         };
         Monitor = new PathWatcher(
-            () => _state, () => new TableView(_table, InKernel: true, null), this, hasSourceNat, () => Faults, _time,
-            NullLogger<PathWatcher>.Instance)
+            Given.State(() => _state), Given.View(() => new TableView(_table, InKernel: true, null)), this, hasSourceNat, () => Faults,
+            _fitness, Latest, _time, NullLogger<PathWatcher>.Instance)
         {
             Compares = failover != AddressFailover.None,
             PublicSide = new PublicSide(this, failover, new MemberId(1)),
+            OtherVerdicts = () => _otherVerdicts,
         };
     }
 
     public PathWatcher Monitor { get; }
+
+    public LatestPaths Latest { get; } = new();
+
+    /// <summary>Stores what another replica has reported.</summary>
+    public void Hear(ReplicaFitness other, params PathVerdict[] verdicts)
+    {
+        _fitness.Publish(FitnessView.Empty with { Others = FitnessView.Empty.Others.Add(new MemberId(2), other) });
+        _otherVerdicts = verdicts;
+    }
 
     /// <summary>The handshakes of each round, by the number of the node.</summary>
     public Func<int, Handshakes> Clients { get; set; } = _ => default;
@@ -114,7 +128,7 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
     public IEnumerable<string> Found => Monitor.Findings.Select(finding => $"{finding.Code} {finding.Node}".Trim()).Order();
 
     public IEnumerable<string> Verdicts =>
-        Monitor.Verdicts.Where(verdict => verdict.State != PathState.Suspect).Select(verdict => $"{verdict.State} {verdict.Node}").Order();
+        Latest.Verdicts.Where(verdict => verdict.State != PathState.Suspect).Select(verdict => $"{verdict.State} {verdict.Node}").Order();
 
     public static ServiceDefinition Udp(ServiceDefinition service) => service with { Protocol = Protocol.Udp };
 

@@ -154,13 +154,14 @@ public sealed class LinkObstaclesTests : IDisposable
     {
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "127.0.0.1:5555", "1.0");
         PeerNetwork network = new(identity, new PeerDirectory(), tls, _time, _told) { ConnectionTimeout = TimeSpan.FromMinutes(2) };
-        network.Refused = (address, _) => _refusing = address;
+        network.Refused += (address, _) => _refusing = address;
         StateStore store = new(new LogClock(_time));
         SoleReplica replica = new(store);
         replica.Membership = replica.Membership.With(new Member(peer.Id, peer.Address, MemberRole.Voter));
         TableView table = new(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null);
         network.Start(
-            SoleReplica.Id, new PeerHandshake(identity, new FileSettings(SampleOptions.Of()), () => replica.Status, store, () => table),
+            SoleReplica.Id, new PeerHandshake(
+                identity, new FileSettings(SampleOptions.Of()), replica, store, Given.View(() => table), Given.Heard(() => [])),
             _ => { }, addReport: _ => { });
         network.Follow(replica.Membership);
         return network;

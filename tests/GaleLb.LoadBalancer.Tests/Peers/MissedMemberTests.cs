@@ -37,7 +37,7 @@ public sealed class MissedMemberTests : IAsyncDisposable
         _replica.Apply(new Bootstrap(new ClusterId(OwnCluster), 42, file.Cluster));
         _replica.Role = RaftRole.Follower;
         TableView table = new(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null);
-        _handshake = new PeerHandshake(Identity, file, () => _replica.Status, _store, () => table);
+        _handshake = new PeerHandshake(Identity, file, _replica, _store, Given.View(() => table), Given.Heard(() => []));
         _network = new PeerNetwork(Identity, new PeerDirectory(), tls: null, _time, NullLogger<PeerNetwork>.Instance);
         _network.Start(SoleReplica.Id, _handshake, _ => { }, addReport: _ => { });
     }
@@ -168,11 +168,9 @@ public sealed class MissedMemberTests : IAsyncDisposable
     }
 
     private static PeerAccess Unlisting(Action<MemberClaim> claimed) =>
-        new(Identity with { Peers = [] }, () => Membership.Empty, () => [], mutualTls: false,
-            new Refusals(new ManualTime(), NullLogger<Refusals>.Instance))
-        {
-            Claimed = claimed,
-        };
+        new(
+            Identity with { Peers = [] }, Given.Members(() => Membership.Empty), () => [], mutualTls: false,
+            new Refusals(new ManualTime(), NullLogger<Refusals>.Instance), callers: null, claimed);
 
     private static Introduction Ahead(ulong id) => new()
     {

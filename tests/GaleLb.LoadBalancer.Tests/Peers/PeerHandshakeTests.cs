@@ -366,6 +366,7 @@ public sealed class PeerHandshakeTests
         ReplicaStatus status = new(
             self, RaftRole.Follower, Term.Zero, MemberId.None, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero,
             membership, [], LeaderContact: false, DirectoryEmpty: membership.IsEmpty, new BootstrapStatus(false, ""));
-        return new PeerHandshake(identity, new FileSettings(options), () => status, store, () => table);
+        return new PeerHandshake(
+            identity, new FileSettings(options), Given.Status(() => status), store, Given.View(() => table), Given.Heard(() => []));
     }
 }

@@ -1,11 +1,8 @@
 using System.Net;
 using GaleLb.Consensus.Wire;
-using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -36,9 +33,7 @@ public sealed class PeerLinkTests : IAsyncLifetime
         SoleReplica replica = new(store) { Membership = Membership.Empty };
         _network.Start(
             SoleReplica.Id,
-            new PeerHandshake(
-                identity, new FileSettings(SampleOptions.Of()), () => replica.Status, store,
-                () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
+            new PeerHandshake(identity, new FileSettings(SampleOptions.Of()), replica, store, Given.EmptyTable, Given.Heard(() => [])),
             _ => { }, addReport: _ => { });
     }
 
@@ -91,7 +86,7 @@ public sealed class PeerLinkTests : IAsyncLifetime
     public async Task Send_MessageForAnEarlierMemberAtTheAddress_IsDropped()
     {
         TaskCompletionSource<MemberId> sent = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _network.Leaving = (to, _) => sent.TrySetResult(to);
+        _network.Leaving += (to, _) => sent.TrySetResult(to);
         Connect();
         await _network.Links.Single().ExamineAsync();
 

@@ -1,13 +1,10 @@
 using System.Net;
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.State;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using Grpc.Core;
 
@@ -34,8 +31,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         _network.Start(
             SoleReplica.Id,
             new PeerHandshake(
-                identity, new FileSettings(SampleOptions.Of(enforce: true)), () => _replica.Status, store,
-                () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
+                identity, new FileSettings(SampleOptions.Of(enforce: true)), _replica, store, Given.EmptyTable, Given.Heard(() => [])),
             _introduced.Add, addReport: _ => { });
     }
 

@@ -6,6 +6,7 @@ using GaleLb.DataPlane;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Programs;
+using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Addresses;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -31,10 +32,10 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
 
     public ProgramRunnerTests()
     {
-        _holder = new(IPAddress.Loopback, () => _defined, () => TimeSpan.Zero, NullLogger.Instance);
+        _holder = new(IPAddress.Loopback, Given.Floating(() => _defined), () => TimeSpan.Zero, NullLogger.Instance);
         _link = new(_holder, _folder, _time, NullLogger<ProgramLink>.Instance);
         _checker = new(
-            _holder, () => _defined, new MemoryDataPlane(new() { MemberId = "m", PrivateInterface = "priv" }, _time),
+            _holder, Given.Floating(() => _defined), new MemoryDataPlane(new() { MemberId = "m", PrivateInterface = "priv" }, _time),
             new CheckRunner(new(_folder), _time), _link, IPAddress.Loopback, _time, NullLogger<FloatingChecker>.Instance);
         _runner = RunAsync();
     }

@@ -19,7 +19,7 @@ public sealed class CommandRunnerTests
         NodeSource source = new("db", "db.example", [], 0, 100, []) { UsesMachineServers = true, Limits = TargetLimits.None };
         StageSettings command = new(api.State.Baseline with { Sources = [source] });
         DefaultHttpContext context = new() { Request = { QueryString = new(query) } };
-        CommandRunner runner = api.CreateRunner();
+        CommandRunner runner = api.Modules.Rest.Runner;
 
         Problem refusal = Assert.IsType<Problem>(await runner.CarryOutAsync(context.Request, _ => command));
 

@@ -1,13 +1,12 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using GaleLb.Checks;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Flows;
 using GaleLb.LoadBalancer.Access;
-using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Hosting;
@@ -17,7 +16,6 @@ using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Records;
-using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Traffic;
@@ -27,7 +25,6 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -41,10 +38,9 @@ internal sealed class ApiHarness : IAsyncDisposable
 {
     public const ushort ControlPort = 5555;
 
-    private readonly DataPlaneModule _plane;
-    private readonly ClusterModule _cluster;
-    private readonly NodesModule _nodes;
-    private readonly RestModule _rest;
+    /// <summary>The data directory of a replica that needs none. Nobody can create it, since it is below a file.</summary>
+    private static readonly string UnusableDirectory = Path.Combine(typeof(ApiHarness).Assembly.Location, "data");
+
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private bool _isDisposed;
 
@@ -66,55 +62,63 @@ internal sealed class ApiHarness : IAsyncDisposable
             ProtectedPorts = [22],
         };
         DataPlane = new ScriptedDataPlane(new MemoryDataPlane(options, Time));
-        _plane = new DataPlaneModule(DataPlane, options, Store, Time, NullLoggerFactory.Instance);
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0")
         {
             IsWitness = setup.IsWitness,
         };
-        Recovery = setup.DataDirectory is { } directory ? new Recovery(directory, identity, Time) : null;
         PeerNetwork network = new(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
         LoadBalancerOptions file = SampleOptions.Of();
-        file = file with { PublicInterface = file.PublicInterface with { Failover = setup.Failover } };
-        _cluster = new ClusterModule(
-            identity, new FileSettings(file), Store, Replica, network, _plane, () => MachineView.None, Time, NullLoggerFactory.Instance)
+        file = file with
         {
-            Applied = new AppliedWait(
-                () => Replica.Membership,
-                member => member.Id == SoleReplica.Id ? Store.AppliedIndex : network.KernelIndexOf(member.Id, Replica),
-                (_, _) =>
-                {
-                    Time.Advance(TimeSpan.FromSeconds(1));
-                    return Task.CompletedTask;
-                },
-                Time),
+            PublicInterface = file.PublicInterface with { Failover = setup.Failover },
+            Quorum = file.Quorum with { DataDirectory = setup.DataDirectory ?? UnusableDirectory },
+            ConnectionLog = file.ConnectionLog with { Output = RecordOutput.None },
         };
-        _nodes = new NodesModule(
-            _cluster, _plane, new NodeAccess([IPNetwork.Parse("10.98.0.0/16")], null, Refusals), new CheckSecrets("/nonexistent"),
-            () => TimeSpan.Zero, Time, NullLoggerFactory.Instance);
+        Environment = new ScriptedEnvironment(Replica, network, Time) { WhileAsking = () => Time.Advance(TimeSpan.FromSeconds(1)) };
+        Context = new ReplicaContext
+        {
+            Identity = identity,
+            File = new FileSettings(file),
+            OnDisk = new FileOnDisk("/nonexistent", file),
+            // The findings have a clock of their own, so that they do not become stale.
+            Facts = new ReplicaFacts(Store, new ManualTime()),
+            Replica = Replica,
+            Network = network,
+            DataPlane = DataPlane,
+            PlaneOptions = options,
+            Environment = Environment,
+            Time = Time,
+            Logging = NullLoggerFactory.Instance,
+        };
+        SecurityModule? keyed = setup.Security?.Invoke(Facts);
         RestOptions rest = new()
         {
             Listeners = [new ApiListener(new IPEndPoint(IPAddress.Loopback, 0), tls)],
-            Access = setup.Security?.Api ?? new ApiAccess(tokens, tls is not null, Refusals),
-            Callers = () => setup.Security?.Monitor?.Report,
+            Access = keyed?.Api ?? WithoutKey.Api(tokens, tls is not null, Refusals),
             Refusals = Refusals,
             Certificate = () => Certificate,
-            Fitness = () => Fitness,
             IsOpenedByKey = setup.IsOpenedByKey,
-            Findings = () => Findings,
-            Handshakes = () => [(new("default", null, "node-1"), new(Begun: 3, Answered: 2, Completed: 1))],
-            IsStopping = () => IsStopping,
+            ChecksTimeout = TimeSpan.Zero,
             Watching = watching,
             Threads = Threads,
             Connections = new(setup.KeptConnections),
-            Recovery = Recovery,
         };
-        _rest = new RestModule(rest, _cluster, _plane, _nodes, Time, NullLoggerFactory.Instance);
-        _cluster.Connect(new(_cluster, _plane.DataPlane, fitness: () => null, findings: () => null, access: () => null));
+        Modules = new ReplicaModules(Context, keyed ?? WithoutKey.Module(identity, Facts), rest);
+        Modules.Cluster.Connect(Modules.Report);
+        Facts.Paths.Publish([], [(new("default", null, "node-1"), new(Begun: 3, Answered: 2, Completed: 1))]);
         if (setup.IsBootstrapped)
-            Replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, _cluster.File.Cluster)).IsOk.Should().BeTrue();
+            Replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, Context.File.Cluster)).IsOk.Should().BeTrue();
     }
 
     public ManualTime Time { get; } = new();
+
+    public ReplicaContext Context { get; }
+
+    public ReplicaFacts Facts => Context.Facts;
+
+    public ScriptedEnvironment Environment { get; }
+
+    public ReplicaModules Modules { get; }
 
     /// <summary>The log messages about rejected callers.</summary>
     public ToldLogger<Refusals> Told { get; } = new();
@@ -124,66 +128,67 @@ internal sealed class ApiHarness : IAsyncDisposable
     /// <summary>The result of the certificate check, or null if the replica has no certificate.</summary>
     public CertificateHealth? Certificate { get; set; }
 
-    /// <summary>Null if the replica has no data directory.</summary>
-    public Recovery? Recovery { get; }
+    public Recovery Recovery => Modules.Cluster.Recovery;
 
     public RequestThreads Threads { get; } = new();
 
-    public bool IsStopping { get; set; }
+    public FitnessView Fitness
+    {
+        get => Facts.Fitness.View;
+        set => Facts.Fitness.Publish(value);
+    }
 
-    public FitnessView Fitness { get; set; } = FitnessView.Empty;
+    public FindingsView Findings
+    {
+        get => Facts.Findings.View;
+        set => Facts.Findings.Publish(value);
+    }
 
-    public FindingsView Findings { get; set; } = FindingsView.Empty;
-
-    public CommandProposer Proposer => _cluster.Proposer;
+    public CommandProposer Proposer => Modules.Cluster.Proposer;
 
     public PeerDirectory Directory => Network.Directory;
 
     /// <summary>A network that opens no connections. Tests use it to simulate handshakes of other replicas.</summary>
-    public PeerNetwork Network => _cluster.Network;
+    public PeerNetwork Network => Context.Network;
 
-    public FindingSources FindingSources => _rest.Findings;
-
-    public ReplicaParts Parts => _rest.Parts;
+    public ReplicaParts Parts => Modules.Findings.Parts;
 
     /// <summary>A data plane that returns the answers that a test sets, instead of those of a kernel.</summary>
     public ScriptedDataPlane DataPlane { get; }
 
     /// <summary>This component is not started. Tests run its rounds explicitly.</summary>
-    public SourceFollower Sources => _nodes.Sources;
+    public SourceFollower Sources => Modules.Nodes.Sources;
 
-    public ControllerReports Controllers => _cluster.Controllers;
+    public ControllerReports Controllers => Modules.Cluster.Controllers;
 
-    public NodeAccess Access => _nodes.Access;
+    public NodeAccess Access => Modules.Nodes.Access;
 
-    public LocalNodes LocalNodes => _nodes.LocalNodes;
-
-    public Readiness Readiness => _plane.Readiness;
+    public LocalNodes LocalNodes => Modules.Nodes.LocalNodes;
 
     public StateStore Store { get; }
 
     public SoleReplica Replica { get; }
 
     /// <summary>This component is not started. Tests reconcile explicitly.</summary>
-    public TableReconciler Tables => _plane.Tables;
+    public TableReconciler Tables => Modules.Plane.Tables;
 
     /// <summary>This component is not started. Tests run its check explicitly.</summary>
-    public TableDivergenceMonitor Digests => _cluster.Digests;
+    public TableDivergenceMonitor Digests => Modules.Cluster.Digests;
 
     /// <summary>Tests measure explicitly.</summary>
-    public CapacityMonitor Capacity => _plane.Capacity;
+    public CapacityMonitor Capacity => Modules.Plane.Capacity;
 
     /// <summary>This component is not started, and has no output.</summary>
-    public ConnectionLog Records => _plane.Records;
+    public ConnectionLog Records => Modules.Plane.Records;
 
     public ClusterState State => Store.State;
 
-    public WatchHub Watchers => _rest.Watchers;
+    public WatchHub Watchers => Modules.Rest.Watchers;
 
     public IEnumerable<RouteEndpoint> Routes =>
-        _rest.Server.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>();
+        Modules.Rest.Server!.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>();
 
-    public Uri Address => new(_rest.Server.Urls.Single());
+    public Uri Address => new(Modules.Rest.Server!.Urls.Single());
 
     public static Task<ApiHarness> StartAsync() => StartAsync(new WatchOptions());
 
@@ -193,14 +198,14 @@ internal sealed class ApiHarness : IAsyncDisposable
         WatchOptions watching, ApiTokens? tokens = null, TlsIdentity? tls = null, ReplicaSetup? setup = null)
     {
         ApiHarness harness = new(watching, tokens, tls, setup ?? new ReplicaSetup());
-        await harness._rest.Server.StartAsync();
+        await harness.Modules.Rest.StartAsync();
         return harness;
     }
 
     /// <summary>Applies the first of two bootstrap entries, as for a file that needs a later state version.</summary>
     public void BeginBootstrap()
     {
-        Bootstrap first = new(new ClusterId(0xC1), 42, _cluster.File.Cluster);
+        Bootstrap first = new(new ClusterId(0xC1), 42, Context.File.Cluster);
         Replica.Apply(new CommandEnvelope(first) { Origin = Bootstrap.PartialOrigin }).IsOk.Should().BeTrue();
         Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();
     }
@@ -244,11 +249,6 @@ internal sealed class ApiHarness : IAsyncDisposable
                 count => new FlowCount(count.Connections, count.Connections)),
         };
     }
-
-    /// <summary>Creates a runner for commands that no endpoint builds.</summary>
-    public CommandRunner CreateRunner() => new(
-        _cluster.Proposer, Replica, new StateReader(Replica, Store, new(() => Tables.View), _cluster.Contact, Time), _cluster.Applied,
-        _rest.Pending, Time);
 
     /// <summary>Uses a token for all further requests; null for none.</summary>
     public void Authorize(string? token) => _http.DefaultRequestHeaders.Authorization = token is null ? null : new("Bearer", token);
@@ -304,10 +304,8 @@ internal sealed class ApiHarness : IAsyncDisposable
             return;
         _isDisposed = true;
         _http.Dispose();
-        await _rest.DisposeAsync();
-        await _nodes.DisposeAsync();
-        await _cluster.DisposeAsync();
-        await _plane.DisposeAsync();
+        await Modules.DisposeAsync();
+        DataPlane.Dispose();
     }
 }
 
@@ -315,7 +313,7 @@ internal sealed class ApiHarness : IAsyncDisposable
 internal sealed record ReplicaSetup(
     bool IsBootstrapped = true, bool IsWitness = false, bool RoutesAddresses = false, string? DataDirectory = null,
     AddressFailover Failover = AddressFailover.None, int KeptConnections = 4096,
-    SecurityModule? Security = null, bool IsOpenedByKey = false);
+    Func<ReplicaFacts, SecurityModule>? Security = null, bool IsOpenedByKey = false);
 
 /// <summary>An answer of the API. <paramref name="Json"/> is always an object.</summary>
 internal sealed record ApiAnswer(int Status, string? ETag, TimeSpan? RetryAfter, JsonElement Json)

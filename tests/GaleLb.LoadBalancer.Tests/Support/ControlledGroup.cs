@@ -32,7 +32,7 @@ internal sealed class ControlledGroup : IAsyncDisposable
     {
         _workers = [.. Enumerable.Range(1, workers).Select(n => new NodeDefinition($"w{n}", IPAddress.Parse($"10.99.0.{n}"), 0, 100, []))];
         Side.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();
-        Side.Checker.Probe = (target, _) => ProbeAsync(target);
+        Side.Checks.Run = (target, _) => ProbeAsync(target);
     }
 
     public NodeSide Side { get; } = new();
@@ -85,10 +85,10 @@ internal sealed class ControlledGroup : IAsyncDisposable
 
     /// <summary>Continues with a checker that knows only the log. A test can do that once.</summary>
     public void RestartChecker() => _restarted = new NodeChecker(
-        Side.Store, Side.Registry, new CheckRunner(new CheckSecrets("/nonexistent"), Side.Time), _ => true, () => 0,
-        () => TimeSpan.Zero, Side.Time, NullLogger<NodeChecker>.Instance)
+        Side.Store, Side.Registry, Side.Checks, _ => true, Side.Environment, Side.Facts.CatchUp, Side.Time,
+        NullLogger<NodeChecker>.Instance)
     {
-        Probe = Side.Checker.Probe,
+        ForwardsNothing = false,
     };
 
     public async ValueTask DisposeAsync()

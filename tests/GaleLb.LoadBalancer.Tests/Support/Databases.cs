@@ -4,7 +4,6 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
@@ -41,7 +40,7 @@ internal sealed class Databases : IAsyncDisposable
             Side.Apply(new DefineNode(new($"{(char)('a' + i)}", address, 0, 100, [.. services.Select(service => service.Name)])));
         }
 
-        Side.Checker.Probe = (target, _) => _answers[target.EndPoint.Address.GetAddressBytes()[3] - 1] is { } answer
+        Side.Checks.Run = (target, _) => _answers[target.EndPoint.Address.GetAddressBytes()[3] - 1] is { } answer
             ? Task.FromResult(answer)
             : Unanswered.Task;
     }

@@ -2,10 +2,12 @@ using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.State;
+using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -36,13 +38,18 @@ internal sealed class HolderSide : IAsyncDisposable
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
         CommandProposer proposer = new(Replica, _network, Store, Time);
-        Leader = new(Replica, Store, proposer, Time, NullLogger<AddressLeader>.Instance);
-        Floating = new(identity.Endpoint.Address, () => Store.State.Floating, () => DataPlane.LeaseClock, HolderLog);
-        Holder = new AddressHolder(Replica, Store, Leader, _network, DataPlane, () => IsReady, Time, HolderLog)
+        LatestFitness fitness = new();
+        Leader = new(Replica, Store, proposer, fitness, Time, NullLogger<AddressLeader>.Instance);
+        Floating = new(identity.Endpoint.Address, Store, () => DataPlane.LeaseClock, HolderLog);
+        Holder = new AddressHolder(
+            Replica, Store, Leader, new LeaseHeartbeats(Leader, () => DataPlane.LeaseClock), _network, DataPlane, fitness,
+            new ScriptedFlusher(), () => IsReady, FailoverTime.Default, Time, HolderLog)
         {
             OnlySources = onlySources,
             Floating = Floating,
             Sources = new SourceAddresses(SoleReplica.Id, [.. sources], IsMember, proposer, Time, Log),
+            IsWitness = false,
+            MachineToken = 0,
         };
         ServiceDefinition service = new("vip", [Vip], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80);
         Replica.Apply(new Bootstrap(new ClusterId(7), 42, new ClusterSettings(new NodeHealthSettings(), [service])));

@@ -42,16 +42,16 @@ internal sealed class KeyedReplica : IAsyncDisposable
         return path;
     }
 
-    public SecurityModule Module(LoadBalancerSecurityOptions options) => new(
-        options, Folder, Identity, new LocalInterface("lo", [new LocalAddress(IPAddress.Loopback, 8)]), Time, NullLoggerFactory.Instance);
+    public SecurityModule Module(LoadBalancerSecurityOptions options, ReplicaFacts? facts = null) => new(
+        options, Folder, Identity, new LocalInterface("lo", [new LocalAddress(IPAddress.Loopback, 8)]), facts ?? Given.NewFacts(), Time,
+        NullLoggerFactory.Instance);
 
     public async Task StartAsync(LoadBalancerSecurityOptions options)
     {
-        Security = Module(options);
-        Api = await ApiHarness.StartAsync(new ReplicaSetup { Security = Security });
+        Api = await ApiHarness.StartAsync(new ReplicaSetup { Security = facts => Security = Module(options, facts) });
         Api.Replica.Apply(new RaiseStateVersion(StateVersions.Tokens));
         Api.Authorize(Security.Tokens?.Local);
-        (Security.State, Security.HasCaughtUp) = (() => Api.State.Access, () => true);
+        Api.Facts.CatchUp.Publish(Api.Store.AppliedIndex);
         _nodes = new(
             new()
             {

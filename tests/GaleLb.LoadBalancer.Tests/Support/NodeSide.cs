@@ -1,8 +1,7 @@
 using System.Net;
-using GaleLb.Checks;
+using GaleLb.Configuration.Options;
 using GaleLb.DataPlane;
 using GaleLb.Decisions.Health;
-using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Hosting;
@@ -12,6 +11,7 @@ using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Nodes.Leader;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -35,9 +35,6 @@ internal sealed class NodeSide : IAsyncDisposable
 
     /// <summary>Never advances, so that no call has a deadline, and no introduction is repeated.</summary>
     private readonly ManualTime _networkTime = new();
-    private readonly DataPlaneModule _plane;
-    private readonly ClusterModule _cluster;
-    private readonly NodesModule _nodes;
 
     public NodeSide(bool founded = true, string checksTimeout = "5s", string services = "", bool isWitness = false)
         : this(founded, checksTimeout, services, isWitness, peers: [])
@@ -51,7 +48,6 @@ internal sealed class NodeSide : IAsyncDisposable
         Replica = new SoleReplica(Store);
         Engine = new ControlledReplica(Replica);
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
-        _plane = new DataPlaneModule(new MemoryDataPlane(options, Time), options, Store, Time, NullLoggerFactory.Instance);
         ReplicaIdentity identity = new(
             IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address, .. peers.Select(p => p.Address)], "10.98.2.1:5555", "1.0")
         {
@@ -61,20 +57,38 @@ internal sealed class NodeSide : IAsyncDisposable
         {
             ConnectionTimeout = Patience,
         };
-        FileSettings file = new(SampleOptions.Of(checksTimeout: checksTimeout, services: services));
-        _cluster = new ClusterModule(
-            identity, file, Store, Engine, network, _plane, () => MachineView.None, Time, NullLoggerFactory.Instance)
+        LoadBalancerOptions file = SampleOptions.Of(checksTimeout: checksTimeout, services: services);
+        file = file with { ConnectionLog = file.ConnectionLog with { Output = RecordOutput.None } };
+        Environment = new ScriptedEnvironment(Engine, network, Time);
+        Context = new ReplicaContext
         {
-            Applied = new AppliedWait(
-                () => Replica.Membership,
-                member => member.Id == SoleReplica.Id ? KernelIndex ?? Store.AppliedIndex : network.KernelIndexOf(member.Id, Replica),
-                (_, _) => Task.CompletedTask, Time),
+            Identity = identity,
+            File = new FileSettings(file),
+            OnDisk = new FileOnDisk("/nonexistent", file),
+            Facts = new ReplicaFacts(Store, Time),
+            Replica = Engine,
+            Network = network,
+            DataPlane = new MemoryDataPlane(options, Time),
+            PlaneOptions = options,
+            Environment = Environment,
+            Time = Time,
+            Logging = new LoggerFactoryOf<LeaderLoop>(Told),
         };
-        _nodes = new NodesModule(
-            _cluster, _plane, new NodeAccess(null, null, new Refusals(Time, NullLogger<Refusals>.Instance)),
-            new CheckSecrets("/nonexistent"), () => Lag, Time, new LoggerFactoryOf<LeaderLoop>(Told));
+        SecurityModule security = WithoutKey.Module(identity, Facts);
+        security.Nodes.Allowed = null;
+        RestOptions rest = new()
+        {
+            Listeners = [],
+            Access = security.Api,
+            Refusals = security.Refusals,
+            Certificate = () => null,
+            IsOpenedByKey = false,
+            ChecksTimeout = TimeSpan.Zero,
+        };
+        Modules = new ReplicaModules(Context, security, rest);
+        Facts.CatchUp.Publish(LogIndex.Zero);
         Contact.Set(true, TimeSpan.Zero);
-        _cluster.Connect(new(_cluster, _plane.DataPlane, fitness: () => null, findings: () => null, access: () => null));
+        Cluster.Connect(Modules.Report);
         if (founded)
             Replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, File.Cluster)).IsOk.Should().BeTrue();
     }
@@ -93,36 +107,41 @@ internal sealed class NodeSide : IAsyncDisposable
 
     public ManualTime Time { get; } = new();
 
-    /// <summary>The delay with which the replica processes its input.</summary>
-    public TimeSpan Lag { get; set; }
+    public ReplicaContext Context { get; }
+
+    public ReplicaFacts Facts => Context.Facts;
+
+    public ScriptedEnvironment Environment { get; }
+
+    public ReplicaModules Modules { get; }
+
     public ToldLogger<LeaderLoop> Told { get; } = new();
     public PeerDirectory Directory => Network.Directory;
     public StateStore Store { get; }
     public SoleReplica Replica { get; }
     public ControlledReplica Engine { get; }
-    public ClusterModule Cluster => _cluster;
-    public DataPlaneModule Plane => _plane;
-    public NodesModule Nodes => _nodes;
-    public StateVersionKeeper Versions => _cluster.Versions;
-    public FileSettings File => _cluster.File;
-    public PeerNetwork Network => _cluster.Network;
-    public SynchronizedHealthEvaluator Health => _nodes.Health;
-    public HeartbeatRegistry Registry => _nodes.Registry;
-    public NodeChecker Checker => _nodes.Checker;
-    public LeaderLoop LeaderLoop => _nodes.LeaderLoop;
-    public SourceFollower Sources => _nodes.Sources;
-    public NodeUseSurveyor NodeUse => _nodes.NodeUse;
-    public TableReconciler Tables => _plane.Tables;
-    public NodeAccess Access => _nodes.Access;
-    public ObservationForwarder Forwarder => _nodes.Forwarder;
-    public TrafficMeter Traffic => _plane.Traffic;
-    public LeaderHeartbeats Heartbeats => _nodes.Heartbeats;
-    public LeaderContact Contact => _nodes.Contact;
+    public ClusterModule Cluster => Modules.Cluster;
+    public DataPlaneModule Plane => Modules.Plane;
+    public NodesModule Nodes => Modules.Nodes;
+    public StateVersionKeeper Versions => Modules.Cluster.Versions;
+    public FileSettings File => Context.File;
+    public PeerNetwork Network => Context.Network;
+    public SynchronizedHealthEvaluator Health => Modules.Nodes.Health;
+    public HeartbeatRegistry Registry => Modules.Nodes.Registry;
+    public ScriptedChecks Checks => Environment.Checks;
 
-    /// <summary>The index of the state that this replica's kernel uses, if it is older than the replicated state.</summary>
-    public LogIndex? KernelIndex { get; set; }
+    public NodeChecker Checker => Modules.Nodes.Checker;
+    public LeaderLoop LeaderLoop => Modules.Nodes.LeaderLoop;
+    public SourceFollower Sources => Modules.Nodes.Sources;
+    public NodeUseSurveyor NodeUse => Modules.Nodes.NodeUse;
+    public TableReconciler Tables => Modules.Plane.Tables;
+    public NodeAccess Access => Modules.Nodes.Access;
+    public ObservationForwarder Forwarder => Modules.Nodes.Forwarder;
+    public TrafficMeter Traffic => Modules.Plane.Traffic;
+    public LeaderHeartbeats Heartbeats => Modules.Nodes.Heartbeats;
+    public LeaderContact Contact => Modules.Nodes.Contact;
 
-    public NodeService Service => _nodes.Service;
+    public NodeService Service => Modules.Nodes.Service;
     public ClusterState State => Store.State;
 
     public NodeRecord Node(string name) => State.FindNode(name) ?? throw new InvalidOperationException($"no node {name}");
@@ -167,8 +186,7 @@ internal sealed class NodeSide : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _nodes.DisposeAsync();
-        await _cluster.DisposeAsync();
-        await _plane.DisposeAsync();
+        await Modules.DisposeAsync();
+        Context.DataPlane.Dispose();
     }
 }

@@ -10,7 +10,7 @@ internal static class SourceRounds
     public static async Task<NodeSide> FollowAsync(string source, Action<NodeSide>? prepare = null)
     {
         NodeSide side = new(founded: false, services: $"[[nodes]]\nname = 'db'\n{source}\n");
-        side.Sources.DnsTimeout = TimeSpan.FromMinutes(2);
+        side.Environment.DnsTimeout = TimeSpan.FromMinutes(2);
         side.Sources.ResolverFile = "/nonexistent/resolv.conf";
         await side.RunAsync(0.3);
         side.State.Baseline.Sources.Should().NotBeEmpty();

@@ -47,7 +47,7 @@ internal sealed class TenantCluster : IAsyncDisposable
         ApiHarness api = cluster.Api = await ApiHarness.StartAsync(new WatchOptions(), ApiTokens.Load(cluster._file));
         await File.WriteAllTextAsync(cluster._file, "nameserver 127.0.0.53\n");
         api.Sources.ResolverFile = cluster._file;
-        api.Sources.DnsTimeout = TimeSpan.FromMinutes(2);
+        api.Environment.DnsTimeout = TimeSpan.FromMinutes(2);
         api.Access.Allowed = null;
         api.DataPlane.OtherAddresses.Add(IPAddress.Parse(Bridge));
         api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();

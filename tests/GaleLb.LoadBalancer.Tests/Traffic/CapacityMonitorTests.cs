@@ -125,7 +125,7 @@ public sealed class CapacityMonitorTests : IAsyncLifetime
     public void Measure_RefusalsBeginAndEnd_AreShownToOtherReplicas(string reason)
     {
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
-        CapacityMonitor monitor = new(_api.DataPlane, options, () => _api.Tables.View.Table, _api.Time);
+        CapacityMonitor monitor = new(_api.DataPlane, options, Given.Table(() => _api.Tables.View.Table), _api.Time);
         List<bool> refuses = [];
 
         foreach (ulong dropped in new ulong[] { 0, 1, 1, 1, 1 })

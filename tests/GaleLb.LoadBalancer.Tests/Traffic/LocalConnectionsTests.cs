@@ -16,7 +16,8 @@ public sealed class LocalConnectionsTests
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
         using ScriptedDataPlane kernel = new(new MemoryDataPlane(options, new ManualTime()));
         kernel.Census = FlowCensus.Empty with { Targets = new Dictionary<FlowTarget, FlowCount> { [default] = new(3, 3) } };
-        LocalConnections local = new(kernel, () => ForwardingTableBuilder.Derive(ClusterState.Empty), new ToldLogger<LocalConnections>());
+        LocalConnections local = new(
+            kernel, Given.Table(() => ForwardingTableBuilder.Derive(ClusterState.Empty)), new ToldLogger<LocalConnections>());
 
         ConnectionCounts counts = await local.CountAsync(new() { Protocol = 6, State = "fin" }, CancellationToken.None);
 

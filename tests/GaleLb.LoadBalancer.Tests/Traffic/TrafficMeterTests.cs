@@ -15,9 +15,10 @@ public sealed class TrafficMeterTests : IAsyncDisposable
 
     public TrafficMeterTests()
     {
-        _dataPlane = new ScriptedDataPlane(
-            new MemoryDataPlane(new DataPlaneOptions { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, _time));
-        _meter = new TrafficMeter(_dataPlane, _time, NullLogger<TrafficMeter>.Instance);
+        DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
+        _dataPlane = new ScriptedDataPlane(new MemoryDataPlane(options, _time));
+        CapacityMonitor capacity = new(_dataPlane, options, Given.EmptyTable, _time);
+        _meter = new TrafficMeter(_dataPlane, capacity, _time, NullLogger<TrafficMeter>.Instance);
         _time.Advance(TimeSpan.FromMinutes(1));
     }
 

@@ -1,4 +1,5 @@
 using GaleLb.Configuration.Options;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Nodes;
@@ -7,14 +8,14 @@ using GaleLb.State.Services;
 namespace GaleLb.LoadBalancer.Findings.Configuration;
 
 /// <summary>Says who can change the cluster without a secret, and which nodes may have joined it by mistake. Not thread-safe.</summary>
-internal sealed class AccessFindings(LoadBalancerSecurityOptions security, Func<ClusterState> state)
+internal sealed class AccessFindings(LoadBalancerSecurityOptions security, IStateSource store)
 {
     private (object? Services, object? Nodes) _seen;
     private Finding[] _unexpected = [];
 
     public IEnumerable<Finding> Read()
     {
-        ClusterState now = state();
+        ClusterState now = store.State;
         if (_seen != (now.Services, now.Nodes))
             (_seen, _unexpected) = ((now.Services, now.Nodes), [.. FindUnexpected(now)]);
         return Finding.Each(FindingCode.ClusterOpen, DescribeOpenness()).Concat(_unexpected);

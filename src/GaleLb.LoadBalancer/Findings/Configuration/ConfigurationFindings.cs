@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
-using GaleLb.State;
 
 namespace GaleLb.LoadBalancer.Findings.Configuration;
 
@@ -12,7 +12,7 @@ namespace GaleLb.LoadBalancer.Findings.Configuration;
 /// <param name="members">Returns the last introductions of the other members, also of those that have failed since.</param>
 /// <param name="unused">Returns the addresses that the file wants to move, but gives to no service.</param>
 internal sealed class ConfigurationFindings(
-    DataPlaneOptions options, Func<ClusterState> state, Func<MachineView> machine, Func<IEnumerable<Introduction>> members,
+    DataPlaneOptions options, IStateSource store, IMachineSource machine, Func<IEnumerable<Introduction>> members,
     Func<ImmutableArray<IPAddress>> unused)
 {
     private readonly FamilyFindings _families = new(options);
@@ -22,9 +22,9 @@ internal sealed class ConfigurationFindings(
 
     public IEnumerable<Finding> Read()
     {
-        if (!options.Forwards || state() is not { IsBootstrapped: true } now)
+        if (!options.Forwards || store.State is not { IsBootstrapped: true } now)
             return [];
-        (object Services, MachineView Machine, ImmutableArray<IPAddress> Unused) input = (now.Services, machine(), unused());
+        (object Services, MachineView Machine, ImmutableArray<IPAddress> Unused) input = (now.Services, machine.View, unused());
         if (_seen != input || !ReferenceEquals(_nodes, now.Nodes))
         {
             _ofServices =

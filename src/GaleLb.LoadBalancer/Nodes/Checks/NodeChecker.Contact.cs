@@ -10,9 +10,6 @@ internal sealed partial class NodeChecker
     /// <summary>Since when this replica reaches a quorum; null while it does not.</summary>
     private TimeSpan? _connectedAt = TimeSpan.Zero;
 
-    /// <summary>Whether this replica reaches a quorum of the members. It does during an election.</summary>
-    public Func<bool> ReachesQuorum { get; set; } = static () => true;
-
     /// <summary>The services for which this replica has no vote: it has discarded failures, or lacks the files of the check.</summary>
     private static IEnumerable<string> InDoubt(ImmutableArray<CheckedService> services) =>
         services.Where(s => s.IsInDoubt || s.Last is { Outcome: CheckOutcome.Unreached, Login: LoginOutcome.Refused })
@@ -20,9 +17,9 @@ internal sealed partial class NodeChecker
 
     private bool WasCutOffSince(TimeSpan begun) => !(_connectedAt <= begun);
 
-    private void FollowContact()
+    private void NoteContact()
     {
-        if (ReachesQuorum())
+        if (environment.ReachesQuorum)
         {
             _connectedAt ??= Now;
             return;

@@ -1,4 +1,3 @@
-using System.Net;
 using GaleLb.Checks;
 
 namespace GaleLb.LoadBalancer.Nodes.Checks;
@@ -8,9 +7,6 @@ internal sealed partial class NodeChecker
 {
     /// <summary>By service with an optional health port: until when an answer or a refusal of any node shows that it is open.</summary>
     private readonly Dictionary<string, TimeSpan> _portOpenUntil = new(StringComparer.Ordinal);
-
-    /// <summary>Whether an address is on this machine. Its answers say nothing about firewalls.</summary>
-    public Func<IPAddress, bool> IsOwn { get; set; } = static _ => false;
 
     private static TimeSpan CycleOf(CheckedService service) =>
         TimeSpan.FromMilliseconds(Math.Max(service.Check.IntervalMs * 3 / 2, service.Check.TimeoutMs));
@@ -25,7 +21,7 @@ internal sealed partial class NodeChecker
 
     private void NoteOpenPort(CheckedService service, CheckResult? result)
     {
-        if (service.Check.PortOptional && result is { Outcome: not CheckOutcome.Unreached } && !IsOwn(service.Target.Address))
+        if (service.Check.PortOptional && result is { Outcome: not CheckOutcome.Unreached } && !environment.IsOwn(service.Target.Address))
             _portOpenUntil[service.Service] = Now + CycleOf(service);
     }
 

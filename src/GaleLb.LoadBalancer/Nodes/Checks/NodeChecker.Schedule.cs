@@ -25,22 +25,19 @@ internal sealed partial class NodeChecker
     private readonly PriorityQueue<CheckedNode, TimeSpan> _visits = new();
     private readonly CheckQueue<DueCheck> _due = new();
 
-    /// <summary>The delay of the thread that runs the checks; null if it is not measured.</summary>
-    public WorkDelay? OwnDelay { get; set; }
-
-    private TimeSpan Late => OwnDelay?.Late ?? TimeSpan.Zero;
+    private TimeSpan Late => environment.OwnDelay?.Late ?? TimeSpan.Zero;
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
         registry.NoteRoundOfChecks();
-        if (!HasCaughtUp())
+        if (!catchUp.IsDone)
             return;
         List<CheckedNode> visited;
         lock (_gate)
         {
             _compared = null;
             Follow(store.State);
-            FollowContact();
+            NoteContact();
             visited = VisitDue();
         }
         for (TimeSpan end = Now + StartTime; StartSome(stop) && Now < end;)
@@ -117,7 +114,7 @@ internal sealed partial class NodeChecker
             {
                 TimeSpan now = Now;
                 long logTime = store.Clock.NowMs;
-                OwnDelay?.Note(now - check.Since);
+                environment.OwnDelay?.Note(now - check.Since);
                 foreach (CheckedService service in check.Services)
                     service.NextAt = now + UntilNext(check.Node.Record.Name, service.Check.IntervalMs, logTime);
                 _ = RunAsync(check, stop);
@@ -164,7 +161,7 @@ internal sealed partial class NodeChecker
     private bool Counts(CheckResult result, CheckStart begun, CheckedService[] services)
     {
         bool mayHaveTimedOut = result.Outcome != CheckOutcome.Passed && Now - begun.At >= begun.Timeout / 2;
-        bool isDoubtful = mayHaveTimedOut && (Late - begun.Late > begun.Timeout / 4 || lag() > PauseTolerantClock.LagMax);
+        bool isDoubtful = mayHaveTimedOut && (Late - begun.Late > begun.Timeout / 4 || input.Lag > PauseTolerantClock.LagMax);
         bool hadExtraTime = services[0].HasExtraTime;
         Array.ForEach(services, service => service.HasExtraTime = isDoubtful);
         return !isDoubtful || hadExtraTime;

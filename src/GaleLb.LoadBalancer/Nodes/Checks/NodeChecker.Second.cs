@@ -73,7 +73,7 @@ internal sealed partial class NodeChecker
     }
 
     /// <summary>Returns the checks for the ports that clients use. The first address alone decides about a change of them.</summary>
-    private static ImmutableArray<CheckedService> FollowSecond(CheckedNode node, ServiceRecord[] own)
+    private static ImmutableArray<CheckedService> PlanSecond(CheckedNode node, ServiceRecord[] own)
     {
         if (node.Record is not { SecondPlace.Address: var address, ForwardedPort: var port })
             return [];

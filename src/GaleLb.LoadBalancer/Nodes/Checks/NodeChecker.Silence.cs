@@ -16,9 +16,6 @@ internal sealed partial class NodeChecker
     /// <summary>By service: the checks that may serve for a comparison in this round; null until one is needed.</summary>
     private ILookup<string, CheckedService>? _compared;
 
-    /// <summary>See <see cref="LifeSignListener.ListenAsync"/>. Without it, only answers to the check are signs of life.</summary>
-    internal Func<IPAddress, bool, Task, Task<MachineSigns>> Listen { get; set; } = (_, _, _) => Task.FromResult(default(MachineSigns));
-
     /// <summary>Runs the check that these services of one node share.</summary>
     private async Task<CheckResult> RunAsync(CheckTarget target, CheckedService[] services)
     {
@@ -60,8 +57,8 @@ internal sealed partial class NodeChecker
     private async Task<Observation> ObserveAsync(CheckTarget target, bool confirms)
     {
         using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs), Time);
-        Task<CheckResult> check = Probe(target, timeout.Token);
-        Task<MachineSigns> listening = Listen(target.EndPoint.Address, confirms, check);
+        Task<CheckResult> check = environment.RunAsync(target, timeout.Token);
+        Task<MachineSigns> listening = environment.ListenAsync(target.EndPoint.Address, confirms, check);
         CheckResult result = await check;
         bool isAnswered = !timeout.IsCancellationRequested;
         MachineSigns signs = await listening;

@@ -4,6 +4,7 @@ using System.Net;
 using System.Text;
 using GaleLb.Checks;
 using GaleLb.Decisions.Health;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Problems;
@@ -36,11 +37,10 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 /// </list>
 /// </remarks>
 /// <param name="isAllowed">Whether this replica may connect to a node at this address.</param>
-/// <param name="turn">The position of this replica among all, from 0 to less than 1: the checks of the replicas take turns.</param>
-/// <param name="lag">How far this process is behind with received data.</param>
+/// <param name="catchUp">Checks begin with the verdicts of the log. They wait for it, or would report those of a former outage.</param>
 internal sealed partial class NodeChecker(
-    StateStore store, HeartbeatRegistry registry, CheckRunner probe, Func<IPAddress, bool> isAllowed, Func<double> turn,
-    Func<TimeSpan> lag, TimeProvider time, ILogger<NodeChecker> log)
+    StateStore store, HeartbeatRegistry registry, ICheckEnvironment environment, Func<IPAddress, bool> isAllowed, IInputLag input,
+    CatchUp catchUp, TimeProvider time, ILogger<NodeChecker> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Checks)
 {
     /// <summary>The time between checks whose success somebody waits for.</summary>
@@ -56,7 +56,7 @@ internal sealed partial class NodeChecker(
     private const int FewChecks = 16;
 
     private readonly Lock _gate = new();
-    private readonly CheckSecrets _secrets = probe.Secrets;
+    private readonly CheckSecrets _secrets = environment.Secrets;
     private readonly long _startedAt = time.GetTimestamp();
     private readonly Dictionary<string, CheckedNode> _nodes = new(StringComparer.Ordinal);
 
@@ -72,16 +72,7 @@ internal sealed partial class NodeChecker(
     private Dictionary<string, int>? _reached;
 
     /// <summary>Whether this replica is a witness, or has no packet programs.</summary>
-    public bool ForwardsNothing { get; init; }
-
-    /// <summary>
-    /// Whether the log is applied as far as it was committed at the start. Checks begin with the verdicts of the log, and would report
-    /// those of a former outage while it is replayed.
-    /// </summary>
-    public Func<bool> HasCaughtUp { get; set; } = static () => true;
-
-    /// <summary>Runs one check.</summary>
-    internal Func<CheckTarget, CancellationToken, Task<CheckResult>> Probe { get; set; } = probe.RunAsync;
+    public required bool ForwardsNothing { get; init; }
 
     /// <summary>What keeps this replica from checking services.</summary>
     public IEnumerable<Finding> Findings => CheckWarnings.Find(Volatile.Read(ref _served), _secrets);
@@ -218,7 +209,7 @@ internal sealed partial class NodeChecker(
     private async Task<CheckResult> RunAsync(CheckTarget target, TimeSpan extra = default)
     {
         using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs) + extra, Time);
-        return await Probe(target, timeout.Token);
+        return await environment.RunAsync(target, timeout.Token);
     }
 
     private void Take(CheckedService service, CheckResult result)
@@ -284,6 +275,7 @@ internal sealed partial class NodeChecker(
             string.Join("; ", details.Take(3)))
         {
             IsCheck = true,
+            MayBeOtherRole = failing.Length > 0 ? Array.Exists(failing, s => s.Last is { MayBeOtherRole: true }) : null,
             Second = ReportOfSecond(node),
             Logins = [.. logins],
             PassedTrials = [.. passedTrials],
@@ -319,13 +311,13 @@ internal sealed partial class NodeChecker(
             if (known?.Record.Instance != record.Instance)
                 known = null;
             ServiceRecord[] own = [.. state.ServicesOf(record)];
-            List<CheckedService> services = FollowServices(record, own, known, ref started);
+            List<CheckedService> services = PlanServices(record, own, known, ref started);
             if (record is { Phase: NodePhase.Down, DownReason: DownReason.Unanswered } && known?.Record.DownReason != DownReason.Unanswered)
                 FailUnanswered(record, services, own);
             if (known is null)
                 _nodes[record.Name] = known = new CheckedNode();
             (known.Record, known.Services, known.Served) = (record, [.. services], [.. own.Select(s => s.Name)]);
-            known.AtSecond = FollowSecond(known, own);
+            known.AtSecond = PlanSecond(known, own);
             ReportBy(known, TimeSpan.Zero);
             served.UnionWith(known.Served);
         }
@@ -350,7 +342,7 @@ internal sealed partial class NodeChecker(
     /// <summary>Returns the checks of a node. Those that have not changed go on.</summary>
     /// <param name="known">Null if the node is new.</param>
     /// <param name="started">Counts the new targets of all nodes.</param>
-    private List<CheckedService> FollowServices(NodeRecord record, ServiceRecord[] own, CheckedNode? known, ref long started)
+    private List<CheckedService> PlanServices(NodeRecord record, ServiceRecord[] own, CheckedNode? known, ref long started)
     {
         TimeSpan now = Now;
         List<CheckedService> services = [];
@@ -425,7 +417,7 @@ internal sealed partial class NodeChecker(
     /// <summary>The time until this replica's next turn. Replicated time is nearly the same on all replicas.</summary>
     private TimeSpan UntilNext(string node, long interval, long logTime)
     {
-        long left = (TurnOf(node, turn(), interval) - (logTime % interval) + interval) % interval;
+        long left = (TurnOf(node, environment.Turn, interval) - (logTime % interval) + interval) % interval;
         return TimeSpan.FromMilliseconds(left < interval / 2 ? left + interval : left);
     }
 

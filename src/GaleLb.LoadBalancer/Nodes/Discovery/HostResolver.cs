@@ -5,7 +5,7 @@ using GaleLb.State.Nodes;
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>Asks all replicas for the addresses of a host name, and answers for this one. It keeps the leader's last queries.</summary>
-internal sealed class HostResolver(PeerSurvey survey, bool isWitness, TimeProvider time)
+internal sealed class HostResolver(PeerSurvey survey, INameLookup names, bool isWitness, TimeProvider time)
 {
     /// <summary>How long an answer waits for the resolver.</summary>
     public static readonly TimeSpan LookupWait = TimeSpan.FromSeconds(2);
@@ -19,9 +19,6 @@ internal sealed class HostResolver(PeerSurvey survey, bool isWitness, TimeProvid
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Group, string Source, string Host, SourceFamily Family), Entry> _entries = [];
-
-    /// <summary>Resolves a name on this machine. It may block.</summary>
-    public Func<string, SourceFamily, HostAddresses> Lookup { get; set; } = SystemResolver.Resolve;
 
     public Task<ReplicaAnswer<HostAddresses>[]> AskAllAsync(HostQuery query, CancellationToken stop) =>
         survey.AskAsync(() => AnswerAsync(query, stop), (peer, options) => peer.ResolveHostAsync(query, options), CallTimeout, stop);
@@ -66,7 +63,7 @@ internal sealed class HostResolver(PeerSurvey survey, bool isWitness, TimeProvid
     private Task<Result> LookUpAsync(HostQuery query) => isWitness
         ? Task.FromResult(new Result(new HostAddresses(), time.GetTimestamp()))
         : Task.Factory.StartNew(
-            () => new Result(Lookup(query.Host, (SourceFamily)query.Family), time.GetTimestamp()), CancellationToken.None,
+            () => new Result(names.Resolve(query.Host, (SourceFamily)query.Family), time.GetTimestamp()), CancellationToken.None,
             TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
 
     private static (string, string, string, SourceFamily) KeyOf(HostQuery query) =>

@@ -20,7 +20,7 @@ internal sealed record UseSurvey(IReadOnlyList<Dictionary<string, NodeUse>> Repl
 
 /// <summary>Asks all replicas what they still forward to removed nodes and those with the weight 0, and answers for this one.</summary>
 internal sealed class NodeUseSurveyor(
-    IReplica replica, PeerNetwork network, StateStore store, IDataPlane dataPlane, Func<TableView> table, TimeProvider time)
+    IReplica replica, PeerNetwork network, StateStore store, IDataPlane dataPlane, ITableSource tables, TimeProvider time)
 {
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
@@ -32,7 +32,7 @@ internal sealed class NodeUseSurveyor(
 
     public NodeUseList ReadHere()
     {
-        LogIndex inKernel = table().KernelIndex;
+        LogIndex inKernel = tables.View.KernelIndex;
         HashSet<string> drained = [.. store.State.Nodes.Values
             .Where(node => node is { IsStatic: true, EffectiveWeight: 0 } && node.LastChange.Value <= inKernel.Value)
             .Select(node => node.Name)];

@@ -16,7 +16,7 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 /// </summary>
 /// <param name="findObstacle">Returns why a node cannot be used; null if it can.</param>
 internal sealed class SourceFollower(
-    IReplica replica, StateStore store, CommandProposer proposer, NodeUseSurveyor surveyor, HostResolver hosts,
+    IReplica replica, StateStore store, CommandProposer proposer, NodeUseSurveyor surveyor, HostResolver hosts, INameLookup names,
     Func<ClusterState, OwnPorts> ownPortsIn, Func<NodeDefinition, string?> findObstacle, TimeProvider time, ILogger<SourceFollower> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
@@ -43,9 +43,6 @@ internal sealed class SourceFollower(
 
     /// <summary>Each source with what is wrong with it, if this replica leads.</summary>
     public IEnumerable<(string Name, string? Problem)> Problems => _followed.Select(followed => (followed.Source.Name, followed.Problem));
-
-    /// <summary>The time for one attempt at one name server. The DNS library measures it with the real clock.</summary>
-    public TimeSpan DnsTimeout { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The file with the name servers of this machine.</summary>
     public string ResolverFile { get; set; } = "/etc/resolv.conf";
@@ -97,7 +94,7 @@ internal sealed class SourceFollower(
     private ISourceReader ReaderOf(string group, NodeSource source) => source switch
     {
         { IsHost: true } => new HostReader(group, source, hosts, () => FindWarning(group, source)),
-        { IsDns: true } => new DnsReader(source, MachineServers(), DnsTimeout),
+        { IsDns: true } => new DnsReader(source, MachineServers(), names.DnsTimeout),
         _ => new FileReader(source, Time),
     };
 

@@ -6,7 +6,7 @@ using GaleLb.State.Nodes;
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>Calls getaddrinfo(3). For the machine's own name, <see cref="Dns"/> would add the addresses of all interfaces.</summary>
-internal static unsafe partial class SystemResolver
+internal sealed unsafe partial class SystemResolver : INameLookup
 {
     private const int AnyFamily = 0, IPv4 = 2, IPv6 = 10; // AF_*
     private const int Stream = 1; // SOCK_STREAM
@@ -15,8 +15,10 @@ internal static unsafe partial class SystemResolver
     /// <summary>The offsets of the addresses in <c>sockaddr_in</c> and <c>sockaddr_in6</c>.</summary>
     private const int IPv4Offset = 4, IPv6Offset = 8;
 
+    public TimeSpan DnsTimeout => TimeSpan.FromSeconds(1);
+
     /// <summary>Blocks for as long as the resolver takes.</summary>
-    public static HostAddresses Resolve(string name, SourceFamily family)
+    public HostAddresses Resolve(string name, SourceFamily family)
     {
         // Without AI_ADDRCONFIG, so that the answer does not depend on the addresses that this replica holds.
         AddressInfo hints = new()

@@ -33,10 +33,10 @@ internal sealed class NodeAccess(IReadOnlyCollection<IPNetwork>? allowed, IEnume
     public IReadOnlyCollection<IPNetwork> Subnets { get; init; } = [];
 
     /// <summary>Null without a cluster key.</summary>
-    public ClusterTokens? Tokens { get; init; }
+    public required ClusterTokens? Tokens { get; init; }
 
     /// <summary>Null without TLS.</summary>
-    public OpenCallers? Callers { get; init; }
+    public required OpenCallers? Callers { get; init; }
 
     public Status Check(HttpContext context)
     {

@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 /// versions of other replicas differ.
 /// </summary>
 /// <param name="readAllowed">Returns the networks in which nodes may be; null for all.</param>
-internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNetwork>?>? readAllowed = null)
+internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNetwork>?> readAllowed)
 {
     private readonly Lock _gate = new();
     private ClusterState? _described;
@@ -28,7 +28,7 @@ internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNe
             ClusterState state = store.State;
             lock (_gate)
             {
-                if (readAllowed?.Invoke() is var allowed && !ReferenceEquals(allowed, _allowed))
+                if (readAllowed() is var allowed && !ReferenceEquals(allowed, _allowed))
                     (_allowed, _described) = (allowed, null);
                 if (ReferenceEquals(state.Services, _described?.Services) && ReferenceEquals(state.NodeHealth, _described?.NodeHealth)
                     && state.StateVersion == _described?.StateVersion)

@@ -20,8 +20,8 @@ namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 /// </summary>
 /// <param name="patience">How long delivery may fail before nodes are sent elsewhere; long enough to elect a new leader.</param>
 internal sealed class ObservationForwarder(
-    IReplica replica, PeerNetwork network, HeartbeatRegistry registry, SynchronizedHealthEvaluator health, TimeSpan patience, TimeProvider time,
-    ILogger<ObservationForwarder> log)
+    IReplica replica, PeerNetwork network, HeartbeatRegistry registry, SynchronizedHealthEvaluator health, TimeSpan patience,
+    TimeProvider time, ILogger<ObservationForwarder> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
     private const int BatchMax = 4096;

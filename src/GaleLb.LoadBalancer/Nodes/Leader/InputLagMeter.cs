@@ -8,9 +8,9 @@ namespace GaleLb.LoadBalancer.Nodes.Leader;
 /// heartbeat: the kernel, the event loop of the runtime, the thread pool and the thread of nodes. Everything that arrived before it was
 /// sent has been handled as well.
 /// </summary>
-internal sealed class InputLagMeter : PeriodicWork
+internal sealed class InputLagMeter : PeriodicWork, IInputLag
 {
-    /// <summary>How often a heartbeat waits in the thread pool's queue between the event loop and <see cref="NodeService"/>.</summary>
+    /// <summary>How often a heartbeat waits in the thread pool's queue between the event loop and <c>NodeService</c>.</summary>
     private const int Hops = 3;
 
     /// <summary>After a longer delay, the next byte follows at once.</summary>

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.State;
@@ -12,7 +13,7 @@ namespace GaleLb.LoadBalancer.Rest.Guards;
 /// <summary>Checks the definitions of a file against this machine, as those of single requests are checked.</summary>
 internal sealed class DefinitionObstacles(
     ServiceRequestParser services, NodeRequestParser nodes, MachineAddresses machines, SelfPorts selfPorts, LocalNodes localNodes,
-    Func<ClusterState> state)
+    IStateSource store)
 {
     /// <summary>Returns the first obstacle; null if there is none.</summary>
     public Problem? Find(ClusterSettings settings)
@@ -25,11 +26,11 @@ internal sealed class DefinitionObstacles(
 
     /// <summary>Returns the first service of a file that takes a group's port at a replica's own address; null if none does.</summary>
     public Problem? FindTakenPort(ClusterSettings settings) => settings.Services
-        .Select(service => selfPorts.FindTaken(state(), service, owner: "")?.At($"services.{service.Name}"))
+        .Select(service => selfPorts.FindTaken(store.State, service, owner: "")?.At($"services.{service.Name}"))
         .FirstOrDefault(problem => problem is not null);
 
     /// <inheritdoc cref="Find(ClusterSettings)"/>
-    public Problem? FindMachineAddress(ClusterSettings settings) => machines.FindObstacle(state(), settings) is { } obstacle
+    public Problem? FindMachineAddress(ClusterSettings settings) => machines.FindObstacle(store.State, settings) is { } obstacle
         ? Problem.Invalid($"pools.{obstacle.Pool}.addresses", obstacle.Reason)
         : settings.Floating.Select(Find).FirstOrDefault(problem => problem is not null);
 
@@ -37,7 +38,7 @@ internal sealed class DefinitionObstacles(
     /// <param name="prunes">Whether what commands have defined is removed.</param>
     public Problem? FindOnBalancers(ClusterSettings file, bool prunes = false)
     {
-        ClusterState now = state();
+        ClusterState now = store.State;
         ClusterSettings replaced = prunes ? SettingsInEffect.Of(now) : now.Baseline;
         HashSet<IPAddress> guarded = localNodes.GuardedAddresses();
         IEnumerable<NodeDefinition> otherNodes =
@@ -55,7 +56,7 @@ internal sealed class DefinitionObstacles(
     {
         try
         {
-            if (state().FindService(service.Name) is not { } present || !service.Describes(present.Definition))
+            if (store.State.FindService(service.Name) is not { } present || !service.Describes(present.Definition))
                 services.RefuseCollision(service);
             return null;
         }
@@ -68,7 +69,7 @@ internal sealed class DefinitionObstacles(
     /// <inheritdoc cref="Find(ServiceDefinition)"/>
     public Problem? Find(NodeDefinition node, bool isOfOperator)
     {
-        NodeDefinition? present = state().FindNode(node.Name)?.Definition;
+        NodeDefinition? present = store.State.FindNode(node.Name)?.Definition;
         if (!node.Address.Equals(present?.Address) && nodes.FindObstacle(node.Address, isOfOperator) is { } obstacle)
             return Problem.Invalid($"nodes.{node.Name}.ip", obstacle);
         bool isInEffect = isOfOperator && node.Addresses.SequenceEqual(present?.Addresses ?? []);
@@ -78,5 +79,5 @@ internal sealed class DefinitionObstacles(
     }
 
     private Problem? Find(State.Addresses.FloatingDefinition floating) =>
-        machines.FindObstacle(state(), floating) is { } reason ? Problem.Invalid($"floating.{floating.Name}.addresses", reason) : null;
+        machines.FindObstacle(store.State, floating) is { } reason ? Problem.Invalid($"floating.{floating.Name}.addresses", reason) : null;
 }

@@ -6,7 +6,6 @@ using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.State;
-using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;

@@ -34,7 +34,7 @@ internal static class Metrics
 
     private const int BlockSeriesMax = 100;
 
-    public static string Write(ReplicaParts parts, bool isReady, WatchHub watches, RestOptions options)
+    public static string Write(ReplicaParts parts, bool isReady, WatchHub watches, RestOptions options, StatusSources sources)
     {
         ReplicaStatus status = parts.Replica.Status;
         ClusterState state = parts.Store.State;
@@ -59,9 +59,9 @@ internal static class Metrics
             parts.Digests.Alarm is null ? 1UL : 0);
         Nodes(text, state.Tally);
         OnBackup(text, state);
-        Findings(text, options.Findings());
-        Sources(text, [.. options.Sources()]);
-        Pools(text, [.. PoolUse.All(state.Pools, options.AddressUsers(state))]);
+        Findings(text, sources.Findings.View);
+        Sources(text, [.. sources.NodeSources.Problems]);
+        Pools(text, [.. PoolUse.All(state.Pools, sources.Machines.UsersIn(state))]);
         Gauge(text, "galelb_table_applied_index", "The log index of the newest forwarding table.", table.Index.Value);
         Gauge(
             text, "galelb_table_in_kernel", "1 while the kernel forwards by the newest table.",
@@ -75,7 +75,7 @@ internal static class Metrics
             (ulong)forwarding.NextHops.Count(n => !n.Resolved));
         Gauge(
             text, "galelb_services_unreached", "Services of which this replica reaches no node.",
-            (ulong)options.Fitness().Unreached.Length);
+            (ulong)sources.Fitness.View.Unreached.Length);
         Gauge(text, "galelb_api_watchers", "Open streams of ?watch=true.", (ulong)watches.Open);
         Counter(
             text, "galelb_api_watchers_dropped_total", "Streams that were ended because their reader was too slow.",
@@ -91,7 +91,7 @@ internal static class Metrics
                 text, "galelb_certificate_accepted", "0 while others reject this replica's certificate.", certificate.IsAccepted ? 1UL : 0);
         }
         Traffic(text, parts.DataPlane.ReadCounters());
-        HandshakeSteps(text, options.Handshakes());
+        HandshakeSteps(text, sources.Paths.Handshakes);
         Capacity(text, parts.Capacity.Current);
         Records(text, parts.Records);
         Blocks(text, state, parts.DataPlane);

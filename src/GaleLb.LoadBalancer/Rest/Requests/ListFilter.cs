@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.IO.Enumeration;
-using GaleLb.LoadBalancer.Findings;
 using GaleLb.State;
 using GaleLb.State.Blocks;
 using GaleLb.State.Events;

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Api;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.State;
@@ -9,24 +10,24 @@ using GaleLb.State.Nodes;
 namespace GaleLb.LoadBalancer.Rest.Requests;
 
 /// <summary>Converts requests to definitions of nodes. The replicas connect only to addresses that may be a node's.</summary>
-internal sealed class NodeRequestParser(NodeAccess access, LocalNodes localNodes, Func<ClusterState> state)
+internal sealed class NodeRequestParser(NodeAccess access, LocalNodes localNodes, IStateSource store)
 {
     /// <summary>Returns why no node can be at an address; null if one can.</summary>
     /// <param name="isOfOperator">Whether the node belongs to no group.</param>
     public string? FindObstacle(IPAddress address, bool isOfOperator) =>
-        localNodes.FindObstacle(state(), address, isOfOperator) ?? access.FindObstacle(address);
+        localNodes.FindObstacle(store.State, address, isOfOperator) ?? access.FindObstacle(address);
 
     /// <summary>Returns why a node cannot have its second address; null if it can, or has none.</summary>
     public string? FindObstacleOfSecond(NodeDefinition node, bool isOfOperator) => isOfOperator || node.SecondAddress is null
-        ? new SecondAddresses(access, localNodes).FindObstacle(state(), node)
+        ? new SecondAddresses(access, localNodes).FindObstacle(store.State, node)
         : "a node of a group has one address; expected a node for each";
 
     /// <summary>Reads the request for a single node. A changed node keeps its owner.</summary>
     public NodeDefinition Read(string id, NodeRequest body)
     {
-        string group = state().FindNode(id)?.Group ?? "";
+        string group = store.State.FindNode(id)?.Group ?? "";
         NodeDefinition node = Read(id, body, isOfOperator: group.Length == 0);
-        return localNodes.FindConflict(state(), node with { Group = group }) is { } conflict
+        return localNodes.FindConflict(store.State, node with { Group = group }) is { } conflict
             ? throw Problem.Invalid("address", conflict)
             : node;
     }
@@ -50,11 +51,11 @@ internal sealed class NodeRequestParser(NodeAccess access, LocalNodes localNodes
             throw Problem.Invalid(wrong.Field, wrong.Message);
         if (FindObstacle(address, isOfOperator) is { } obstacle)
             throw Problem.Invalid("address", obstacle);
-        if (node.SecondAddress is not null && state().StateVersion < StateVersions.SecondAddresses)
+        if (node.SecondAddress is not null && store.State.StateVersion < StateVersions.SecondAddresses)
             throw Problem.TooNew(SecondReport.Field);
         if (FindObstacleOfSecond(node, isOfOperator) is { } ofSecond)
             throw Problem.Invalid(SecondReport.Field, ofSecond);
-        return state().StateVersion >= StateVersions.DefinedNodes ? node : throw Problem.TooNew("address");
+        return store.State.StateVersion >= StateVersions.DefinedNodes ? node : throw Problem.TooNew("address");
     }
 
     private static IPAddress? ReadSecond(string? text) => text is null ? null : RequestValues.ReadAddress(text)

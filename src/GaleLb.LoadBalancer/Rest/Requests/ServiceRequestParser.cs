@@ -1,8 +1,9 @@
 using System.Net;
 using GaleLb.Api;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Rest.Guards;
-using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Keys;
 using GaleLb.State.Log;
@@ -13,7 +14,7 @@ namespace GaleLb.LoadBalancer.Rest.Requests;
 /// <summary>Converts requests to service definitions, and refuses services that clients could not reach.</summary>
 /// <param name="l2Obstacle">Why L2 does not work on this replica; null if it does.</param>
 internal sealed class ServiceRequestParser(
-    ReservedPorts reservedPorts, MachineAddresses machines, string? l2Obstacle, Func<Membership> membership, Func<ClusterState> state)
+    ReservedPorts reservedPorts, MachineAddresses machines, string? l2Obstacle, IStatusSource replica, IStateSource store)
 {
     /// <summary>All clients know these keys, so a request that omits one means its default, also with If-Match.</summary>
     private static readonly Key<ServiceDefinition>[] NeverKept =
@@ -30,7 +31,7 @@ internal sealed class ServiceRequestParser(
         ServiceRequest body = request.Fields;
         if (body.Name is { } given && given != name)
             throw Problem.Invalid("name", $"\"{name}\" or nothing expected, as in the path; not \"{given}\"");
-        ServiceRecord? present = state().FindService(name);
+        ServiceRecord? present = store.State.FindService(name);
         ServiceDefinition? read = present?.LastChange == ifMatch ? present?.Definition : null;
         if (request.IsWrittenBack)
             RefuseAccidentalRange(body, present?.Definition);
@@ -52,7 +53,7 @@ internal sealed class ServiceRequestParser(
         if (service.Check() is { } wrong)
             throw Problem.Invalid(wrong.Field, wrong.Message);
         RefuseCollision(service);
-        uint stateVersion = state().StateVersion;
+        uint stateVersion = store.State.StateVersion;
         return service.For(stateVersion)
             ?? throw Problem.TooNew(service.HealthCheck?.StateVersionMin > ServiceKeys.All.StateVersionMinOf(service)
                 ? "check"
@@ -127,15 +128,15 @@ internal sealed class ServiceRequestParser(
     /// <summary>Refuses services at ports of replicas or at addresses of machines, since clients could not reach them.</summary>
     public void RefuseCollision(ServiceDefinition service)
     {
-        if (reservedPorts.Refusal(service, membership(), state().StateVersion) is { } refusal)
+        if (reservedPorts.Refusal(service, replica.Status.Membership, store.State.StateVersion) is { } refusal)
             throw Conflict("port", refusal);
-        if (machines.FindObstacle(state(), service) is { } taken)
+        if (machines.FindObstacle(store.State, service) is { } taken)
             throw Conflict("addresses", taken);
         if (service.Forwarding == ForwardingMode.L4)
             return;
         if (service.Forwarding == ForwardingMode.L2 && l2Obstacle is not null)
             throw Conflict("forwarding", l2Obstacle);
-        foreach (Member member in membership().Members)
+        foreach (Member member in replica.Status.Membership.Members)
         {
             if (IPEndPoint.TryParse(member.Address, out IPEndPoint? own) && service.Addresses.Contains(own.Address))
             {

@@ -13,9 +13,9 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Creates, lists and revokes tokens, and finishes changes of security.</summary>
 /// <param name="tokens">Null without a cluster key.</param>
-/// <param name="own">Returns null without TLS.</param>
+/// <param name="monitor">Knows who calls this replica; null without TLS.</param>
 internal sealed class AccessApi(
-    ReplicaParts parts, ClusterTokens? tokens, Func<AccessReport?> own, StateReader states, CommandRunner runner)
+    ReplicaParts parts, ClusterTokens? tokens, AccessMonitor? monitor, StateReader states, CommandRunner runner)
 {
     public void Map(ApiRoutes routes)
     {
@@ -119,7 +119,7 @@ internal sealed class AccessApi(
 
     private async Task<IResult> FinishAsync(HttpRequest request)
     {
-        string credentials = own()?.Credentials
+        string credentials = monitor?.Report?.Credentials
             ?? throw Refused("this replica has no TLS yet, which needs a restart; see docs/operations/security.md");
         await runner.CatchUpAsync(request);
         AccessState before = states.State.Access;
@@ -154,6 +154,6 @@ internal sealed class AccessApi(
         var others = parts.Replica.Status.Membership.Members.Where(member => member.Id != parts.Replica.Self && !member.Vacant);
         return others
             .Select(member => (member.Address, parts.Network.Accepted.FirstOrDefault(theirs => theirs.MemberId == member.Id.Value)?.Access))
-            .Prepend((parts.Identity.Address, own()));
+            .Prepend((parts.Identity.Address, monitor?.Report));
     }
 }

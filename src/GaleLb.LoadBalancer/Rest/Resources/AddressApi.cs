@@ -4,6 +4,7 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Rest.Requests;
@@ -19,8 +20,8 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Service addresses and the replicas that hold them.</summary>
 internal sealed class AddressApi(
-    ReplicaIdentity identity, IReplica replica, PeerNetwork network, IDataPlane dataPlane, StateReader states, CommandRunner runner,
-    Func<FitnessView> fitness)
+    ReplicaIdentity identity, IReplica replica, PeerNetwork network, IServiceAddresses dataPlane, StateReader states, CommandRunner runner,
+    LatestFitness fitness)
 {
     /// <summary>Whether all replicas serve all service addresses. The log may still name holders from a time with ARP.</summary>
     public bool IsRouted { get; init; }
@@ -37,7 +38,7 @@ internal sealed class AddressApi(
         ClusterState state = states.State;
         Membership members = replica.Status.Membership;
         HashSet<IPAddress> here = [.. dataPlane.HeldAddresses];
-        ReplicaFitness[] all = [fitness().Own, .. fitness().Others.Values];
+        ReplicaFitness[] all = [fitness.View.Own, .. fitness.View.Others.Values];
         ILookup<IpKey, string> services = ServiceAddresses.ServicesAt(state);
         return Results.Json(
             states.Describe(state, new AddressesDocument
@@ -72,7 +73,7 @@ internal sealed class AddressApi(
     {
         foreach (Member member in members.Members.OrderBy(member => member.Address, StringComparer.Ordinal))
         {
-            if (!fitness().Reported(member.Id).Floating.TryGetValue(floating.Name, out FloatingOffer offer))
+            if (!fitness.View.Reported(member.Id).Floating.TryGetValue(floating.Name, out FloatingOffer offer))
                 continue;
             string result = offer.Suitability switch
             {
@@ -96,7 +97,7 @@ internal sealed class AddressApi(
             throw Problem.Invalid("replica", $"a replica that is not drained expected; first: galectl cluster undrain {member.Id}");
         FloatingDefinition? floating = states.State.FindFloating(address);
         bool isPublic = floating is not null || ServiceAddresses.Has(states.State, address);
-        if (isPublic && NetworkWarnings.FindObstacle(fitness().Networks, member.Id, address) is { } lack)
+        if (isPublic && NetworkWarnings.FindObstacle(fitness.View.Networks, member.Id, address) is { } lack)
             throw Problem.Invalid("replica", $"a replica in the network of {address} expected; {member.Id} at {member.Address} {lack}");
         if (floating is not null && FindFailure(floating, member.Id) is { } failure)
             throw Problem.Invalid("replica", $"a replica that passes the checks of {floating.Name} expected; {member.Address}: {failure}");
@@ -115,7 +116,7 @@ internal sealed class AddressApi(
     /// <summary>Returns why the leader would not give floating addresses to a replica; null if it would.</summary>
     private string? FindFailure(FloatingDefinition floating, MemberId member)
     {
-        FitnessView view = fitness();
+        FitnessView view = fitness.View;
         FloatingOffer offer = view.OfferOf(member, floating);
         Suitability best = view.Others.Keys.Append(view.Self).Max(one => view.OfferOf(one, floating).Suitability);
         if (offer.Suitability >= Suitability.Retries || (offer.Suitability, best) is (Suitability.LastResort, Suitability.LastResort))
@@ -126,7 +127,7 @@ internal sealed class AddressApi(
     /// <summary>Whether the leader would move a service address back from this replica.</summary>
     private bool IsServedWorse(IpKey address, MemberId by)
     {
-        (ClusterState state, FitnessView view) = (states.State, fitness());
+        (ClusterState state, FitnessView view) = (states.State, fitness.View);
         return state.Addresses.GetValueOrDefault(address) is { IsSource: false } assigned
             && view.Of(assigned.Holder).Replaces(view.Of(by), ServiceAddresses.ServicesAt(state)[address], assigned.Address);
     }

@@ -16,7 +16,7 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Saves the state of the cluster as a file, and gives the cluster the state of such a file.</summary>
 /// <param name="recovery">Null if this replica has no data directory.</param>
-internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandRunner runner, SlowReads slow, TimeProvider time)
+internal sealed class BackupApi(ReplicaParts parts, Recovery recovery, CommandRunner runner, SlowReads slow, TimeProvider time)
 {
     public void Map(ApiRoutes routes)
     {
@@ -31,7 +31,7 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
             return await slow.RunAsync(request, _ => Save(parts.Store.State));
 
         // After a start, a replica applies its log only when a leader has confirmed it. So its state may be empty, but its log is not.
-        return isLocal && recovery is not null
+        return isLocal
             ? await slow.RunAsync(request, _ => SaveLog(recovery))
             : Problem.NoLeader(
                 "No leader could confirm that this replica is up to date. To save what its own log contains: galectl backup --local, or "

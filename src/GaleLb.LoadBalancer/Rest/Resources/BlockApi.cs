@@ -9,7 +9,7 @@ using GaleLb.State.Commands;
 namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Blocked client ranges.</summary>
-internal sealed class BlockApi(IDataPlane dataPlane, StateReader states, CommandRunner runner)
+internal sealed class BlockApi(ITrafficCounters dataPlane, StateReader states, CommandRunner runner)
 {
     public void Map(ApiRoutes routes)
     {

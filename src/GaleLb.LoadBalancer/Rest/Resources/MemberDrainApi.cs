@@ -2,7 +2,7 @@ using GaleLb.Api;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Decisions.Leases;
-using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Server;
@@ -14,7 +14,7 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Requests that take a replica out of service and back.</summary>
-internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, Func<FitnessView> fitness, TimeProvider time)
+internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, LatestFitness fitness, TimeProvider time)
 {
     private bool IsRouted => parts.File.Started.PublicInterface.Failover == AddressFailover.Bgp;
 
@@ -74,7 +74,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
         if (HasSuccessor(member.Id))
             return null;
         string sessions = IsRouted ? " or its BGP sessions" : "";
-        string advice = Candidates(member.Id).FirstOrDefault(other => !fitness().Reported(other.Id).TakesAddresses) is { } starting
+        string advice = Candidates(member.Id).FirstOrDefault(other => !fitness.View.Reported(other.Id).TakesAddresses) is { } starting
             ? $"try again if {starting.Address} has just started, repair it{sessions}"
             : "start, repair or undrain one";
         return new Problem(
@@ -88,7 +88,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
     /// <summary>Returns the other replicas that run, and may only lack their probes, routes or checks of floating addresses.</summary>
     private IEnumerable<Member> Candidates(MemberId leaving) => parts.Replica.Status.Membership.Members
         .Where(other => other.Id != leaving && !IsWitness(other.Id) && !parts.Store.State.DrainedMembers.Contains(other.Id))
-        .Where(other => fitness().Reported(other.Id).IsCurrent);
+        .Where(other => fitness.View.Reported(other.Id).IsCurrent);
 
     /// <summary>Returns how much of the limit it has used.</summary>
     private async Task<TimeSpan> WaitForSuccessorAsync(HttpRequest request, Member member, RequestOptions options, TimeSpan limit)
@@ -109,7 +109,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
     private bool WouldStay(FloatingDefinition floating, MemberId member)
     {
-        (ClusterState state, FitnessView view) = (parts.Store.State, fitness());
+        (ClusterState state, FitnessView view) = (parts.Store.State, fitness.View);
         bool isLastResort = view.OfferOf(member, floating).Suitability == Suitability.LastResort;
         Suitability needed = isLastResort ? Suitability.LastResort : Suitability.Passes;
         IEnumerable<MemberId> others = view.Others.Keys.Append(view.Self).Except([member, .. state.DrainedMembers]);
@@ -119,7 +119,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
     private bool HasSuccessor(MemberId member)
     {
-        FitnessView view = fitness() with { Drained = parts.Store.State.DrainedMembers };
+        FitnessView view = fitness.View with { Drained = parts.Store.State.DrainedMembers };
         ReplicaFitness leaving = view.Of(member);
         MemberId[] successors =
         [
@@ -165,7 +165,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
 
     private string? FindRest(SetMemberDrain command)
     {
-        FitnessView view = fitness();
+        FitnessView view = fitness.View;
         if (!command.IsDrained)
         {
             bool lacksSource = parts.Store.State.Addresses.Values.Any(a => a.Home == command.Member && a.Holder != a.Home);

@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Turns this replica into a cluster of its own, after the majority of its cluster was lost.</summary>
 /// <param name="recovery">Null if this replica has no data directory.</param>
-internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowReads slow, TimeProvider time)
+internal sealed class RecoveryApi(ReplicaParts parts, Recovery recovery, SlowReads slow, TimeProvider time)
 {
     private const string IgnoreRunning = "ignore_running";
 
@@ -47,8 +47,11 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
         ReplicaStatus status = parts.Replica.Status;
         if (status.LeaderContact)
             return Refuse("the cluster has a leader, so it needs no recovery. To replace a lost member: galectl cluster replace ID");
-        if (!parts.Network.HasOwnAddress())
-            return Refuse($"this replica cannot tell whether the others run: {QuorumLossAdvice.FindOwnCause(status, parts.Network)}");
+        if (!parts.Machine.HasReplicaAddress())
+        {
+            string? cause = QuorumLossAdvice.FindOwnCause(status, parts.Network, parts.Machine);
+            return Refuse($"this replica cannot tell whether the others run: {cause}");
+        }
         RunningReplica[] running = RunningReplicas.Find(status, parts.Network);
         if (running.Length > 0 && !ignoresRunning)
         {
@@ -58,8 +61,6 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
                 + $"{IgnoreRunning} (galectl: --ignore-running)",
                 IgnoreRunning);
         }
-        if (recovery is null)
-            return Refuse("this replica has no data directory");
         ClusterState last;
         try
         {

@@ -19,8 +19,8 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Services and their rings.</summary>
 internal sealed class ServiceApi(
-    ServiceRequestParser requests, SelfPorts selfPorts, LocalNodes localNodes, IDataPlane dataPlane, StateReader states,
-    CommandRunner runner, Func<FindingsView> findings)
+    ServiceRequestParser requests, SelfPorts selfPorts, LocalNodes localNodes, ITrafficCounters dataPlane, StateReader states,
+    CommandRunner runner, LatestFindings findings)
 {
     public void Map(ApiRoutes routes)
     {
@@ -79,7 +79,7 @@ internal sealed class ServiceApi(
             Bytes = traffic.BytesToNode + traffic.BytesFromNode,
             Index = service.LastChange.Value,
             Warning = ServiceWarnings.Of(state, service, states.ConflictsIn(state)),
-            Findings = FindingDocuments.OfService(findings(), service.Name),
+            Findings = FindingDocuments.OfService(findings.View, service.Name),
         }.With(ServiceKeys.All.Keys, definition);
     }
 

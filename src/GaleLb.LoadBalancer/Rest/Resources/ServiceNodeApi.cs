@@ -20,10 +20,9 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>The nodes of one service, with what all replicas know of them.</summary>
 internal sealed class ServiceNodeApi(
-    StateReader states, ClusterConnections connections, NodeConnections nodeConnections, ClusterChecks checks, LeaderHeartbeats heartbeats)
+    StateReader states, ClusterConnections connections, NodeConnections nodeConnections, ClusterChecks checks, LeaderHeartbeats heartbeats,
+    LatestFindings findings)
 {
-    public required Func<FindingsView> Findings { get; init; }
-
     public void Map(ApiRoutes routes) =>
         routes.Map(ApiEndpoints.ServiceNodes, (request, name) => states.ReadAsync(request, () => ListAsync(request, name)));
 
@@ -57,7 +56,7 @@ internal sealed class ServiceNodeApi(
             states.Describe(state, new ServiceNodesDocument
             {
                 Service = name,
-                Findings = FindingDocuments.OfService(Findings(), name),
+                Findings = FindingDocuments.OfService(findings.View, name),
                 Total = found.Length,
                 States = [.. all.CountBy(one => one.State, StringComparer.Ordinal).OrderBy(count => ServiceNode.States.IndexOf(count.Key))
                     .Select(count => new StateCountDocument { State = count.Key, Nodes = count.Value })],

@@ -7,7 +7,7 @@ using GaleLb.State;
 namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>The state of all services at a glance.</summary>
-internal sealed class ServiceStateApi(StateReader states, ServiceStates services, LeaderHeartbeats heartbeats, Func<FindingsView> findings)
+internal sealed class ServiceStateApi(StateReader states, ServiceStates services, LeaderHeartbeats heartbeats, LatestFindings findings)
 {
     public void Map(ApiRoutes routes) => routes.Map(
         ApiEndpoints.ServiceStates, request => states.ReadAsync(request, () => ListAsync(request.HttpContext.RequestAborted)));
@@ -17,7 +17,7 @@ internal sealed class ServiceStateApi(StateReader states, ServiceStates services
         ClusterState state = states.State;
         if (state.Services.Values.Any(service => service.Chosen is not null))
             await heartbeats.RefreshAsync(cancellation);
-        ServiceStatesDocument answer = services.Of(state, findings().BeyondChecks.Select(finding => finding.Key.Service));
+        ServiceStatesDocument answer = services.Of(state, findings.View.BeyondChecks.Select(finding => finding.Key.Service));
         return Results.Json(states.DescribeWithoutDigest(state, answer), RestJson.Answers.ServiceStatesDocument);
     }
 }

@@ -18,7 +18,7 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Health, readiness, metrics and status of this replica. They never wait for a leader.</summary>
 internal sealed class StatusApi(
-    ReplicaParts parts, StateReader states, EventStreamEndpoints watches, RestOptions options, Func<IEnumerable<Finding>> warnings,
+    ReplicaParts parts, StateReader states, EventStreamEndpoints watches, RestOptions options, StatusSources sources,
     TimeProvider time)
 {
     private const int UnresolvedNamesMax = 100;
@@ -31,7 +31,7 @@ internal sealed class StatusApi(
         routes.Map(ApiEndpoints.Live, _ => Results.Text("ok\n"));
         routes.Map(ApiEndpoints.Ready, _ => Ready());
         routes.Map(ApiEndpoints.Metrics, _ => Results.Text(
-            Metrics.Write(parts, isReady: Missing() is null, watches.Hub, options), Metrics.ContentType));
+            Metrics.Write(parts, isReady: Missing() is null, watches.Hub, options, sources), Metrics.ContentType));
         routes.Map(ApiEndpoints.Description, _ => OpenApiDocument.Serve());
         routes.Map(ApiEndpoints.Status, request => watches.Read(
             request, () => Results.Json(Status(), RestJson.Answers.StatusDocument), _ => new StatusFeed(Status)));
@@ -48,7 +48,7 @@ internal sealed class StatusApi(
     /// <summary>Why this replica is not ready for clients; null if it is.</summary>
     private string? Missing() =>
         parts.Settings.Refusal ?? OtherHistory() ?? parts.Missing(WaitingReason.Of(parts)) ?? parts.ControlPlaneTimeout ?? IncompleteLog()
-        ?? options.Fitness().Unfitness ?? Drain();
+        ?? sources.Fitness.View.Unfitness ?? Drain();
 
     private string? OtherHistory() => parts.Replica.Status.IsContradicted ? "the log of this replica has another history" : null;
 
@@ -69,12 +69,12 @@ internal sealed class StatusApi(
         DataPlaneStatus forwarding = parts.DataPlane.Status;
         // Read once: index and digest must be of one table.
         TableView table = parts.Tables.View;
-        FindingsView findings = options.Findings();
+        FindingsView findings = sources.Findings.View;
         int membersReachable = status.Membership.Members.Count(
             member => member.Id == status.Self || parts.Network.IsAvailableBothWays(parts.Network.Directory.Find(member.Id)));
         IEnumerable<string> unresolved = forwarding.NextHops.Where(n => !n.Resolved).Take(UnresolvedNamesMax).Select(n => n.Name);
         int unresolvedCount = forwarding.NextHops.Count(n => !n.Resolved);
-        IEnumerable<string> lastingWarnings = warnings().Where(HasLasted).Select(finding => finding.Message);
+        IEnumerable<string> lastingWarnings = sources.Warnings.ReadWarnings().Where(HasLasted).Select(finding => finding.Message);
         return states.DescribeWithoutDigest(state, new StatusDocument
         {
             Replica = new ReplicaDocument

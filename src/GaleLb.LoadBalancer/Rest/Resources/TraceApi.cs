@@ -16,7 +16,7 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 /// Streams packets and what this replica's programs do with them. Only one trace runs at a time, with limits on time and
 /// number, because it makes each packet more expensive.
 /// </summary>
-internal sealed class TraceApi(TableReconciler tables, IDataPlane dataPlane, EventStreamEndpoints watches, TimeProvider time)
+internal sealed class TraceApi(TableReconciler tables, IPacketTracer dataPlane, EventStreamEndpoints watches, TimeProvider time)
 {
     private const int PacketsDefault = 1000;
     private const int PacketsMax = 100_000;
@@ -39,7 +39,7 @@ internal sealed class TraceApi(TableReconciler tables, IDataPlane dataPlane, Eve
         try
         {
             return dataPlane.TryTrace(filter) is { } trace
-                ? watches.Stream(new TraceFeed(trace, () => tables.View.Table, service, limit, length, time))
+                ? watches.Stream(new TraceFeed(trace, tables, service, limit, length, time))
                 : new Problem(StatusCodes.Status409Conflict, "Refused", "Another trace runs on this replica; one does at a time.");
         }
         catch (DataPlaneException error)

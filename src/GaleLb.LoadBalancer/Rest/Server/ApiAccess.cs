@@ -27,10 +27,10 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     private static readonly object GroupKey = new();
 
     /// <summary>Null without a cluster key.</summary>
-    public ClusterTokens? Tokens { get; init; }
+    public required ClusterTokens? Tokens { get; init; }
 
     /// <summary>Null without TLS.</summary>
-    public OpenCallers? Callers { get; init; }
+    public required OpenCallers? Callers { get; init; }
 
     private bool KnowsTokens => tokens is not null || Tokens is not null;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Rest.Dashboard;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Runtime;
@@ -17,8 +18,8 @@ internal static class ApiServer
     /// <param name="present">Returns the present addresses of the private interface.</param>
     /// <param name="whenChanged">Has its argument called when these may have changed.</param>
     public static WebApplication Build(
-        RestOptions options, IEnumerable<Action<ApiRoutes>> resources, Func<IEnumerable<IPAddress>> present, Action<Action> whenChanged,
-        TimeProvider time, ILoggerFactory logging)
+        RestOptions options, StopNotice stop, IEnumerable<Action<ApiRoutes>> resources, Func<IEnumerable<IPAddress>> present,
+        Action<Action> whenChanged, TimeProvider time, ILoggerFactory logging)
     {
         ApiListener? outside = options.Listeners.FirstOrDefault(l => !IPAddress.IsLoopback(l.EndPoint.Address));
         ListenAddresses addresses = new(
@@ -62,7 +63,7 @@ internal static class ApiServer
                 await refusal.ExecuteAsync(context);
                 return;
             }
-            await AnswerAsync(context, request => buffers.RunAsync(request, next), options.IsStopping, log);
+            await AnswerAsync(context, request => buffers.RunAsync(request, next), stop, log);
         });
         application.UseRouting();
         ApiRoutes routes = new(application, options.Threads);
@@ -72,7 +73,7 @@ internal static class ApiServer
         return application;
     }
 
-    private static async Task AnswerAsync(HttpContext context, RequestDelegate next, Func<bool> isStopping, ILogger log)
+    private static async Task AnswerAsync(HttpContext context, RequestDelegate next, StopNotice stop, ILogger log)
     {
         try
         {
@@ -83,7 +84,7 @@ internal static class ApiServer
             await new Problem(error.StatusCode, "Bad request", error.Message).ExecuteAsync(context);
             return;
         }
-        catch (ObjectDisposedException) when (isStopping())
+        catch (ObjectDisposedException) when (stop.IsGiven)
         {
             if (context.Response.HasStarted)
             {
@@ -118,7 +119,7 @@ internal static class ApiServer
         _ => null,
     };
 
-    /// <summary>Leaves signals and the end of the process to <see cref="LoadBalancerHost"/>.</summary>
+    /// <summary>Leaves signals and the end of the process to <c>LoadBalancerHost</c>.</summary>
     private sealed class OwnerLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

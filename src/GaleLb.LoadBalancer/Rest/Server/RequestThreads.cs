@@ -1,5 +1,4 @@
 using GaleLb.Api;
-using GaleLb.LoadBalancer.Rest.Prometheus;
 using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Rest.Server;

@@ -3,14 +3,13 @@ using System.Text;
 using GaleLb.Api;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Rest.Watching;
 
 /// <summary>Streams the packets of a trace until its limit of time or number, then a summary.</summary>
 /// <param name="service">Reports only packets of this service; null for all.</param>
 internal sealed class TraceFeed(
-    IPacketTrace trace, Func<ForwardingTable> table, string? service, int limit, TimeSpan length, TimeProvider time) : IWatchFeed
+    IPacketTrace trace, ITableSource tables, string? service, int limit, TimeSpan length, TimeProvider time) : IWatchFeed
 {
     /// <summary>The time between two reads of the traced packets.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
@@ -23,7 +22,7 @@ internal sealed class TraceFeed(
     public IEnumerable<WatchMessage> Next()
     {
         bool isOver = time.GetElapsedTime(_started) >= length;
-        TableNames names = new(table());
+        TableNames names = new(tables.View.Table);
         foreach (PacketDocument packet in trace.Take().Select(p => Describe(p, names)).Where(p => service is null || p.Service == service))
         {
             yield return WatchMessage.Of("packet", id: null, packet, RestJson.Answers.PacketDocument);

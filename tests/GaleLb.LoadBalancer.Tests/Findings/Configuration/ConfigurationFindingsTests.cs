@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
-using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Findings.Configuration;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
@@ -37,7 +36,7 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
     }
 
     private ConfigurationFindings Source =>
-        _findings ??= new(_options, () => _side.State, () => _machine, () => _members, () => _unused);
+        _findings ??= new(_options, Given.State(() => _side.State), Given.Machine(() => _machine), () => _members, () => _unused);
 
     public ValueTask DisposeAsync() => _side.DisposeAsync();
 

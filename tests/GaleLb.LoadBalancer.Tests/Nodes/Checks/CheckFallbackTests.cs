@@ -150,7 +150,7 @@ public sealed class CheckFallbackTests : IAsyncLifetime
     [Fact]
     public async Task Firewall_ClosesOnAllOtherMachines_KeepsTheNodesThatLive()
     {
-        _group.Side.Checker.IsOwn = address => address.Equals(_group.State.Nodes["w1"].Place!.Address);
+        _group.Side.Checks.OwnAddresses = address => address.Equals(_group.State.Nodes["w1"].Place!.Address);
         await PutAsync(Of("cluster tcp"), Of("cluster udp", number: 2));
 
         _health["w2"] = _health["w3"] = NoAnswer;

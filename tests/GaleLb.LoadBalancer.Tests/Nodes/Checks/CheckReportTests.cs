@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using GaleLb.Checks;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Nodes.Checks;
@@ -68,8 +67,11 @@ public sealed class CheckReportTests : IAsyncDisposable
         _side.Replica.Apply(new DefineNode(new NodeDefinition("refusing", Refusing, 0, 100, ["web"]))).IsOk.Should().BeTrue();
         _side.Replica.Role = RaftRole.Follower;
         await using NodeChecker checker = new(
-            _side.Store, _side.Registry, new CheckRunner(new CheckSecrets("/nonexistent"), _side.Time), isAllowed, () => 0,
-            () => TimeSpan.Zero, _side.Time, NullLogger<NodeChecker>.Instance);
+            _side.Store, _side.Registry, _side.Checks, isAllowed, _side.Environment, _side.Facts.CatchUp, _side.Time,
+            NullLogger<NodeChecker>.Instance)
+        {
+            ForwardsNothing = false,
+        };
 
         await checker.RunOnceAsync(CancellationToken.None);
         // New nodes are not checked at the same moment.

@@ -34,7 +34,7 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         _side.Apply(new RaiseStateVersion(StateVersions.DefinedNodes));
         _side.Apply(new DefineNode(Db));
         _side.Replica.Role = RaftRole.Follower;
-        _side.Checker.Probe = (target, _) =>
+        _side.Checks.Run = (target, _) =>
         {
             _ports.Add(target.EndPoint.Port);
             return _result(target.EndPoint.Port);
@@ -49,7 +49,7 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     [InlineData(false, 0, "failed")]
     public async Task SlowResult_WhileThisReplicaIsDelayed_CountsOnlyIfItPasses(bool passes, int lagMs, string? shown)
     {
-        _side.Lag = TimeSpan.FromMilliseconds(lagMs);
+        _side.Environment.Lag = TimeSpan.FromMilliseconds(lagMs);
         _result = _ =>
         {
             _side.Time.Advance(TimeSpan.FromSeconds(2));
@@ -265,8 +265,8 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     public async Task Failure_AfterTheThreadOfChecksWasLate_CountsOnlyIfTheServerHadItsTime(int tookMs, int lateMs, bool counts)
     {
         long now = 0;
-        _side.Checker.OwnDelay = new WorkDelay(() => now);
-        _side.Checker.OwnDelay.Begin(now);
+        _side.Checks.OwnDelay = new WorkDelay(() => now);
+        _side.Checks.OwnDelay.Begin(now);
         _result = _ =>
         {
             now = lateMs;
@@ -282,9 +282,9 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     [Fact]
     public async Task Timeout_WhileThisReplicaStaysDelayed_CountsAfterALongerAttempt()
     {
-        _side.Lag = TimeSpan.FromSeconds(1);
+        _side.Environment.Lag = TimeSpan.FromSeconds(1);
         List<int> seconds = [];
-        _side.Checker.Probe = (_, timeout) =>
+        _side.Checks.Run = (_, timeout) =>
         {
             for (seconds.Add(0); !timeout.IsCancellationRequested; seconds[^1]++)
                 _side.Time.Advance(TimeSpan.FromSeconds(1));

@@ -21,9 +21,9 @@ public sealed class CutOffCheckerTests
         await using Databases db = await StartAsync(First, Primary, Primary, Primary);
         await db.AnswerAsync(isSilent ? Silent : Stopped, Primary, Primary, seconds: 2);
 
-        db.Side.Checker.ReachesQuorum = () => false;
+        db.Side.Checks.ReachesQuorum = false;
         (await db.AnswerAsync(isSilent ? Silent : Stopped, Primary, Primary)).Should().Be("a");
-        db.Side.Checker.ReachesQuorum = () => true;
+        db.Side.Checks.ReachesQuorum = true;
 
         (await db.AnswerAsync(Silent, Primary, Primary, seconds: 2)).Should().Be("a");
         (await db.AnswerAsync(Primary, Primary, Primary)).Should().Be("a");
@@ -34,10 +34,10 @@ public sealed class CutOffCheckerTests
     public async Task Outage_ServersDiedMeanwhile_TheyFailAfterIt()
     {
         await using Databases db = await StartAsync(Spread, Primary, Primary, Primary);
-        db.Side.Checker.ReachesQuorum = () => false;
+        db.Side.Checks.ReachesQuorum = false;
         await db.AnswerAsync(Silent, Silent, Silent);
 
-        db.Side.Checker.ReachesQuorum = () => true;
+        db.Side.Checks.ReachesQuorum = true;
         await db.AnswerAsync(Silent, Silent, Silent, seconds: 4);
 
         db.Failures.Should().Be(3);
@@ -48,9 +48,9 @@ public sealed class CutOffCheckerTests
     {
         await using Databases db = await StartAsync(
             First with { HealthCheck = First.HealthCheck! with { Fall = 1 } }, Primary, Primary, Primary);
-        db.Side.Checker.ReachesQuorum = () => false;
+        db.Side.Checks.ReachesQuorum = false;
         await db.AnswerAsync(null, Primary, Primary, seconds: 2);
-        db.Side.Checker.ReachesQuorum = () => true;
+        db.Side.Checks.ReachesQuorum = true;
         await db.AnswerAsync(Primary, Primary, Primary, seconds: 0.2);
 
         db.Unanswered.SetResult(Silent);
@@ -63,11 +63,11 @@ public sealed class CutOffCheckerTests
     public async Task Outage_DuringAChangeOfTheCheck_ItsFailuresRemoveNoNode()
     {
         await using Databases db = await StartAsync(Spread, Primary, Primary, Primary);
-        db.Side.Checker.ReachesQuorum = () => false;
+        db.Side.Checks.ReachesQuorum = false;
         db.Side.Apply(new ReplaceService(Spread with { HealthCheck = Spread.HealthCheck! with { User = "other" } }));
 
         (await db.AnswerAsync(Silent, Primary, Primary, seconds: 3)).Should().Be("abc");
-        db.Side.Checker.ReachesQuorum = () => true;
+        db.Side.Checks.ReachesQuorum = true;
 
         (await db.AnswerAsync(Primary, Primary, Primary)).Should().Be("abc");
         db.Side.State.Services["db"].Pending.Should().BeNull();
@@ -77,7 +77,7 @@ public sealed class CutOffCheckerTests
     public async Task Outage_WriterReportsTheWrongRole_ThatCounts()
     {
         await using Databases db = await StartAsync(First, Primary, Standby, Standby);
-        db.Side.Checker.ReachesQuorum = () => false;
+        db.Side.Checks.ReachesQuorum = false;
 
         await db.AnswerAsync(Standby, Primary, Standby);
 
@@ -91,11 +91,11 @@ public sealed class CutOffCheckerTests
         db.Side.Replica.Role = RaftRole.Follower;
         await db.AnswerAsync(Silent, Primary, Stopped, seconds: 4);
 
-        db.Side.Checker.ReachesQuorum = () => false;
+        db.Side.Checks.ReachesQuorum = false;
         await db.AnswerAsync(Silent, Primary, Stopped, seconds: 0.1);
         Reports(db).Should().Equal("a passes without a vote", "b passes", "c fails");
 
-        db.Side.Checker.ReachesQuorum = () => true;
+        db.Side.Checks.ReachesQuorum = true;
         await db.AnswerAsync(Primary, Primary, Stopped, seconds: 2);
         Reports(db).Should().Equal("a passes", "b passes", "c fails");
     }
@@ -132,14 +132,14 @@ public sealed class CutOffCheckerTests
     public async Task ReachesQuorum_OtherVotersAreNotHeard_IsFalse()
     {
         await using NodeSide side = new();
-        side.Checker.ReachesQuorum().Should().BeTrue();
+        side.Checks.ReachesQuorum.Should().BeTrue();
         side.AddMember(new MemberId(2), "10.98.2.2:9090");
         side.AddMember(new MemberId(3), "10.98.2.3:9090");
-        side.Checker.ReachesQuorum().Should().BeFalse();
+        side.Checks.ReachesQuorum.Should().BeFalse();
 
         side.Meet(new Introduction { MemberId = 2, Address = "10.98.2.2:9090" });
 
-        side.Checker.ReachesQuorum().Should().BeTrue();
+        side.Checks.ReachesQuorum.Should().BeTrue();
     }
 
     private static IEnumerable<string> Reports(Databases db) =>

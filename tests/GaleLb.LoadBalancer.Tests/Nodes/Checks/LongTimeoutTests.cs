@@ -16,7 +16,7 @@ public sealed class LongTimeoutTests
         group.Put(service with { HealthCheck = service.HealthCheck! with { TimeoutMs = 60_000 } });
         await group.RunAsync(5);
         List<CancellationToken> slow = [];
-        group.Side.Checker.Probe = (target, timeout) =>
+        group.Side.Checks.Run = (target, timeout) =>
         {
             if (target.EndPoint.Address.GetAddressBytes()[3] != 1)
                 return Task.FromResult(CheckResult.Passed);

@@ -55,13 +55,13 @@ public sealed class NodeCheckerTests : IDisposable
         side.Apply(new RaiseStateVersion(StateVersions.DefinedNodes));
         side.Apply(new AddService(Service("web", Port)));
         side.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Loopback, 0, 100, ["web"])));
-        side.Checker.Probe = (_, _) => Task.FromResult(CheckResult.Passed);
+        side.Checks.Run = (_, _) => Task.FromResult(CheckResult.Passed);
 
-        side.Checker.HasCaughtUp = () => false;
+        side.Facts.CatchUp.Publish(null);
         await side.Checker.RunOnceAsync(CancellationToken.None);
         side.Checker.FindLastResult("db", "web").Should().BeNull();
 
-        side.Checker.HasCaughtUp = () => true;
+        side.Facts.CatchUp.Publish(side.Store.AppliedIndex);
         await side.Checker.RunOnceAsync(CancellationToken.None);
         side.Checker.FindLastResult("db", "web").Should().Be(CheckResult.Passed);
     }

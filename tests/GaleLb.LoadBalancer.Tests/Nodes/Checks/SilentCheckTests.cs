@@ -26,7 +26,7 @@ public sealed class SilentCheckTests : IAsyncDisposable
     public SilentCheckTests()
     {
         _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        _side.Checker.Probe = (target, _) =>
+        _side.Checks.Run = (target, _) =>
         {
             string machine = Machine(target.EndPoint.Address);
             if (Has(machine, "closed"))
@@ -35,7 +35,7 @@ public sealed class SilentCheckTests : IAsyncDisposable
                 _side.Time.Advance(TimeSpan.FromMilliseconds(target.Check.TimeoutMs));
             return Task.FromResult(CheckResult.Passed);
         };
-        _side.Checker.Listen = (address, confirms, _) =>
+        _side.Checks.Listen = (address, confirms, _) =>
         {
             string machine = Machine(address);
             _confirmations += confirms ? 1 : 0;

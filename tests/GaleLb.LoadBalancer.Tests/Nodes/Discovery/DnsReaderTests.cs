@@ -58,7 +58,7 @@ public sealed class DnsReaderTests : IDisposable
     public async Task Round_NoServerAnswers_NamesThem()
     {
         _first.Fault = _second.Fault = DnsFault.Silent;
-        await using NodeSide side = await FollowAsync(Both(Name), side => side.Sources.DnsTimeout = TimeSpan.FromMilliseconds(10));
+        await using NodeSide side = await FollowAsync(Both(Name), side => side.Environment.DnsTimeout = TimeSpan.FromMilliseconds(10));
 
         side.Sources.Findings.Texts()
             .Should().Equal($"nodes db: {Name} (A): {_first.Address} does not answer, {_second.Address} does not answer");

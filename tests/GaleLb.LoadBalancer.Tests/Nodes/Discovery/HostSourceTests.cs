@@ -156,7 +156,7 @@ public sealed class HostSourceTests : IAsyncLifetime
     {
         TaskCompletionSource<bool> isOnPool = new(TaskCreationOptions.RunContinuationsAsynchronously);
         TaskCompletionSource<HostAddresses> result = new();
-        _side.Nodes.Hosts.Lookup = (_, _) => isOnPool.TrySetResult(Thread.CurrentThread.IsThreadPoolThread) ? result.Task.Result : new();
+        _side.Environment.Lookup = (_, _) => isOnPool.TrySetResult(Thread.CurrentThread.IsThreadPoolThread) ? result.Task.Result : new();
 
         (await AskAsync()).Addresses.Should().Equal(Old);
         (await isOnPool.Task).Should().BeFalse();
@@ -179,7 +179,7 @@ public sealed class HostSourceTests : IAsyncLifetime
     public async Task Answer_Witness_ResolvesNothing()
     {
         await using NodeSide witness = new(isWitness: true);
-        witness.Nodes.Hosts.Lookup = (_, _) => Answer(Fails);
+        witness.Environment.Lookup = (_, _) => Answer(Fails);
 
         (await witness.Nodes.Hosts.AnswerAsync(_asked, CancellationToken.None)).Should().Be(Answer(Witness));
     }
@@ -192,7 +192,7 @@ public sealed class HostSourceTests : IAsyncLifetime
 
     private Task ResolveAsync(string here, string there)
     {
-        _side.Nodes.Hosts.Lookup = (_, _) => Answer(here);
+        _side.Environment.Lookup = (_, _) => Answer(here);
         _peer.Called = query =>
         {
             _asked = (HostQuery)query;

@@ -11,11 +11,11 @@ public sealed class SystemResolverTests
     [InlineData("fd00::11", SourceFamily.IPv6, "fd00::11")]
     [InlineData("::ffff:127.0.1.1", SourceFamily.Both, "127.0.1.1")]
     public void Resolve_Address_ReturnsItOnce(string name, SourceFamily family, string address) =>
-        SystemResolver.Resolve(name, family).Addresses.Should().Equal(address);
+        new SystemResolver().Resolve(name, family).Addresses.Should().Equal(address);
 
     [Theory]
     [InlineData("10.98.2.11", SourceFamily.IPv6)]
     [InlineData("fd00::11", SourceFamily.IPv4)]
     public void Resolve_OtherFamily_Fails(string name, SourceFamily family) =>
-        SystemResolver.Resolve(name, family).Failure.Should().NotBeEmpty();
+        new SystemResolver().Resolve(name, family).Failure.Should().NotBeEmpty();
 }

@@ -16,7 +16,7 @@ public sealed class NodeConfigTests
     public async Task Current_AfterOtherEntries_HasTheIndexOfItsLastChange()
     {
         await using NodeSide side = new();
-        NodeConfig config = new(side.Store);
+        NodeConfig config = new(side.Store, () => null);
         ulong first = config.Current.StateIndex;
 
         side.Apply(new RaiseStateVersion(2));
@@ -63,7 +63,7 @@ public sealed class NodeConfigTests
     public async Task Current_VersionHealthOrServicesChange_FollowsEach()
     {
         await using NodeSide side = new();
-        NodeConfig config = new(side.Store);
+        NodeConfig config = new(side.Store, () => null);
         ServiceDefinition web = new("web", [], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 8000);
         side.Apply(new AddService(web));
         config.Current.Services[1].TargetPortSet.Should().BeFalse();
@@ -90,7 +90,7 @@ public sealed class NodeConfigTests
         side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         side.Apply(new AddService(web with { FlowGraceMs = own }));
 
-        ServiceConfig sent = new NodeConfig(side.Store).Current.Services[1];
+        ServiceConfig sent = new NodeConfig(side.Store, () => null).Current.Services[1];
 
         (sent.HasFlowGraceMs, sent.FlowGraceMs).Should().Be((true, expected));
     }

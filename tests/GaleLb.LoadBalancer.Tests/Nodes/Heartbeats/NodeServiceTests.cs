@@ -3,7 +3,6 @@ using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 using Grpc.Core;
 using RaftRole = GaleLb.Consensus.RaftRole;
@@ -89,10 +88,10 @@ public sealed class NodeServiceTests : IAsyncDisposable
         HeartbeatRequest leaves = Beat(sequence: 2);
         leaves.Status = ServingStatus.Leaving;
         (await BeatAsync(leaves)).ReplicasBehind.Should().Be(1, "it is to be decided");
-        _side.KernelIndex = _side.Store.AppliedIndex;
+        _side.Environment.KernelIndex = _side.Store.AppliedIndex;
         await _side.RoundAsync();
         (await BeatAsync(leaves)).ReplicasBehind.Should().Be(1, "the kernel forwards by the table before");
-        _side.KernelIndex = null;
+        _side.Environment.KernelIndex = null;
 
         HeartbeatResponse gone = await BeatAsync(leaves);
 

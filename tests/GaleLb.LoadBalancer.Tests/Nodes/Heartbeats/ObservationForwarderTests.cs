@@ -78,7 +78,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         Leave(_leader).Should().BeEquivalentTo(new ObservationBatch { NextWithinMs = 500 });
         Leave(_leader).Should().BeNull("the next one is not due yet");
         _side.Time.Advance(TimeSpan.FromMilliseconds(250));
-        _side.Lag = PauseTolerantClock.LagMax * 2;
+        _side.Environment.Lag = PauseTolerantClock.LagMax * 2;
         Leave(_leader).Should().BeEquivalentTo(new ObservationBatch { NextWithinMs = 500, Behind = true });
         _received.Should().ContainSingle();
     }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Net;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Local;
@@ -338,7 +337,7 @@ public sealed class LeaderLoopTests
         await side.RunAsync(1);
 
         side.State.IsBootstrapIncomplete.Should().BeTrue();
-        side.Cluster.Sharing.Balancers.Should().BeEmpty();
+        side.Plane.Sharing.Balancers.Should().BeEmpty();
     }
 
     [Fact]

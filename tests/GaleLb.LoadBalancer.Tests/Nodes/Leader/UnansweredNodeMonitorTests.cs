@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Nodes.Leader;
-using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Tests.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;

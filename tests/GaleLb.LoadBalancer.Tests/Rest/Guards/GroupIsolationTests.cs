@@ -4,7 +4,6 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
-using GaleLb.State.Services;
 using static GaleLb.LoadBalancer.Tests.Support.TenantCluster;
 
 namespace GaleLb.LoadBalancer.Tests.Rest.Guards;

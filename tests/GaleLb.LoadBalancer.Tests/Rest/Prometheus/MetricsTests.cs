@@ -5,7 +5,6 @@ using System.Text.RegularExpressions;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.Security;

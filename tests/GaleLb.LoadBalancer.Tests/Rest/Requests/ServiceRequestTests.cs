@@ -351,7 +351,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     {
         ServiceRequestParser parser = new(
             new ReservedPorts([], [], _ => false), Addresses.MachineAddressesTests.Of(_api, movesAddresses: false), "no MACs here",
-            () => _api.Replica.Membership, () => _api.Store.State);
+            _api.Replica, _api.Store);
         ServiceRequest Request(string forwarding) =>
             new() { Addresses = ["203.0.113.10"], Port = new PortRequest(80, null), Forwarding = forwarding };
 

@@ -85,7 +85,7 @@ public sealed class ClusterConnectionApiTests : IAsyncLifetime
     [Fact]
     public async Task End_NamesThatThisReplicaDoesNotKnow_EndNothing()
     {
-        LocalConnections local = new(_api.DataPlane, () => _api.Tables.View.Table, NullLogger<LocalConnections>.Instance);
+        LocalConnections local = new(_api.DataPlane, Given.Table(() => _api.Tables.View.Table), NullLogger<LocalConnections>.Instance);
 
         await local.EndAsync(new ConnectionQuery { Service = "new" }, "test", CancellationToken.None);
         await local.EndAsync(new ConnectionQuery { Node = "new" }, "test", CancellationToken.None);

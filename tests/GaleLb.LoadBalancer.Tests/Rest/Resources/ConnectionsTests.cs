@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Tests.Rest.Resources;

@@ -44,7 +44,7 @@ public sealed class DataDirectoryApiTests : IAsyncLifetime
         answer["detail"].Should().ContainAll("Services: 1, nodes: 2,", "with the last change at", $"members ({Other}) must be gone")
             .And.NotContain("This is ignored");
         answer["detail"]!.Contains("Its log was damaged").Should().Be(loss != LogLoss.None);
-        _api.Recovery!.Requested.IsCompleted.Should().BeFalse();
+        _api.Recovery.Requested.IsCompleted.Should().BeFalse();
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class DataDirectoryApiTests : IAsyncLifetime
 
         answer["outcome"].Should().Be("recovering");
         answer["detail"].Should().Contain($"This is ignored: other members still run, at {Other}");
-        await _api.Recovery!.Requested.WaitAsync(TimeSpan.FromMinutes(2));
+        await _api.Recovery.Requested.WaitAsync(TimeSpan.FromMinutes(2));
     }
 
     [Theory]
@@ -72,7 +72,7 @@ public sealed class DataDirectoryApiTests : IAsyncLifetime
 
         (await response.Content.ReadAsStringAsync()).Should().Contain(reason);
         ((int)response.StatusCode).Should().Be(status);
-        _api.Recovery!.Requested.IsCompleted.Should().BeFalse();
+        _api.Recovery.Requested.IsCompleted.Should().BeFalse();
     }
 
     [Fact]
@@ -94,5 +94,5 @@ public sealed class DataDirectoryApiTests : IAsyncLifetime
         (await _api.SendAsync("POST", "cluster/recover?force=true")).Being(409)["detail"].Should().Contain("Recover another replica");
     }
 
-    private void WriteLog() => _api.Recovery!.FromBackup(new Backup(_api.State, 0), _api.State.Baseline);
+    private void WriteLog() => _api.Recovery.FromBackup(new Backup(_api.State, 0), _api.State.Baseline);
 }

@@ -2,7 +2,7 @@ using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Decisions.Leases;
-using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
@@ -233,7 +233,7 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
     public async Task Ready_OfADrainedReplica_NamesTheDrain()
     {
         (await _api.SendAsync("POST", $"{Own}/drain")).Being(200);
-        _api.Readiness.CaughtUp(LogIndex.Zero);
+        _api.Facts.CatchUp.Publish(LogIndex.Zero);
         _api.Tables.Release();
         _api.Tables.Reconcile();
 

@@ -20,7 +20,7 @@ public sealed class ReadyTests : IAsyncLifetime
     {
         (await AskAsync()).Should().Be((HttpStatusCode.ServiceUnavailable, "0"), "no leader has confirmed yet what is committed");
 
-        _api.Readiness.CaughtUp(LogIndex.Zero);
+        _api.Facts.CatchUp.Publish(LogIndex.Zero);
         _api.Tables.Release();
         _api.Tables.Reconcile().Should().BeTrue();
         (await AskAsync()).Should().Be((HttpStatusCode.OK, "1"));
@@ -37,7 +37,7 @@ public sealed class ReadyTests : IAsyncLifetime
     public async Task Ready_AfterDamageToTheLog_WaitsUntilItIsComplete(LogLoss loss)
     {
         _api.Replica.Loss = loss;
-        _api.Readiness.CaughtUp(LogIndex.Zero);
+        _api.Facts.CatchUp.Publish(LogIndex.Zero);
         _api.Tables.Release();
         _api.Tables.Reconcile().Should().BeTrue();
 
@@ -52,7 +52,7 @@ public sealed class ReadyTests : IAsyncLifetime
     [Fact]
     public async Task Ready_DiskIsFull_WarnsAndIsNotReadyOnceAnotherReplicaServesBetter()
     {
-        _api.Readiness.CaughtUp(_api.State.AppliedIndex);
+        _api.Facts.CatchUp.Publish(_api.State.AppliedIndex);
         _api.Tables.Release();
         _api.Tables.Reconcile().Should().BeTrue();
         (await _api.GetMetricsAsync()).Should().Contain("\ngalelb_raft_disk_failed 0\n").And.Contain("\ngalelb_services_unreached 0\n");
@@ -71,7 +71,7 @@ public sealed class ReadyTests : IAsyncLifetime
     [InlineData(LogHistory.MustBeSetAside)]
     public async Task Ready_WithAnotherHistory_IsNot(LogHistory history)
     {
-        _api.Readiness.CaughtUp(LogIndex.Zero);
+        _api.Facts.CatchUp.Publish(LogIndex.Zero);
         _api.Tables.Release();
         _api.Tables.Reconcile().Should().BeTrue();
 

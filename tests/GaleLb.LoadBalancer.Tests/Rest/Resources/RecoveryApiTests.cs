@@ -17,7 +17,7 @@ public sealed class RecoveryApiTests : IAsyncLifetime
     private const ulong OwnCluster = 0xC1;
 
     /// <summary>The harness has no directory, so this is the answer if nothing else is in the way.</summary>
-    private const string Accepted = "this replica has no data directory";
+    private const string Accepted = "/data does not exist";
 
     private ApiHarness _api = null!;
 

@@ -34,7 +34,7 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("POST", "::ffff:10.98.2.11", 403)]
     public void Refuse_WithoutToken_LetsAnybodyReadAndLoopbackChange(string method, string caller, int? status)
     {
-        ApiAccess access = new(tokens: null, mutualTls: false, _refusals);
+        ApiAccess access = WithoutKey.Api(tokens: null, mutualTls: false, _refusals);
         IPAddress address = IPAddress.Parse(caller);
 
         Problem? problem = access.Refuse(Request(method, "/api/v1/nodes/node-1", address, authorization: null));
@@ -55,7 +55,7 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("localhost.page.example", 403)]
     public void Refuse_WithoutToken_TakesNoRequestByANameThatAWebPageCouldHave(string host, int? status)
     {
-        ApiAccess access = new(tokens: null, mutualTls: false, _refusals);
+        ApiAccess access = WithoutKey.Api(tokens: null, mutualTls: false, _refusals);
         HttpRequest write = Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Loopback, authorization: null);
         write.Host = new HostString(host);
 
@@ -77,7 +77,7 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("GET", "Sec-Fetch-Site", "cross-site", null)]
     public void Refuse_WithoutToken_TakesNoRequestsOfOtherSitesPages(string method, string header, string value, int? status)
     {
-        ApiAccess access = new(tokens: null, mutualTls: false, _refusals);
+        ApiAccess access = WithoutKey.Api(tokens: null, mutualTls: false, _refusals);
         HttpRequest request = Request(method, "/api/v1/blocks", IPAddress.Loopback, authorization: null);
         request.Scheme = "http";
         request.Host = new HostString("127.0.0.1:5555");
@@ -97,8 +97,8 @@ public sealed class ApiAccessTests : IDisposable
         certified.Scheme = "https";
         certified.HttpContext.Connection.ClientCertificate = certificates.Issue("operator").Certificate;
 
-        new ApiAccess(ApiTokens.Load(_path), mutualTls: false, _refusals).Refuse(shown).Should().BeNull();
-        new ApiAccess(tokens: null, mutualTls: true, _refusals).Refuse(certified).Should().BeNull();
+        WithoutKey.Api(ApiTokens.Load(_path), mutualTls: false, _refusals).Refuse(shown).Should().BeNull();
+        WithoutKey.Api(tokens: null, mutualTls: true, _refusals).Refuse(certified).Should().BeNull();
     }
 
     [Theory]
@@ -113,7 +113,7 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("/healthz", null, null)]
     public void Refuse_WithToken_WantsItForAllButTheProbes(string path, string? authorization, int? status)
     {
-        ApiAccess access = new(ApiTokens.Load(_path), mutualTls: false, _refusals);
+        ApiAccess access = WithoutKey.Api(ApiTokens.Load(_path), mutualTls: false, _refusals);
 
         Problem? problem = access.Refuse(Request("GET", path, IPAddress.Loopback, authorization));
 
@@ -128,7 +128,7 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("DELETE", "Bearer secret", null)]
     public void Refuse_ChangeWithAToken_GoesByItsRole(string method, string authorization, int? status)
     {
-        ApiAccess access = new(ApiTokens.Load(_path), mutualTls: false, _refusals);
+        ApiAccess access = WithoutKey.Api(ApiTokens.Load(_path), mutualTls: false, _refusals);
 
         Problem? problem = access.Refuse(Request(method, "/api/v1/nodes/node-1", IPAddress.Loopback, authorization));
 
@@ -152,7 +152,7 @@ public sealed class ApiAccessTests : IDisposable
         string method, bool certified, bool tokens, bool showsToken, int? status)
     {
         using Certificates certificates = new();
-        ApiAccess access = new(tokens ? ApiTokens.Load(_path) : null, mutualTls: true, _refusals);
+        ApiAccess access = WithoutKey.Api(tokens ? ApiTokens.Load(_path) : null, mutualTls: true, _refusals);
         // The request comes from loopback, but loopback has no special rights over TLS.
         HttpRequest request = Request(method, "/api/v1/nodes/node-1", IPAddress.Loopback, showsToken ? "Bearer secret" : null);
         request.Scheme = "https";
@@ -167,7 +167,7 @@ public sealed class ApiAccessTests : IDisposable
     [Fact]
     public void Refuse_TokenThatNoFileAsksFor_ChangesNothing()
     {
-        ApiAccess access = new(tokens: null, mutualTls: false, _refusals);
+        ApiAccess access = WithoutKey.Api(tokens: null, mutualTls: false, _refusals);
 
         access.Refuse(Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Loopback, "Bearer secret")).Should().BeNull();
         (access.Refuse(Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Parse("10.98.2.11"), "Bearer secret"))?.Status).Should().Be(403);
@@ -175,7 +175,7 @@ public sealed class ApiAccessTests : IDisposable
 
     [Fact]
     public void Refuse_ChangeByACallerWithoutAnAddress_IsNotFromLoopback() =>
-        (new ApiAccess(tokens: null, mutualTls: false, _refusals).Refuse(Request("DELETE", "/api/v1/nodes/a", null, null))?.Status)
+        (WithoutKey.Api(tokens: null, mutualTls: false, _refusals).Refuse(Request("DELETE", "/api/v1/nodes/a", null, null))?.Status)
             .Should().Be(403);
 
     [Theory]
@@ -188,7 +188,7 @@ public sealed class ApiAccessTests : IDisposable
         (request.Scheme, request.Host) = ("https", new HostString("lb-1.example:5555"));
         request.HttpContext.Connection.ClientCertificate = certified ? certificates.Issue("node").Certificate : null;
 
-        Problem problem = new ApiAccess(tokens: null, mutualTls: true, _refusals).Refuse(request)!;
+        Problem problem = WithoutKey.Api(tokens: null, mutualTls: true, _refusals).Refuse(request)!;
 
         problem.Document.Title.Should().Be(title);
         problem.Header.Should().Be(challenge is null ? null : ("WWW-Authenticate", challenge));
@@ -198,7 +198,7 @@ public sealed class ApiAccessTests : IDisposable
     public void Refuse_AWrongTokenBesideACertificate_IsNotHidden()
     {
         using Certificates certificates = new();
-        ApiAccess access = new(ApiTokens.Load(_path), mutualTls: true, _refusals);
+        ApiAccess access = WithoutKey.Api(ApiTokens.Load(_path), mutualTls: true, _refusals);
         HttpRequest request = Request("GET", "/api/v1/nodes", IPAddress.Loopback, "Bearer wrong");
         request.HttpContext.Connection.ClientCertificate = certificates.Issue("node").Certificate;
 
@@ -208,7 +208,7 @@ public sealed class ApiAccessTests : IDisposable
     [Fact]
     public void Refuse_AgainAndAgain_CountsEachAndReportsOnceWithoutTheToken()
     {
-        ApiAccess access = new(ApiTokens.Load(_path), mutualTls: false, _refusals);
+        ApiAccess access = WithoutKey.Api(ApiTokens.Load(_path), mutualTls: false, _refusals);
         for (int i = 0; i < 3; i++)
             access.Refuse(Request("GET", "/api/v1/nodes", IPAddress.Parse("10.98.2.11"), "Bearer wrong-one"));
 
@@ -221,7 +221,7 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("Bearer wrong", "Bearer realm=\"GaleLB\", error=\"invalid_token\"")]
     public void Refuse_ChangeWithoutAKnownToken_SaysWhetherOneWasSent(string? authorization, string challenge)
     {
-        ApiAccess access = new(ApiTokens.Load(_path), mutualTls: false, _refusals);
+        ApiAccess access = WithoutKey.Api(ApiTokens.Load(_path), mutualTls: false, _refusals);
 
         Problem problem = access.Refuse(Request("PUT", "/api/v1/groups/shop", IPAddress.Loopback, authorization))!;
 

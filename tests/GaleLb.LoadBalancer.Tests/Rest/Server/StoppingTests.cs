@@ -10,7 +10,9 @@ public sealed class StoppingTests
     public async Task Request_AfterTheMapsAreClosed_IsAnErrorOnlyIfTheReplicaIsNotStopping(bool isStopping, int status)
     {
         await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(1);
-        (api.IsStopping, api.DataPlane.IsClosed) = (isStopping, true);
+        api.DataPlane.IsClosed = true;
+        if (isStopping)
+            api.Facts.Stop.Publish();
 
         using HttpResponseMessage response = await api.SendRawAsync("GET", "/api/v1/nodes/node-1");
 

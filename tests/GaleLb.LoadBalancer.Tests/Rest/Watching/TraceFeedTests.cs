@@ -17,7 +17,7 @@ public sealed class TraceFeedTests
         TracedPacket packet = new(TimeSpan.Zero, "public", 6, ends, null, 60, 2, new("drop", "drop_blocked", null, null, null));
         using ScriptedDataPlane.ScriptedTrace trace = new(new([[packet], [packet, packet]]));
         ForwardingTable table = new(LogIndex.Zero, [], [], []) { Digest = "" };
-        using TraceFeed feed = new(trace, () => table, service: null, limit: 1000, TimeSpan.FromSeconds(10), time);
+        using TraceFeed feed = new(trace, Given.Table(() => table), service: null, limit: 1000, TimeSpan.FromSeconds(10), time);
         feed.Next().Select(message => message.EndsStream).Should().Equal(false);
 
         time.Advance(TimeSpan.FromSeconds(10));

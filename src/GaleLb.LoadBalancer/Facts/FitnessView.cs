@@ -4,7 +4,7 @@ using GaleLb.Decisions.Leases;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 
-namespace GaleLb.LoadBalancer.Addresses;
+namespace GaleLb.LoadBalancer.Facts;
 
 /// <summary>The fitness of this replica and of those that it reaches, at one moment.</summary>
 internal sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableDictionary<MemberId, ReplicaFitness> Others)

@@ -1,0 +1,44 @@
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Leader;
+using GaleLb.LoadBalancer.Paths;
+using GaleLb.LoadBalancer.Runtime;
+
+namespace GaleLb.LoadBalancer.Hosting;
+
+/// <summary>The work that watches the other modules: for dead and failed nodes, for this replica's role, and for changes to log.</summary>
+internal sealed class MonitorsModule : IAsyncDisposable
+{
+    private readonly WorkList _work;
+
+    /// <param name="paths">Null if this replica watches no paths.</param>
+    public MonitorsModule(ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, NodesModule nodes, PathWatcher? paths)
+    {
+        (IReplica replica, StateStore store, TimeProvider time) = (context.Replica, context.Store, context.Time);
+        LifeDiagnosis inUse = new(plane.Tables, store, time);
+        FailedNodeDiagnosis failed = new(plane.Tables, store, new PortProber(plane.DataPlane, time), paths?.Suspects);
+        ConnectSurvey connects = new(context.Network, inUse, failed, time, context.Log<ConnectSurvey>());
+        Unanswered = new UnansweredNodeMonitor(
+            replica, context.Network, nodes.Health, plane.DataPlane.ReadUnansweredNodes, connects, time,
+            context.Log<UnansweredNodeMonitor>());
+        _work = new WorkList(
+            new FailedNodeMonitor(ofSuspects: false, replica, nodes.Health, connects, time, context.Log<FailedNodeMonitor>()),
+            new FailedNodeMonitor(ofSuspects: true, replica, nodes.Health, connects, time, context.Log<FailedNodeMonitor>()),
+            new ReplicaStatusMonitor(context, plane, cluster, nodes),
+            new NodeChangeLog(store, context.Facts.CatchUp, time, context.Log<NodeChangeLog>()),
+            new LeadershipHandover(replica, store, time, context.Log<LeadershipHandover>()));
+    }
+
+    /// <summary>It also answers other replicas, so it is stopped separately, after their port.</summary>
+    public UnansweredNodeMonitor Unanswered { get; }
+
+    public void Start()
+    {
+        Unanswered.Start();
+        _work.Start();
+    }
+
+    public ValueTask DisposeAsync() => _work.DisposeAsync();
+}
