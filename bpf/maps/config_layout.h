@@ -12,6 +12,7 @@ enum gale_refusal {
 	GALE_REFUSE_DROP = 1,
 };
 
+/* The programs of 0.3.0 give 512 a meaning, so it stays clear. */
 enum gale_config_flag {
 	GALE_CONFIG_NO_SOURCE_NAT = 1, /* source_nat = "off": nodes see the client's address */
 	GALE_CONFIG_BLOCKS = 2,	       /* blocks is not empty: look there first */
@@ -22,7 +23,6 @@ enum gale_config_flag {
 	GALE_CONFIG_RANGES = 64,       /* service_ranges is not empty: look there for what services does not have */
 	GALE_CONFIG_LEASES = 128,      /* address_leases is not empty: some service addresses move between replicas */
 	GALE_CONFIG_REMOVED = 256,     /* flows of removed services may exist */
-	GALE_CONFIG_FLOWS_FIRST = 512, /* all services use L4 and take all clients: packets of open flows need no look at services */
 	GALE_CONFIG_LIMITS = 1024,     /* count flows: some nodes have a limit in node_limits, or some services a policy */
 	GALE_CONFIG_POLICIES_ONLY = 2048, /* with GALE_CONFIG_LIMITS: no node has a limit, so node_limits needs no counts */
 	GALE_CONFIG_REPLICA_MACS = 4096,  /* replica_macs is not empty */
@@ -71,7 +71,7 @@ struct gale_small_tables {
 	__u64 spare[63];
 	struct gale_control_ports control_ports;
 	struct gale_source_ports source_ports;
-	struct gale_service_ports service_ports;
+	__u64 unused[GALE_PORT_WORDS]; /* 0.3.0 writes here */
 };
 
 /* dead_man: ARRAY of one __u64, CLOCK_MONOTONIC in ns: new flows are refused after it (GALE_CONFIG_DEAD_MAN). */

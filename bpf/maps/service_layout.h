@@ -198,11 +198,6 @@ struct gale_next_hop {
 	struct gale_address source_address; /* for NAT and tunnels; zero: one of the addresses in config */
 };
 
-/* A hint which ports belong to services, at any address. */
-struct gale_service_ports {
-	__u64 tcp[GALE_PORT_WORDS]; /* bits as in control_ports */
-};
-
 /* idle_timeouts: ARRAY of __u32 by service id: the idle_timeout of the service in ms. 0: the timeouts in config apply. */
 
 /*
@@ -236,7 +231,6 @@ GALE_ASSERT_SIZE(gale_tally_key, 16);
 GALE_ASSERT_SIZE(gale_tally, 24);
 GALE_ASSERT_SIZE(gale_tally_passes, 12);
 GALE_ASSERT_SIZE(gale_next_hop, 44);
-GALE_ASSERT_SIZE(gale_service_ports, 8192);
 GALE_ASSERT_SIZE(gale_block_key, 20);
 GALE_ASSERT_SIZE(gale_allowed_key, 24);
 

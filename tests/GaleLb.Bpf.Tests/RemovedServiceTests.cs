@@ -71,21 +71,10 @@ public abstract class RemovedServiceTests(PacketRig rig)
         FromClient(client, Ack, Data).TcpFlags.Should().Be(RstAck);
     }
 
-    /// <summary>This shows that open connections need no look-up of their service. The planner never leaves the maps like this.</summary>
-    [RootFact]
-    public void RemovedUnannounced_FlowsAreLookedForFirst_ForwardsOpenConnectionsOnly()
-    {
-        (IPEndPoint client, ParsedFrame atNode) = Remove(ipv4: true, GaleConfigFlag.FlowsFirst);
-
-        FromClient(client, Ack, Data).Destination.Should().Be(atNode.Destination);
-        Run(GaleObject.XdpPublic, World.Client(ipv4: true, 2), World.VipFour, PacketBuilder.Syn).Verdict.Should().Be(Verdict.Pass);
-    }
-
     /// <summary>Establishes a connection and removes its service.</summary>
-    private (IPEndPoint Client, ParsedFrame AtNode) Remove(
-        bool ipv4, GaleConfigFlag flags = GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst)
+    private (IPEndPoint Client, ParsedFrame AtNode) Remove(bool ipv4)
     {
-        World.SetUp(rig, 1, _ => 0, flags: flags);
+        World.SetUp(rig, 1, _ => 0, flags: GaleConfigFlag.Removed);
         (IPEndPoint Client, ParsedFrame AtNode) connection = Establish(ipv4);
         rig.Map("services").Delete(
             new GaleServiceKey

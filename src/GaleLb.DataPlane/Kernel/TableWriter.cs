@@ -58,7 +58,7 @@ internal sealed class TableWriter(
             _mayHaveUnserved |= UnservedFlows.MayFollow(plan, image);
             counterSlots.Prepare(state.Table, next, image, plan);
             int limits = WriteLimits(next);
-            int timeouts = setup.Maps.ServiceArrays.Write(next.Services);
+            int timeouts = setup.Maps.IdleTimeoutArray.Write(next.Services);
             replicas.UpdateNextHops(next);
             direct.UseCopier(
                 next.Services.Any(row => row.Forwarding != ForwardingMode.L4), next.Services.Any(row => row.Persistence is not null),

@@ -183,7 +183,7 @@ internal sealed class Takeover
     private GaleConfigFlag KeptFlags()
     {
         GaleConfigFlag kept =
-            GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst | TableWriter.Counting
+            GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | TableWriter.Counting
             | GaleConfigFlag.ReplicaMacs | GaleConfigFlag.Shared | ClientRoutePlan.AllFlags;
         if (Setup.Options.MovesAddresses)
             kept |= GaleConfigFlag.Leases | GaleConfigFlag.Released;

@@ -73,7 +73,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
 
     public SmallTables Small { get; } = new(obj);
 
-    public ServiceArrays ServiceArrays { get; } = new(obj);
+    public IdleTimeoutArray IdleTimeoutArray { get; } = new(obj);
 
     public BpfMap DeadMan { get; } = obj.OpenMap("dead_man");
 
@@ -185,7 +185,6 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
         image.Allowed.UnionWith(AllowedClients.Keys<GaleAllowedKey>());
         Config.TryLookUp(0u, out GaleConfig config);
         image.RangesLookedInto = config.Flags.HasFlag(GaleConfigFlag.Ranges);
-        image.FlowsLookedForFirst = config.Flags.HasFlag(GaleConfigFlag.FlowsFirst);
         image.BlocksEnforced = config.Flags.HasFlag(GaleConfigFlag.Blocks);
         image.HashSeed = config.HashSeed;
         return image;
@@ -246,7 +245,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
         }
 
         Small.Dispose();
-        ServiceArrays.Dispose();
+        IdleTimeoutArray.Dispose();
         Limits.Dispose();
         Traffic.Dispose();
         Blocked.Dispose();
@@ -340,9 +339,6 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
                 break;
             case LookIntoRanges look:
                 SetFlag(GaleConfigFlag.Ranges, look.On);
-                break;
-            case LookForFlowsFirst look:
-                SetFlag(GaleConfigFlag.FlowsFirst, look.On);
                 break;
             case WriteAllowed:
                 foreach (MapOperation operation in run)

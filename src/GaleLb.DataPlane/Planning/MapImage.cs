@@ -15,9 +15,6 @@ public sealed class MapImage
     /// <summary>The programs use <see cref="Ranges"/>.</summary>
     public bool RangesLookedInto { get; set; }
 
-    /// <summary>The programs look for open flows before services.</summary>
-    public bool FlowsLookedForFirst { get; set; }
-
     public GaleNode[] Nodes { get; } = new GaleNode[GaleLimit.NodesMax];
 
     /// <summary>The services that nodes have left, in the order of their ids.</summary>
@@ -95,9 +92,6 @@ public sealed class MapImage
                 break;
             case LookIntoRanges look:
                 RangesLookedInto = look.On;
-                break;
-            case LookForFlowsFirst look:
-                FlowsLookedForFirst = look.On;
                 break;
             case RetireRing ring:
                 Rings.Remove(ring.Slot);

@@ -56,8 +56,5 @@ public sealed record RemoveRange(GaleRangeKey Key) : MapOperation;
 /// <summary>Tells the programs whether there are port ranges. Without any, packets skip the look-up.</summary>
 public sealed record LookIntoRanges(bool On) : MapOperation;
 
-/// <summary>Tells the programs whether packets of open flows need no look at their service.</summary>
-public sealed record LookForFlowsFirst(bool On) : MapOperation;
-
 /// <summary>Marks a ring as unused. Packets that are being processed may still use it for a moment.</summary>
 public sealed record RetireRing(RingSlot Slot) : MapOperation;

@@ -73,9 +73,6 @@ public static class Planner
         allowed.UnionWith(policies.Excepted);
         before.AddRange(allowed.Where(key => !image.Allowed.Contains(key)).Select(key => new WriteAllowed(key)));
         before.AddRange(policies.Plan(image));
-        bool flowsFirst = !table.Services.IsEmpty && table.Services.All(row => row.Forwarding == ForwardingMode.L4 && row.Allow.IsEmpty);
-        if (!flowsFirst && image.FlowsLookedForFirst)
-            before.Add(new LookForFlowsFirst(false));
         foreach ((GaleServiceKey key, GaleService value) in wanted.Services)
         {
             if (!image.Services.TryGetValue(key, out GaleService present) || present != value)
@@ -88,8 +85,6 @@ public static class Planner
         gone.AddRange(image.Allowed.Where(key => !allowed.Contains(key)).Select(key => new RemoveAllowed(key)));
 
         PlanRetiredRings(image, slots, after);
-        if (flowsFirst && !image.FlowsLookedForFirst)
-            after.Add(new LookForFlowsFirst(true));
         return [.. before, .. gone, .. after, .. unblock];
     }
 

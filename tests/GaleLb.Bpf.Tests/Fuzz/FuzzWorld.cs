@@ -59,7 +59,7 @@ internal sealed class FuzzWorld
         Random random = new(seed);
         rig.Reset();
         bool isRestricted = seed % 4 == 1;
-        Config = DrawConfig(random, flowsFirst: !isRestricted && random.Next(2) == 0);
+        Config = DrawConfig(random);
         GaleServiceFlag policy = seed % 3 == 2 ? GaleServiceFlag.Least | GaleServiceFlag.ClientLimits : GaleServiceFlag.None;
         if (policy != GaleServiceFlag.None)
             Config = Config with { Flags = Config.Flags | GaleConfigFlag.Limits };
@@ -164,14 +164,13 @@ internal sealed class FuzzWorld
         + $"flags {Config.Flags}, "
         + $"public mtu {Config.PublicMtu}, hops {string.Join(' ', Hops.Select(hop => $"{hop.Key}:{hop.Value.Mtu}/{hop.Value.VlanCount}"))}";
 
-    private static GaleConfig DrawConfig(Random random, bool flowsFirst)
+    private static GaleConfig DrawConfig(Random random)
     {
         GaleConfig config = new()
         {
             Flags = GaleConfigFlag.Ranges | (random.Next(4) == 0 ? GaleConfigFlag.NoSourceNat : GaleConfigFlag.None) | (random.Next(2) == 0
                 ? GaleConfigFlag.ClampMss : GaleConfigFlag.None)
-                | (random.Next(2) == 0 ? GaleConfigFlag.Blocks : GaleConfigFlag.None) | (flowsFirst ? GaleConfigFlag.FlowsFirst
-                    : GaleConfigFlag.None),
+                | (random.Next(2) == 0 ? GaleConfigFlag.Blocks : GaleConfigFlag.None),
             HashSeed = World.Seed,
             PublicIfindex = 1,
             PrivateIfindex = 1,

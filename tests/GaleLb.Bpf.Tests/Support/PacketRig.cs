@@ -150,9 +150,6 @@ public partial class PacketRig : IDisposable
     public void Prepare(PacketStep step)
     {
         Put(step.Given ?? []);
-        // In TC, the same code runs with the look-up of services.
-        if (_hook == PublicHook.Xdp)
-            LookForFlowsFirst();
         UndoWait();
         if (step.LaterMs > 0)
             Age(step.LaterMs);
@@ -238,17 +235,6 @@ public partial class PacketRig : IDisposable
     public void PutSourcePorts(in GaleSourcePorts ports) => Small.Value.SourcePorts = ports;
 
     public void PutControlPorts(in GaleControlPorts ports) => Small.Value.ControlPorts = ports;
-
-    /// <summary>Tells the programs whether they may look for open flows before services, as the planner does.</summary>
-    private void LookForFlowsFirst()
-    {
-        _maps["config"].TryLookUp(0u, out GaleConfig config);
-        bool isPossible = _maps["services"].Keys<GaleServiceKey>().All(key =>
-            _maps["services"].TryLookUp(key, out GaleService service) && service.Forwarding == ForwardingMode.L4
-            && !service.Flags.HasFlag(GaleServiceFlag.Allow));
-        config.Flags = isPossible ? config.Flags | GaleConfigFlag.FlowsFirst : config.Flags & ~GaleConfigFlag.FlowsFirst;
-        _maps["config"].Update(0u, config);
-    }
 
     /// <summary>Fills a ring. A ring that already has this content is kept, because each replacement waits for all CPUs.</summary>
     public void PutRing(uint number, Func<int, ushort> nodeOfSlot)

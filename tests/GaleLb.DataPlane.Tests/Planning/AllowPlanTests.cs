@@ -19,14 +19,14 @@ public sealed class AllowPlanTests
     [Fact]
     public void Plan_NetworksThatChange_AreWrittenBeforeTheServiceAndRemovedAfterIt()
     {
-        Apply(1).Should().Equal(nameof(WriteService), nameof(LookForFlowsFirst));
-        Apply(2, One).Should().Equal(nameof(WriteAllowed), nameof(LookForFlowsFirst), nameof(WriteService));
+        Apply(1).Should().Equal(nameof(WriteService));
+        Apply(2, One).Should().Equal(nameof(WriteAllowed), nameof(WriteService));
         _image.Services.Values.Should().OnlyContain(service => service.Flags.HasFlag(GaleServiceFlag.Allow));
         Apply(3, One, Two).Should().Equal(nameof(WriteAllowed));
         _image.Allowed.Select(key => (key.PrefixLength, key.Version))
             .Should().BeEquivalentTo([(32u + 96 + 24, (ushort)4), (32u + 32, (ushort)6)]);
         Apply(4, Two).Should().Equal(nameof(RemoveAllowed));
-        Apply(5).Should().Equal(nameof(WriteService), nameof(RemoveAllowed), nameof(LookForFlowsFirst));
+        Apply(5).Should().Equal(nameof(WriteService), nameof(RemoveAllowed));
         _image.Allowed.Should().BeEmpty();
     }
 

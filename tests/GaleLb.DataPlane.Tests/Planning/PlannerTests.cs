@@ -33,8 +33,7 @@ public sealed class PlannerTests
     {
         Apply(Of(1, [Service(0, null, 80, 0)], [Ring(0, 0, 1)], [Node(0, Addresses[0]), Node(1, Addresses[1])]))
             .Select(o => o.GetType().Name).Should().Equal(
-                nameof(WriteRing), nameof(ClearNextHop), nameof(WriteNode), nameof(ClearNextHop), nameof(WriteNode), nameof(WriteService),
-                nameof(LookForFlowsFirst));
+                nameof(WriteRing), nameof(ClearNextHop), nameof(WriteNode), nameof(ClearNextHop), nameof(WriteNode), nameof(WriteService));
     }
 
     [Theory]
@@ -52,26 +51,6 @@ public sealed class PlannerTests
 
         plan.OfType<WriteNode>().Select(write => write.Index).Should().Equal(twin.Index);
         plan.Should().NotContain(new ClearNextHop(node.Index));
-    }
-
-    /// <summary>Open flows must not hide a service that no longer uses flows, or that no longer takes all clients.</summary>
-    [Fact]
-    public void Plan_ServicesThatNeedALookUp_EndTheShortcutBeforeTheyAreWritten()
-    {
-        ServiceRow nat = Service(0, VipOne, 80, null);
-        ServiceRow[] others =
-            [Service(1, VipOne, 81, null) with { Forwarding = ForwardingMode.L3 },
-                Service(1, VipOne, 81, null) with { Allow = [new ClientPrefix(VipOne, 32)] }];
-        foreach (ServiceRow other in others)
-        {
-            Apply(Of(1, [nat], [], []))[^1].Should().Be(new LookForFlowsFirst(true));
-            ImmutableArray<MapOperation> plan = Apply(Of(2, [nat, other], [], []));
-            plan.Should().Contain(new LookForFlowsFirst(false));
-            plan.IndexOf(new LookForFlowsFirst(false)).Should().BeLessThan(plan.IndexOf(plan.OfType<WriteService>().First()));
-        }
-
-        Apply(Of(3, [nat], [], []));
-        Apply(Of(4, [], [], [])).Should().Contain(new LookForFlowsFirst(false), "other packets should not be looked up in vain");
     }
 
     [Fact]

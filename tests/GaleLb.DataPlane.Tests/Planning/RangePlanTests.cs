@@ -22,7 +22,7 @@ public sealed class RangePlanTests
 
         plan[0].Should().BeOfType<WriteService>().Which.Key.Range.Should().Be(1);
         plan[1..^2].Should().AllBeOfType<WriteRange>().And.HaveCount(GaleRangeKey.Cover(default, 6, 10000, 10999).Count());
-        plan[^2..].Should().Equal(new LookIntoRanges(true), new LookForFlowsFirst(true));
+        plan[^1].Should().Be(new LookIntoRanges(true));
         Apply(Of(2, [Range(1, null, 10000, 10999)], [], [])).Should().BeEmpty();
     }
 
@@ -42,7 +42,7 @@ public sealed class RangePlanTests
         Apply(Of(1, [Range(1, null, 10000, 10001)], [], []));
 
         Apply(Of(2, [], [], [])).Select(o => o.GetType().Name).Should().Equal(
-            nameof(LookForFlowsFirst), nameof(LookIntoRanges), nameof(RemoveRange), nameof(RemoveServiceEntry));
+            nameof(LookIntoRanges), nameof(RemoveRange), nameof(RemoveServiceEntry));
         (_image.Ranges.Count, _image.Services.Count, _image.RangesLookedInto).Should().Be((0, 0, false));
     }
 
