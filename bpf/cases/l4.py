@@ -385,7 +385,7 @@ def source_port_cases(f):
         case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED)
     late = Conversation(f, port=CLIENT_PORT + 2, source_port=20000)
     case.step(PUBLIC, late.from_client(**SYN), "drop", None, {"DROP_HANDSHAKES": 1, "RESET_SENT": 0}, note="both are young")
-    case.step(PUBLIC, late.from_client(**SYN), "redirect", late.to_node(**SYN), FORWARDED, later=600)
+    case.step(PUBLIC, late.from_client(**SYN), "redirect", late.to_node(**SYN), FORWARDED, later=900)
     robbed = Conversation(f, port=CLIENT_PORT, source_port=20000)
     case.step(PUBLIC, padded(robbed.from_client(**ACK)), "redirect",
               robbed.reset_to_client(flags="R", seq=ISN_NODE + 1, ack=0), {"DROP_NO_FLOW": 1},

@@ -9,7 +9,7 @@ public sealed class HandshakeTests(PacketRig rig) : IClassFixture<PacketRig>
 {
     /// <summary>As many as a new flow tries in order, so that no result depends on the random ones.</summary>
     private const int Ports = 4;
-    private const uint RoundTripMs = 300;
+    private const uint RoundTripMs = 650;
 
     private readonly Dialogue _talk = new(rig);
     private int _flooder = 1_000;

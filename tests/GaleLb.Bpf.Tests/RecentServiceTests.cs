@@ -49,6 +49,18 @@ public sealed class RecentServiceTests(PacketRig rig) : IClassFixture<PacketRig>
         TargetOf(World.VipFour, Tcp).Should().Be(83);
     }
 
+    [RootFact]
+    public void Service_AddedWhereThereWasNone_GetsTheNextPacket()
+    {
+        World.SetUp(rig, 1, _ => 0);
+        IPEndPoint added = new(World.VipFour.Address, 4_000);
+        (TargetOf(added, Tcp), TargetOf(added, Tcp)).Should().Be((4_000, 4_000), "packets for no service pass unchanged");
+
+        Put(rig.Map("services"), added, Tcp, 81);
+
+        TargetOf(added, Tcp).Should().Be(81);
+    }
+
     private static bool IsFour(IPEndPoint service) => service.AddressFamily == World.VipFour.AddressFamily;
 
     private static void Put(BpfMap services, IPEndPoint address, byte protocol, int target) => services.Update(
