@@ -4,6 +4,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Rules;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.Decisions.Preview;
@@ -89,7 +90,15 @@ public sealed record CommandPreview(CommandAnswer Answer, ImmutableArray<Service
             if (rings.Item1 == rings.Item2)
                 continue;
             if (!compared.TryGetValue(rings, out ServiceImpact? impact))
-                compared[rings] = impact = Compare(name, owners.Of(from?.Ring), then.Of(to?.Ring));
+            {
+                string?[] oldSlots = owners.Of(from?.Ring), newSlots = then.Of(to?.Ring);
+
+                // With turns, no client belongs to a position in the ring. Only each node's number of slots matters.
+                compared[rings] = impact = rings.Item1 is { Scheduler: Scheduler.RoundRobin }
+                    ? Compare(name, Surplus(oldSlots, newSlots), Surplus(newSlots, oldSlots))
+                    : Compare(name, oldSlots, newSlots);
+            }
+
             impacts.Add(impact with { Service = name });
         }
 
@@ -97,6 +106,16 @@ public sealed record CommandPreview(CommandAnswer Answer, ImmutableArray<Service
     }
 
     private static RingInput? Input(ServiceRecord? service) => service?.Ring is null ? null : service.RingInput;
+
+    /// <summary>Returns each node once for each slot that it has more in one ring than in the other.</summary>
+    private static string?[] Surplus(string?[] one, string?[] other)
+    {
+        ILookup<string?, string?> kept = other.ToLookup(node => node);
+        List<string?> surplus = [];
+        foreach (IGrouping<string?, string?> slots in one.GroupBy(node => node))
+            surplus.AddRange(slots.Skip(kept[slots.Key].Count()));
+        return [.. surplus];
+    }
 
     private static ServiceImpact Compare(string service, string?[] before, string?[] after)
     {
@@ -108,7 +127,7 @@ public sealed record CommandPreview(CommandAnswer Answer, ImmutableArray<Service
             .. unsorted.OrderByDescending(move => move.Slots).ThenBy(move => move.From, StringComparer.Ordinal)
                 .ThenBy(move => move.To, StringComparer.Ordinal),
         ];
-        return new ServiceImpact(service, moves.Sum(move => move.Slots), before.Length, [.. moves]);
+        return new ServiceImpact(service, moves.Sum(move => move.Slots), ForwardingTable.RingSlots, [.. moves]);
     }
 }
 

@@ -3,6 +3,7 @@ using GaleLb.Decisions.Preview;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
 
 namespace GaleLb.State.Tests.Preview;
 
@@ -26,9 +27,27 @@ public sealed class CommandPreviewTests
     }
 
     [Fact]
-    public void Of_Request_SaysWhatThenHappens()
+    public void Of_RoundRobin_MovesOnlyTheDifferenceOfTheShares()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
+        cluster.Apply(new ReplaceService(Cluster.Web with { Scheduler = Scheduler.RoundRobin }));
+
+        ServiceImpact drain = CommandPreview.Of(cluster.State, new(new DrainNode("node-3", Force: false))).Impacts.Single();
+        ServiceImpact weight = CommandPreview.Of(cluster.State, new(new SetNodeWeight("node-3", 101, Force: false))).Impacts.Single();
+
+        drain.ToString().Should().StartWith("33.3 % of slots");
+        drain.Moves.Select(move => move.From).Should().Equal("node-3", "node-3");
+        weight.ToString().Should().StartWith("0.2 % of slots");
+        weight.Moves.Select(move => move.To).Should().Equal("node-3", "node-3");
+    }
+
+    [Theory]
+    [InlineData(Scheduler.Maglev)]
+    [InlineData(Scheduler.RoundRobin)]
+    public void Of_Request_SaysWhatThenHappens(Scheduler scheduler)
+    {
+        Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
+        cluster.Apply(new ReplaceService(Cluster.Web with { Scheduler = scheduler }));
         SetNodeWeight command = new("node-1", 10, Force: false);
         Dictionary<string, int> expected = cluster.Shares("web").ToDictionary(s => s.Key, s => s.Value);
 
