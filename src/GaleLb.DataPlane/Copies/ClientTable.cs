@@ -19,6 +19,9 @@ internal sealed class ClientTable(BpfMappedArray memory, TimeProvider time) : ID
     public const string Map = "client_nodes";
     public const int Sets = 1 << 16;
 
+    /// <summary>So many handshakes are kept for a move. A tick reports at most twice as many, like a pass over a full table.</summary>
+    public const int HandshakesMax = 1 << 13;
+
     private const int Ways = 8, TickMs = 1024, EndShift = 15, TagShift = 37, TicksMax = 1 << 20;
     private const ulong Node = 0x3fff, Confirmed = 1 << 14, TickMask = (1 << 22) - 1;
 
@@ -27,7 +30,11 @@ internal sealed class ClientTable(BpfMappedArray memory, TimeProvider time) : ID
 
     /// <summary>For each group of buckets: the last word that a simultaneous change has replaced, without its end.</summary>
     private readonly ulong[] _replaced = new ulong[4096];
-    private int _nextMark, _nextExpired;
+
+    /// <summary>The places of the unconfirmed words that have changed last, and that no move has reported.</summary>
+    private readonly Queue<(int Set, int Way)> _handshakes = new();
+    private int _nextMark, _nextExpired, _reportedInTick;
+    private uint _reportedTick;
 
     private uint Now => MonotonicClock.Milliseconds(time) / TickMs;
 
@@ -43,6 +50,7 @@ internal sealed class ClientTable(BpfMappedArray memory, TimeProvider time) : ID
             : new(new NodeIndex((ushort)(word & Node)), TimeSpan.FromMilliseconds(Left(word, now) * TickMs), (word & Confirmed) != 0);
     }
 
+    /// <summary>Adds the confirmed words that have changed, and keeps the others for <see cref="ReadHandshakes"/>.</summary>
     /// <param name="changedAt">Tells changes from the reports of a pass.</param>
     public void ReadChanged(uint changedAt, int limit, ICollection<DirectFlow> found)
     {
@@ -52,11 +60,31 @@ internal sealed class ClientTable(BpfMappedArray memory, TimeProvider time) : ID
         {
             _nextMark += skipped;
             for (int ways = Interlocked.Exchange(ref marks[_nextMark], 0); ways != 0; ways &= ways - 1)
-                Report(_nextMark, Words(_nextMark)[BitOperations.TrailingZeroCount(ways)], now, changedAt, found);
+            {
+                int way = BitOperations.TrailingZeroCount(ways);
+                ulong word = Words(_nextMark)[way];
+                if ((word & Confirmed) != 0)
+                    Report(_nextMark, word, now, changedAt, found);
+                else
+                    KeepHandshake(_nextMark, way);
+            }
         }
 
         if (found.Count < limit)
             _nextMark = 0;
+    }
+
+    /// <summary>Reports the newest unconfirmed words as a pass does, so that they replace nothing that is later or confirmed.</summary>
+    public void ReadHandshakes(ICollection<DirectFlow> found)
+    {
+        uint now = Now;
+        if (now != _reportedTick)
+            (_reportedTick, _reportedInTick) = (now, 0);
+        for (; _reportedInTick < 2 * HandshakesMax && _handshakes.Count > 0; _reportedInTick++)
+        {
+            (int set, int way) = _handshakes.Dequeue();
+            Report(set, Words(set)[way], now, changedAt: 0, found);
+        }
     }
 
     public void ReadSets(int first, int end, ICollection<DirectFlow> found)
@@ -133,6 +161,13 @@ internal sealed class ClientTable(BpfMappedArray memory, TimeProvider time) : ID
         bool keeps = replaced == WithEnd(change.Word, 0) && (own & Node) < (change.Word & Node);
         replaced = keeps ? 0 : WithEnd(own, 0);
         return keeps;
+    }
+
+    private void KeepHandshake(int set, int way)
+    {
+        if (_handshakes.Count == HandshakesMax)
+            _handshakes.Dequeue();
+        _handshakes.Enqueue((set, way));
     }
 
     private Span<ulong> Words(int set) => MemoryMarshal.Cast<byte, ulong>(memory.Bytes).Slice(set * Ways, Ways);

@@ -88,6 +88,14 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
         }
     }
 
+    public void ReadHandshakes(ICollection<DirectFlow> found)
+    {
+        if (!IsInUse)
+            return;
+        lock (_gate)
+            _clients?.ReadHandshakes(found);
+    }
+
     public void ReadSets(int first, int count, bool withCopies, ICollection<DirectFlow> found)
     {
         if (!IsInUse)

@@ -18,6 +18,12 @@ public interface IDirectCopier
     /// <summary>Adds the flows that have begun, arrived or ended here. Those beyond a fixed number are left for the next call.</summary>
     void ReadChanged(ICollection<DirectFlow> found);
 
+    /// <summary>
+    /// Adds the nodes that turns or persistence chose for the last handshakes before <see cref="ReadChanged"/>. Another replica cannot
+    /// find them by a hash. Their number in each second is limited, because they may be forged.
+    /// </summary>
+    void ReadHandshakes(ICollection<DirectFlow> found);
+
     /// <summary>Adds the flows in a range of buckets.</summary>
     void ReadSets(int first, int count, bool withCopies, ICollection<DirectFlow> found);
 

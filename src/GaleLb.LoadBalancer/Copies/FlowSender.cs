@@ -57,7 +57,7 @@ internal sealed class FlowSender(
         lock (_gate)
         {
             _flushed = Time.GetTimestamp();
-            Send(ageMs: 0);
+            Send(isMoving: true);
             return Task.WhenAll(_streams.Values.Select(open => open.Stream.DrainedAsync()));
         }
     }
@@ -103,7 +103,7 @@ internal sealed class FlowSender(
             }
             Direct?.IsShared = network.Directory.All.Any(TakesDirectFlows)
                 && !network.Directory.All.Any(peer => peer.Introduction is { Witness: false, TakesDirectFlows: false });
-            Send(_flushed is { } flushed && Time.GetElapsedTime(flushed) < HurryTime ? 0 : AgeMs);
+            Send(isMoving: _flushed is { } flushed && Time.GetElapsedTime(flushed) < HurryTime);
         }
         foreach (FlowStream stream in ended)
             await stream.DisposeAsync();
@@ -117,15 +117,17 @@ internal sealed class FlowSender(
         && (!open.Stream.Running.IsCompleted || Time.GetElapsedTime(open.Begun) < RetryDelay);
 
     /// <summary>Called with the lock held: the flows must reach all streams in the order in which they were read.</summary>
-    private void Send(int ageMs)
+    private void Send(bool isMoving)
     {
         // Also without streams, because reading dates the changes.
         _changedDirect.Clear();
         Direct?.ReadChanged(_changedDirect);
         if (_streams.Count == 0)
             return;
+        if (isMoving)
+            Direct?.ReadHandshakes(_changedDirect);
         _changed.Clear();
-        copier.ReadChanged(_changed, ageMs);
+        copier.ReadChanged(_changed, isMoving ? 0 : AgeMs);
         if (_changed.Count + _changedDirect.Count == 0)
             return;
         foreach ((FlowStream stream, _) in _streams.Values)

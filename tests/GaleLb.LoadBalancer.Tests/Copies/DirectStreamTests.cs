@@ -91,6 +91,28 @@ public sealed class DirectStreamTests : IAsyncLifetime
         _receiver.IsReadyForDirect(true).Should().BeTrue();
     }
 
+    [Fact]
+    public async Task Handshakes_AroundAMove_AreSentOnlyFromTheFlushAndForASecond()
+    {
+        await LinkAsync();
+        DirectFlow handshake = new(DirectFlow.Sets, 2, 0);
+        _here.Handshakes.Enqueue(handshake);
+        await _sender.RunOnceAsync(CancellationToken.None);
+        await _complete.Task.WaitAsync(TimeSpan.FromMinutes(2));
+        _here.Handshakes.Should().ContainSingle();
+
+        await _sender.FlushAsync();
+        _there.Inserted.Last().Should().Be(handshake);
+        _here.Handshakes.Enqueue(handshake);
+        await _sender.RunOnceAsync(CancellationToken.None);
+        _here.Handshakes.Should().BeEmpty();
+
+        _time.Advance(TimeSpan.FromSeconds(1));
+        _here.Handshakes.Enqueue(handshake);
+        await _sender.RunOnceAsync(CancellationToken.None);
+        _here.Handshakes.Should().ContainSingle();
+    }
+
     private async Task LinkAsync(bool takesFlows = true)
     {
         _peer.TakesDirectFlows = takesFlows;
@@ -125,6 +147,8 @@ public sealed class DirectStreamTests : IAsyncLifetime
     {
         public ConcurrentQueue<DirectFlow> Changed { get; } = [];
 
+        public ConcurrentQueue<DirectFlow> Handshakes { get; } = [];
+
         public ConcurrentQueue<DirectFlow> Inserted { get; } = [];
 
         public bool IsInUse { get; set; } = true;
@@ -136,6 +160,12 @@ public sealed class DirectStreamTests : IAsyncLifetime
         public void ReadChanged(ICollection<DirectFlow> found)
         {
             while (Changed.TryDequeue(out DirectFlow flow))
+                found.Add(flow);
+        }
+
+        public void ReadHandshakes(ICollection<DirectFlow> found)
+        {
+            while (Handshakes.TryDequeue(out DirectFlow flow))
                 found.Add(flow);
         }
 
