@@ -579,14 +579,6 @@ public partial record struct GaleServicePolicy
     [FieldOffset(12)] public GaleServiceFlag Flags;
 }
 
-/// <summary>A hint which ports belong to services, at any address.</summary>
-[StructLayout(LayoutKind.Explicit, Size = 8192)]
-public partial struct GaleServicePorts
-{
-    /// <summary>bits as in control_ports</summary>
-    [FieldOffset(0)] public InlineArray1024<ulong> Tcp;
-}
-
 /// <summary>Value of node_silence (ARRAY by node index): SYNs that the node has not answered, as this replica sees it.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 32)]
 public partial record struct GaleSilence
@@ -618,7 +610,8 @@ public partial struct GaleSmallTables
     [FieldOffset(8)] public InlineArray63<ulong> Spare;
     [FieldOffset(512)] public GaleControlPorts ControlPorts;
     [FieldOffset(16896)] public GaleSourcePorts SourcePorts;
-    [FieldOffset(25096)] public GaleServicePorts ServicePorts;
+    /// <summary>0.3.0 writes here</summary>
+    [FieldOffset(25096)] public InlineArray1024<ulong> Unused;
 }
 
 /// <summary>The first source addresses in config may be exclusive: the host does not use them.</summary>
@@ -759,6 +752,7 @@ public partial record struct GaleTraffic
     [FieldOffset(40)] public ulong Refused;
 }
 
+/// <summary>The programs of 0.3.0 give 512 a meaning, so it stays clear.</summary>
 [Flags]
 public enum GaleConfigFlag : uint
 {
@@ -781,8 +775,6 @@ public enum GaleConfigFlag : uint
     Leases = 128,
     /// <summary>flows of removed services may exist</summary>
     Removed = 256,
-    /// <summary>all services use L4 and take all clients: packets of open flows need no look at services</summary>
-    FlowsFirst = 512,
     /// <summary>count flows: some nodes have a limit in node_limits, or some services a policy</summary>
     Limits = 1024,
     /// <summary>with GALE_CONFIG_LIMITS: no node has a limit, so node_limits needs no counts</summary>
