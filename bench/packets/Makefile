@@ -3,7 +3,7 @@ OUT ?= ../../.build/bench/packets
 BPF := ../../bpf
 LAYOUT := $(BPF)
 WORLD := world.c
-SOURCES := packets.c $(WORLD) answers.c clients.c frame.c katran.c runs.c
+SOURCES := packets.c $(WORLD) answers.c clients.c frame.c katran.c runs.c schedulers.c
 BPFFLAGS := -O2 -g -Wall -Werror -target bpf -mcpu=v3 -I/usr/include/$(shell uname -m)-linux-gnu -I$(BPF)
 
 all: $(OUT)/packets $(OUT)/reset.bpf.o $(OUT)/floor.bpf.o

@@ -24,6 +24,9 @@ struct cell {
 	__u32 l4_sum;
 	__u32 is_shared; /* two CPUs with neighboring numbers run the program at once, and each has half of the flows */
 	__u32 gap_ns;	 /* not 0: a repeat does nothing until the next packet is due */
+
+	/* Each of up to 65,536 flows has a source address of its own. */
+	__u32 has_many_clients;
 };
 
 /* Value of answers: the addresses and ports of an IPv4 frame, which begin at ENDS_AT. */

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 /*
  * How many clients connect to an L4 service during a flood of SYNs. They are 100 ms away, and repeat their SYN after 1 and 3 s. If the
- * flood is too fast for its CPU, they lose the same share of their SYNs, as they would in the queue of a NIC.
+ * flood is too fast for its CPU, they lose the same share of their SYNs, as they would in the queue of a NIC. They run on the
+ * flooded CPU, so that whatever the program limits for each CPU applies to them too.
  */
 #include <arpa/inet.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 #include "measure.h"
@@ -51,15 +53,16 @@ static double count_syns(const struct world *world)
 	return read_reason(world, GALE_FORWARDED_L4) + read_reason(world, GALE_DROP_HANDSHAKES);
 }
 
+/* Waits for a random moment of that millisecond, so that clients do not keep step with the ticks of the clock. */
 static void wait_until(const struct timespec *start, long ms)
 {
-	long ns = start->tv_nsec + ms * 1000000;
+	long ns = start->tv_nsec + ms * 1000000 + lrand48() % 1000000;
 	struct timespec until = { start->tv_sec + ns / 1000000000, ns % 1000000000 };
 
 	clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, NULL);
 }
 
-void measure_clients(const struct world *world, const char *path, int rate)
+void measure_clients(const struct world *world, const char *path, int rate, int cpu)
 {
 	static const int sent_ms[TRIES] = { 0, 1000, 3000 };
 	static struct second_run flood = { .repeat = INT_MAX }; /* It ends with the process. */
@@ -73,7 +76,10 @@ void measure_clients(const struct world *world, const char *path, int rate)
 	cell.gap_ns = 1e9 / rate;
 	flood.program = load_reset(&cell, world->public_program);
 	run(world->sweep_program, 1, NULL);
-	start_second(&flood);
+	start_second(&flood, cpu);
+	/* This applies only to the clients' thread, which then interrupts the flood in time. */
+	if (setpriority(PRIO_PROCESS, 0, -20))
+		fail("raise the priority of the clients");
 	sleep(WARM_UP_S);
 	handled = count_syns(world);
 	sleep(WARM_UP_S);

@@ -118,3 +118,21 @@ void build_cell(struct cell *cell, enum packet_kind kind, enum target target, en
 	cell->l4_sum = fold(sum(cell->template + addresses_at, is_ipv6(kind) ? 32 : 8) + (is_udp(kind) ? IPPROTO_UDP : IPPROTO_TCP) +
 			    payload + sum(l4, payload));
 }
+
+void set_destination_port(struct cell *cell, uint16_t port)
+{
+	uint8_t *at = cell->template + cell->port_at + 2;
+
+	cell->l4_sum = fold(cell->l4_sum + (0xffff - sum(at, 2)) + port);
+	put16(at, port);
+}
+
+/* The two ports change places, which leaves the sums as they are. */
+void vary_destination_port(struct cell *cell)
+{
+	uint8_t *ports = cell->template + cell->port_at;
+
+	memcpy(ports, ports + 2, 2);
+	put16(ports + 2, 0);
+	cell->port_at += 2;
+}

@@ -13,6 +13,7 @@ const volatile struct cell cell SEC(".rodata.cell") = {};
 /* The counters of the two CPUs are in cache lines of their own. */
 __u64 counters[2][16] SEC(".data.counters") = {};
 __u64 due_ns SEC(".data.due") = 0;
+__u64 now_ns SEC(".data.due") = 0;
 
 struct {
 	__uint(type, BPF_MAP_TYPE_ARRAY);
@@ -56,10 +57,11 @@ static __always_inline __u32 next_flow(void)
 	return ((2 * counters[lane][0]++ + lane) * cell.flow_step) & cell.flow_mask;
 }
 
+/* The exact clock spreads the packets evenly. A flood that is behind its time does not pay for it. */
 static __always_inline int is_due(void)
 {
-	__u64 now_ns = bpf_ktime_get_coarse_ns();
-
+	if (now_ns <= due_ns)
+		now_ns = bpf_ktime_get_ns();
 	if (now_ns < due_ns)
 		return 0;
 	due_ns = (due_ns ? due_ns : now_ns) + cell.gap_ns;
@@ -107,7 +109,7 @@ int reset_and_call(struct xdp_md *ctx)
 		write_template(data, TEMPLATE_LONG);
 	}
 	flow = next_flow();
-	source = flow >> FLOW_PORT_BITS;
+	source = cell.has_many_clients ? flow : flow >> FLOW_PORT_BITS;
 	port = FLOW_PORT_FIRST + (flow & ((1 << FLOW_PORT_BITS) - 1));
 	*(__be16 *)(data + cell.source_at) = bpf_htons(source);
 	*(__be16 *)(data + cell.port_at) = bpf_htons(port);

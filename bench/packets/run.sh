@@ -2,16 +2,16 @@
 # bench/packets/run.sh - what one packet costs in the replica's program, in ns, by program test-run. Needs root.
 #
 #   run.sh [--quick] [--json FILE] [--rounds N] [--against OBJECT|CLONE] [--only TEXT] [--katran OBJECT] [--clients RATE]
-#     --quick           one round of few repeats over one cell, to see that the benchmark works: no measurement
+#     --quick           one round of few repeats over some cells, to see that the benchmark works: no measurement
 #     --json FILE       write the records there as well
 #     --rounds N        so many rounds over all cells (default 31)
 #     --against OBJECT  another galelb.bpf.o with the same map layout in the same rounds, and the ratio to it
 #     --against CLONE   the same with the sources of another clone, whose map layout may differ
-#     --only TEXT       only cells whose name contains TEXT, such as "l4 tcp4"
+#     --only TEXT       only cells whose name contains TEXT, such as "l4 tcp4", or one of several: "scheduler|not ours"
 #     --katran OBJECT   Katran's balancer.bpf.o with the same packets in the same rounds, and the ratio to it.
 #                       Build it as it ships. With -DMAX_CONN_RATE=4000000000U, it stores every new flow, also in a flood.
 #                       The published figures are for its commit 19f08fec
-#     --clients RATE    instead of times: the share of clients that connect during a flood of RATE SYNs a second; 10 s a round
+#     --clients RATE    instead of times: the share of clients that connect during a flood of RATE SYNs a second on their CPU; 10 s a round
 #
 # Every cell: the real object, maps of the default sizes, flows opened by first packets. A reset program restores the frame
 # before each repeat, as the next of 1, 1,024 or 65,536 flows. "floors" is the median in units of the look-up floor (parse, one
@@ -24,7 +24,7 @@ json='' rounds=31 against='' only='' repeats=50000 katran='' clients=0
 while (($#)); do
 	case $1 in
 	--quick)
-		rounds=1 repeats=10000 only='l4 tcp4 established'
+		rounds=1 repeats=10000 only='l4 tcp4 established|scheduler|many ports'
 		shift
 		continue
 		;;

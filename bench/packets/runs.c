@@ -76,7 +76,7 @@ void stay_on(int cpu)
 		fail("stay on CPU %d", cpu);
 }
 
-static void *run_on_neighbor(void *argument)
+static void *run_second(void *argument)
 {
 	struct second_run *second = argument;
 
@@ -84,17 +84,17 @@ static void *run_on_neighbor(void *argument)
 	return NULL;
 }
 
-void start_second(struct second_run *second)
+void start_second(struct second_run *second, int cpu)
 {
 	pthread_attr_t attributes;
 	cpu_set_t set;
 
 	CPU_ZERO(&set);
-	CPU_SET(neighbor_of(sched_getcpu()), &set);
+	CPU_SET(cpu, &set);
 	pthread_attr_init(&attributes);
 	pthread_attr_setaffinity_np(&attributes, sizeof(set), &set);
-	if (pthread_create(&second->thread, &attributes, run_on_neighbor, second))
-		fail("start a thread on a second CPU");
+	if (pthread_create(&second->thread, &attributes, run_second, second))
+		fail("start a thread on CPU %d", cpu);
 	pthread_attr_destroy(&attributes);
 }
 
@@ -104,7 +104,7 @@ double run_on_two(int program, int repeat, uint32_t *verdict)
 	struct second_run second = { .program = program, .repeat = repeat / 2 };
 	double ns;
 
-	start_second(&second);
+	start_second(&second, neighbor_of(sched_getcpu()));
 	ns = run(program, repeat / 2, verdict);
 	pthread_join(second.thread, NULL);
 	if (second.verdict == XDP_ABORTED)
