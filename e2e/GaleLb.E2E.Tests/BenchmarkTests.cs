@@ -25,6 +25,9 @@ public sealed class BenchmarkTests
     public Task Packets_Quick_MeasuresAPacket() => MeasuresAsync("packets", "l4 tcp4 established", "ns/packet");
 
     [RootFact]
+    public Task Flood_Quick_ServesClients() => MeasuresAsync("flood", "1,000 SYNs/s, 100 ms: within 5 s", "%");
+
+    [RootFact]
     public Task Wire_Quick_MeasuresRequests() => MeasuresAsync("wire", "requests", "1/s");
 
     [RootFact]
