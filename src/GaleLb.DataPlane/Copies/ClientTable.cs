@@ -141,7 +141,7 @@ internal sealed class ClientTable(BpfMappedArray memory, TimeProvider time) : ID
             found.Add(new DirectFlow(DirectFlow.Sets + set, WithEnd(word, left), changedAt));
     }
 
-    /// <summary>As client_rank: 0 for the client's own word, 1 for a free one, and the highest value for one that must stay.</summary>
+    /// <summary>As client_way: 0 for the client's own word, 1 for a free one, and the highest value for one that must stay.</summary>
     private static long Rank(ulong word, ulong hash, uint now) => Left(word, now) switch
     {
         0 => 1,
