@@ -11,8 +11,9 @@
 #   gale@DIR        the programs of another build, such as gale@../old/bin
 # --rates: SYNs a second (200000,50000,10000). The highest comes first, so that the others find full tables
 # --round-trips: the distances of the clients (100,600). 300 clients of each connect during the same flood
-# --rounds: by default 3. One contender takes 6 to 10 s for each rate and round
+# --rounds: by default 6, the fewest that give ratios. One contender takes 6 to 10 s for each rate and round
 # --quick: one round of gale at a low rate, to see that the benchmark works: no measurement
+# Forwarding takes the time of the senders, so compare the rates that were reached before you compare the shares.
 # A client is served "at once" if its answer takes two round trips and less than 0.7 s more. A repeated SYN takes a second.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -46,4 +47,6 @@ remove_networks
 rm -rf .build/bench/flood/run
 mountpoint -q /sys/fs/bpf || mount -t bpf bpf /sys/fs/bpf
 ulimit -n "$(ulimit -Hn)"
-python3 bench/flood/measure.py "${options[@]}" "$@"
+python3 bench/flood/measure.py "${options[@]}" "$@" &
+trap 'kill $!; exit 130' INT TERM
+wait $!
