@@ -26,7 +26,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// plane. Runs with failover = "arp", and for NAT source addresses alone with "bgp".
 /// </summary>
 /// <param name="isReady">Whether this replica can take clients' connections.</param>
-/// <param name="configured">That of this replica's file; null for the default.</param>
+/// <param name="configured">The failover_time of this replica's file.</param>
 internal sealed class AddressHolder(
     IReplica replica, StateStore store, AddressLeader leader, LeaseHeartbeats heartbeats, PeerNetwork network, IServiceAddresses dataPlane,
     LatestFitness fitness, ICopyFlusher copies, Func<bool> isReady, FailoverTime configured, TimeProvider time, ILogger<AddressHolder> log)

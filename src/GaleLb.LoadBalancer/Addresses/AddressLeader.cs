@@ -14,7 +14,6 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// Answers the lease requests of all replicas while this one leads, and proposes assignments. It works only when asked, so clusters whose
 /// addresses do not move pay nothing.
 /// </summary>
-/// <param name="fitness">Returns how well the replicas serve clients; null if that is unknown.</param>
 internal sealed class AddressLeader(
     IReplica replica, StateStore store, CommandProposer proposer, LatestFitness fitness, TimeProvider time, ILogger<AddressLeader> log)
 {

@@ -253,8 +253,8 @@ internal sealed class FileReloader(
         }
         if (OwnSections.Differences(running.Started, onDisk.Options) is { IsEmpty: false } own)
         {
-            found.Add(
-                new(FindingCode.FileNotApplied, $"{onDisk.Path} has changes that need a restart (systemctl restart gale-lb): {List(own)}")
+            string message = $"{onDisk.Path} has changes that need a restart (systemctl restart gale-lb): {List(own)}";
+            found.Add(new(FindingCode.FileNotApplied, message)
             {
                 // The log has the members, so a list that follows an added replica can wait.
                 Severity = own is ["load_balancer_quorum.addresses"] ? Severity.Note : Severity.Risk,
