@@ -1,6 +1,8 @@
 using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Security;
@@ -38,7 +40,22 @@ public sealed class SecurityChangeTests : IAsyncLifetime
         await ended();
         await _lb.Awaiting(lb => lb.ConnectAsync(tls: null)).Should().ThrowAsync<RpcException>();
         _lb.Security.ReadFindings().Single().Code.Should().Be("security_leftover");
+        _lb.Security.ReadFindings().Single().Message.Should().EndWith("is finished", "a current log knows whether it was reopened");
         (await FinishAsync()).Being(200);
+    }
+
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task Token_OfAnotherKey_IsNamedUnlessThatKeyIsStillAccepted(bool acceptsFormer, bool isNamed)
+    {
+        await _lb.StartAsync(new() { ClusterKeyFile = _lb.Key("a") });
+        await _lb.CreateAsync("old", "node");
+
+        await using SecurityModule next = _lb.Module(
+            new() { ClusterKeyFile = _lb.Key("b"), FormerClusterKeyFile = acceptsFormer ? _lb.Key("a") : null }, _lb.Api.Facts);
+
+        next.ReadFindings().Any(finding => finding.Code == FindingCode.TokenOfOtherKey).Should().Be(isNamed);
     }
 
     [Fact]
