@@ -51,7 +51,7 @@ public sealed class BlockPlanTests
         ImmutableArray<MapOperation> plan = Plan(Tables.TwoNodes() with { Blocks = [Prefix("203.0.113.0/24")] });
         plan[0].Should().BeOfType<WriteBlock>();
         plan[1].Should().Be(new EnforceBlocks(true));
-        plan[^2].Should().BeOfType<WriteService>();
+        plan[^1].Should().BeOfType<WriteService>();
     }
 
     [Fact]

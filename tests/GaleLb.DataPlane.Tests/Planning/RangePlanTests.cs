@@ -21,7 +21,7 @@ public sealed class RangePlanTests
         ImmutableArray<MapOperation> plan = Apply(Of(1, [Range(1, null, 10000, 10999)], [], []));
 
         plan[0].Should().BeOfType<WriteService>().Which.Key.Range.Should().Be(1);
-        plan[1..^2].Should().AllBeOfType<WriteRange>().And.HaveCount(GaleRangeKey.Cover(default, 6, 10000, 10999).Count());
+        plan[1..^1].Should().AllBeOfType<WriteRange>().And.HaveCount(GaleRangeKey.Cover(default, 6, 10000, 10999).Count());
         plan[^1].Should().Be(new LookIntoRanges(true));
         Apply(Of(2, [Range(1, null, 10000, 10999)], [], [])).Should().BeEmpty();
     }
