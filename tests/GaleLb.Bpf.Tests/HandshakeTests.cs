@@ -30,6 +30,22 @@ public sealed class HandshakeTests(PacketRig rig) : IClassFixture<PacketRig>
     }
 
     [RootFact]
+    public void Flood_DuringTheSecondRoundTripOfAHandshake_LeavesItsPort()
+    {
+        SetUp(rig, Ports);
+        ParsedFrame[] begun = [.. Enumerable.Range(0, Ports).Select(_talk.Begin)];
+        rig.Age(RoundTripMs);
+        foreach (ParsedFrame atNode in begun)
+            _talk.FromNode(atNode, Syn | Ack).Should().NotBeNull();
+        rig.Age(RoundTripMs);
+
+        Flood(_talk, 50).Should().Be(0);
+
+        for (int client = 0; client < Ports; client++)
+            _talk.Finish(client, begun[client]);
+    }
+
+    [RootFact]
     public void RepeatedSyn_TheFloodTakesEveryPortThatItMay_GetsOne()
     {
         SetUp(rig, Ports);
