@@ -167,6 +167,9 @@ public static class StateVersions
     /// <summary>The guards of commands do not count suspects as remaining nodes, and also apply to the definition of one node.</summary>
     public const uint StricterCommandGuards = 10;
 
+    /// <summary>The key wait_after_failure of floating addresses.</summary>
+    public const uint QuickReleases = 10;
+
     /// <summary>A suspect leaves if the replicas cannot reach it, although they reach a healthy node.</summary>
     public const uint UnreachableSuspects = 10;
 
@@ -214,6 +217,7 @@ public static class StateVersions
         (FirstChoices, "the scheduler first waiting for the first checks of its nodes"),
         (StricterCommandGuards, "guards that protect the last healthy node from drains and from node add"),
         (UnreachableSuspects, "suspect nodes that leave if no replica reaches them"),
+        (QuickReleases, "wait_after_failure = false of floating addresses"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

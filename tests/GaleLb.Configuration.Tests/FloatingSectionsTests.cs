@@ -28,6 +28,7 @@ public sealed class FloatingSectionsTests
         if_all_fail = "keep"
         start_time = "5s"
         program_timeout = "1m"
+        wait_after_failure = false
         exec = ["/secret/check", "-q"]
         on_hold = ["/secret/up"]
         on_release = ["/secret/down"]

@@ -31,7 +31,8 @@ public sealed class PlanTests
             + "services.check.type=https services.check.type=tls services.check.type=dns services.check.type=mysql "
             + "services.check.type=postgresql",
         ["they are for the root process; FloatingTests and the guide for keepalived have it"] = "floating.unit floating.process "
-            + "floating.exec floating.on_hold floating.on_release floating.programs floating.program_timeout floating.start_time",
+            + "floating.exec floating.on_hold floating.on_release floating.programs floating.program_timeout floating.start_time "
+            + "floating.wait_after_failure",
         ["no event changes only the answer to a check"] =
             "services.check.drain_status services.check.fallback_port services.check.refusal_grace services.check.port_optional",
         ["no event changes a source of nodes or a group"] =

@@ -15,6 +15,8 @@ internal sealed class ClientImpact(ClusterState state, MemberId self, bool forwa
 
     private bool HitsClients(Finding finding)
     {
+        if (finding.Code == FindingCode.FloatingHolderFails)
+            return true;
         bool isOfAddress = finding.Code == FindingCode.AddressConflict || finding.Code == FindingCode.AddressOnOtherInterface;
         if (isOfAddress && finding.Service.Length == 0 && served?.Overlaps(State.Addresses.ServiceAddresses.Floating(state)) == true)
             return true;

@@ -71,11 +71,12 @@ internal sealed class FloatingHolder(IPAddress own, IStateSource store, Func<Tim
             {
                 if (section.Tenure is not { HasPrograms: true } tenure)
                     continue;
-                if (tenure.Addresses.All(answer.Recalled.Contains))
-                    tenure.LeavesSince ??= clock();
+                if (tenure.LeavesSince is null && tenure.Addresses.All(answer.Recalled.Contains))
+                    (tenure.LeavesSince, tenure.LeavesAfterFailure) = (clock(), section.HasFailed);
                 if (tenure.LeavesSince is not { } since)
                     continue;
-                bool mayGo = tenure.IsReleased || clock() >= since + TimeoutOf(section);
+                bool goesAtOnce = tenure.LeavesAfterFailure && !section.Definition.WaitsAfterFailure;
+                bool mayGo = goesAtOnce || tenure.IsReleased || clock() >= since + TimeoutOf(section);
                 answer = answer with { Recalled = [.. answer.Recalled.Except(tenure.Addresses), .. mayGo ? tenure.Addresses : []] };
             }
 
@@ -167,14 +168,27 @@ internal sealed class FloatingHolder(IPAddress own, IStateSource store, Func<Tim
 
     private static TimeSpan TimeoutOf(FloatingSection section) => TimeSpan.FromMilliseconds(section.Definition.ProgramTimeoutMs);
 
+    private static Finding DescribeFailure(Tenure? tenure, string failure)
+    {
+        if (tenure is null)
+            return new(FindingCode.FloatingStandbyFails, failure);
+        if (tenure.LeavesSince is null)
+            return new(FindingCode.FloatingHolderFails, failure);
+        string remedy = tenure.LeavesAfterFailure ? ". With wait_after_failure = false, it would move at once" : "";
+        return new(FindingCode.FloatingHolderFails, $"{failure}. The address stays here until on_release has ended{remedy}")
+        {
+            Severity = Severity.Outage,
+            After = TimeSpan.FromSeconds(1),
+        };
+    }
+
     private IEnumerable<Finding> FindingsOf(FloatingSection section)
     {
         string name = section.Definition.Name;
-        string ifFailing = section.Tenure is { LeavesSince: null } ? FindingCode.FloatingHolderFails : FindingCode.FloatingStandbyFails;
         if (section.Doubt is { } doubt)
             yield return new(FindingCode.FloatingUnchecked, doubt) { Subject = name };
         else if (section.Judge(clock()).Detail is { Length: > 0 } failure)
-            yield return new(ifFailing, failure) { Subject = name };
+            yield return DescribeFailure(section.Tenure, failure) with { Subject = name };
         if (section.Definition.HasPrograms && _failures.GetValueOrDefault(name) is { } ofProgram)
             yield return new(FindingCode.FloatingProgramFailed, ofProgram) { Subject = name };
     }

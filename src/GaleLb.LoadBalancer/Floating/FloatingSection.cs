@@ -23,6 +23,9 @@ internal sealed class Tenure(ulong epoch, TimeSpan since)
     /// <summary>When on_release was asked for. From then on, the addresses are given up in any case.</summary>
     public TimeSpan? LeavesSince { get; set; }
 
+    /// <summary>Whether the checks had failed by then. A server that on_release has stopped does not count.</summary>
+    public bool LeavesAfterFailure { get; set; }
+
     public bool IsReleased { get; set; }
 }
 
@@ -57,6 +60,9 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     public FloatingDefinition Definition { get; private set; } = definition;
 
     public Tenure? Tenure { get; private set; }
+
+    /// <summary>Whether the checks have failed fall times, and have not passed rise times since.</summary>
+    public bool HasFailed => _passes == false;
 
     /// <summary>Why the checks say nothing about the server, or will not after a restart; null if they do.</summary>
     public string? Doubt => _obstacle?.Reason

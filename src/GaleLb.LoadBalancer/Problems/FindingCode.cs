@@ -44,7 +44,8 @@ internal static class FindingCode
         "floating_standby_fails", Note, Replica, "a replica without a [floating address](../operations/floating.md) fails its checks",
         "That is normal if only a primary passes; otherwise repair the server");
     public static readonly string FloatingHolderFails = Define(
-        "floating_holder_fails", Risk, Replica, "a replica keeps a floating address although it fails its checks", "Repair the server",
+        "floating_holder_fails", Risk, Replica,
+        "a replica keeps a floating address although it fails its checks; an outage during `on_release`", "Repair the server",
         seconds: 5);
     public static readonly string FloatingUnchecked = Define(
         "floating_unchecked", Risk, Replica, "the checks of a floating address cannot run, or have not passed since a change", seconds: 5);

@@ -38,6 +38,12 @@ public sealed record FloatingDefinition(string Name, ImmutableArray<IPAddress> A
 
     public long ProgramTimeoutMs { get; init; } = 30_000;
 
+    /// <summary>Whether the addresses stay until on_release has ended, also if they leave because the checks fail.</summary>
+    public bool WaitsAfterFailure { get; init; } = true;
+
+    /// <summary>The first state version that can store this section.</summary>
+    public uint StateVersionMin => Math.Max(StateVersions.FloatingAddresses, FloatingKeys.All.StateVersionMinOf(this));
+
     public ServiceCheck CheckInForce => HealthCheck ?? ServiceCheck.Default;
 
     public bool StartsWithAddress => StartTimeMs > 0;

@@ -88,6 +88,14 @@ public static class FloatingKeys
         Help = "Time after which on_hold and on_release are killed. A planned move waits at most this long.",
     });
 
+    public static readonly Key<FloatingDefinition> WaitAfterFailure = All.Add<bool>(new(
+        tag: 12, "wait_after_failure", KeyKinds.Flag, f => f.WaitsAfterFailure, (f, v) => f with { WaitsAfterFailure = v })
+    {
+        Help = "Whether the next holder waits for on_release also after a failed check, as a shared disk needs. With false, the addresses "
+            + "move at once.",
+        Since = StateVersions.QuickReleases,
+    });
+
     /// <summary>The field of the settings or of the state that has all sections.</summary>
     internal static KeyTable<T> WithFloating<T>(
         this KeyTable<T> table, byte tag, Func<T, ImmutableArray<FloatingDefinition>> get,

@@ -27,7 +27,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
     /// <summary>The first state version that can store these settings.</summary>
     public uint StateVersionMin => Math.Max(
         Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1),
-        Math.Max(Pools.IsEmpty ? 1 : Pools.Max(p => p.StateVersionMin), Floating.IsEmpty ? 1 : StateVersions.FloatingAddresses));
+        Math.Max(Pools.IsEmpty ? 1 : Pools.Max(p => p.StateVersionMin), Floating.IsEmpty ? 1 : Floating.Max(f => f.StateVersionMin)));
 
     private uint NodesVersionMin => NodeVersions.Max();
 
@@ -54,7 +54,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
             Nodes = [.. Nodes.Where(n => stateVersion >= n.StateVersionMin)],
             Sources = [.. Sources.Where(s => stateVersion >= s.StateVersionMin)],
             Pools = [.. Pools.Where(p => stateVersion >= p.StateVersionMin)],
-            Floating = stateVersion >= StateVersions.FloatingAddresses ? Floating : [],
+            Floating = [.. Floating.Where(f => stateVersion >= f.StateVersionMin)],
         };
     }
 

@@ -2,7 +2,9 @@ using System.Net;
 using GaleLb.Checks;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Floating;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Addresses;
@@ -79,6 +81,43 @@ public sealed class FloatingHolderTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Recall_WaitsOnAFailedServer_IsAnOutage()
+    {
+        await HoldsAfterAsync(CheckOutcome.Passed);
+
+        (await HoldsAfterAsync(CheckOutcome.Failed)).Should().BeTrue();
+
+        ClientImpact impact = new(_side.Store.State, SoleReplica.Id, forwards: true, new HashSet<IPAddress> { Address });
+        Finding finding = impact.Weigh(Holder.ReadFindings().Single());
+        (finding.Code, finding.Severity, finding.Subject).Should().Be(("floating_holder_fails", Severity.Outage, "front"));
+        finding.Message.Should().Match("why*until on_release has ended*wait_after_failure = false*");
+    }
+
+    [Fact]
+    public async Task Recall_AfterAFailureWithoutTheWait_GoesAtOnce()
+    {
+        Define(Front with { WaitsAfterFailure = false });
+        await HoldsAfterAsync(CheckOutcome.Passed);
+
+        (await HoldsAfterAsync(CheckOutcome.Failed)).Should().BeFalse();
+
+        Holder.ListHolds().Should().BeEmpty("the runner must still run on_release");
+    }
+
+    [Fact]
+    public async Task Recall_IsPlanned_WaitsAlthoughOnReleaseStopsTheServer()
+    {
+        Define(Front with { WaitsAfterFailure = false });
+        await HoldsAfterAsync(CheckOutcome.Passed);
+        LeaseAnswer recall = new([], [new(Address, new(Holder.ListHolds()![0].Epoch))]);
+
+        Holder.AwaitPrograms(recall).Recalled.Should().BeEmpty();
+
+        (await HoldsAfterAsync(CheckOutcome.Failed)).Should().BeTrue();
+        Holder.ReadFindings().Single().Message.Should().EndWith("until on_release has ended");
+    }
+
+    [Fact]
     public async Task Recall_RunnerIsSilent_WaitsForTheLimit()
     {
         await HoldsAfterAsync(CheckOutcome.Passed);
@@ -127,6 +166,7 @@ public sealed class FloatingHolderTests : IAsyncDisposable
 
         (await HoldsAfterAsync(CheckOutcome.Failed)).Should().BeTrue();
         Findings.Should().Equal("floating_holder_fails");
+        Holder.ReadFindings().Single().Severity.Should().Be(Severity.Risk);
 
         (await HoldsAfterAsync(CheckOutcome.Unreached)).Should().BeTrue();
         Findings.Should().Equal("floating_unchecked");

@@ -60,7 +60,7 @@ public sealed class TaggedFormatTests
         typeof(ClusterSettings).GetProperties().Count(p => p.CanWrite).Should().Be(6, "each property needs a field in DefinitionFormats");
         FloatingKeys.All.Stored.Select(key => $"{key.Tag} {key.Name}").Should().Equal(
             "1 name", "2 addresses", "3 prefer", "4 failback", "5 unit", "6 process", "7 check", "8 if_all_fail", "9 start_time",
-            "10 programs", "11 program_timeout");
+            "10 programs", "11 program_timeout", "12 wait_after_failure");
     }
 
     [Theory]

@@ -103,6 +103,15 @@ public sealed class FloatingRulesTests
         (Floats.StateVersionMin, Floats.For(8).Floating.Length).Should().Be((9, 0));
     }
 
+    [Fact]
+    public void Settings_WithoutTheWaitAfterAFailure_NeedStateVersion10()
+    {
+        ClusterSettings quick = Plain with { Floating = [Front with { WaitsAfterFailure = false }] };
+
+        CommandCodec.FindLaterKey(new StageSettings(quick), 9).Should().Be("wait_after_failure");
+        (quick.StateVersionMin, quick.For(9).Floating.Length, quick.For(10).Floating.Length).Should().Be((10, 0, 1));
+    }
+
     [Theory]
     [InlineData(64, 16, null)]
     [InlineData(65, 1, "floating.f64.name")]
