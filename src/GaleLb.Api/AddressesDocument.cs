@@ -56,6 +56,6 @@ public sealed record FloatingCheckDocument
     /// <summary>One of passes, fails, unknown, and standby: the server needs the address before it can be checked.</summary>
     public string Result { get; set; } = "";
 
-    /// <summary>Why the replica does not pass.</summary>
+    /// <summary>Why the replica does not pass, or what it still waits for.</summary>
     public string? Detail { get; set; }
 }

@@ -17,14 +17,17 @@ public enum Suitability : byte
     /// <summary>Its checks fail, but the address is to stay up.</summary>
     LastResort = 3,
 
-    /// <summary>Its last check has failed, but not fall of them; or its server needs the address, and has failed with it.</summary>
+    /// <summary>
+    /// It takes a free address, but none from a working holder. Its last check has failed, but not fall of them; or fewer than rise have
+    /// passed since its start; or its server needs the address, and has failed with it.
+    /// </summary>
     Retries = 4,
     Passes = 5,
 }
 
 /// <summary>What a replica says about one section of floating addresses.</summary>
 /// <param name="Position">Its place in <c>FloatingDefinition.Prefer</c>; the length of that list if it has none.</param>
-/// <param name="Detail">Why it does not pass, for people. Lease requests leave it out.</param>
+/// <param name="Detail">Why it does not pass, for people; empty if its last check has passed. Lease requests leave it out.</param>
 public readonly record struct FloatingOffer(Suitability Suitability, int Position, string Detail = "")
 {
     /// <summary>Offers are listed by the names of their sections.</summary>

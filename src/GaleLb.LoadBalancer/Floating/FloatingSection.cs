@@ -49,6 +49,9 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     /// <summary>The number of results in a row that contradict <see cref="_passes"/>.</summary>
     private int _streak;
 
+    /// <summary>The passes in a row since results were last forgotten, as at a boot. It stays when it has reached rise.</summary>
+    private int _firstPasses;
+
     /// <summary>The checks have changed under the holder, and have not passed since. The mistake may be in them.</summary>
     private bool _isOnTrial;
     private string _failure = "";
@@ -67,6 +70,10 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     /// <summary>Why the checks say nothing about the server, or will not after a restart; null if they do.</summary>
     public string? Doubt => _obstacle?.Reason
         ?? (_isOnTrial && _passes == false ? $"the checks have not passed since they were changed: {_failure}" : _ofFile?.FileFault);
+
+    private bool IsRising => HasChecks && _firstPasses < Definition.CheckInForce.Rise;
+
+    private bool HasChecks => Definition.CheckInForce.Port != 0 || Definition is not { Unit: "", Process: "" } || _ofFile?.Exec?.Length > 0;
 
     public void Follow(FloatingDefinition next)
     {
@@ -129,6 +136,8 @@ internal sealed class FloatingSection(FloatingDefinition definition)
             (_isOnTrial, _failedAt) = (false, null);
         else
             _failure = result.Detail;
+        if (IsRising)
+            _firstPasses = passed ? _firstPasses + 1 : 0;
         bool isStarting = _passes is null && now < check.Tenure?.Since + TimeSpan.FromMilliseconds(Definition.StartTimeMs);
         if (isStarting && !passed)
             return;
@@ -148,12 +157,19 @@ internal sealed class FloatingSection(FloatingDefinition definition)
             return (now < failedAt + RetryTime ? Suitability.Refuses : Suitability.Retries, _failure);
         if (Definition.StartsWithAddress && Tenure is null)
             return (Suitability.Passes, "");
-        // A fault counts against a candidate at once, so that no address fails back to a server that is about to fail.
         if (_passes != false)
-            return Tenure is null && _streak > 0 ? (Suitability.Retries, _failure) : (Suitability.Passes, "");
+            return Tenure is null ? JudgeCandidate() : (Suitability.Passes, "");
         if (_isOnTrial)
             return (WithoutEvidence(), _failure);
         return (Definition.StaysIfAllFail ? Suitability.LastResort : Suitability.Refuses, _failure);
+    }
+
+    /// <summary>No address fails back to a server that is about to fail, or that has only just started.</summary>
+    private (Suitability Suitability, string Detail) JudgeCandidate()
+    {
+        if (_streak > 0)
+            return (Suitability.Retries, _failure);
+        return (IsRising ? Suitability.Retries : Suitability.Passes, "");
     }
 
     /// <summary>A holder gives way only to a server that is known to work. None that needs the address is.</summary>
@@ -172,7 +188,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
             _isOnTrial |= _passes == true && _streak == 0;
     }
 
-    private void Forget() => (_hasResult, _passes, _streak) = (false, null, 0);
+    private void Forget() => (_hasResult, _passes, _streak, _firstPasses) = (false, null, 0, 0);
 
     private Tenure Begin(ulong epoch, TimeSpan now)
     {

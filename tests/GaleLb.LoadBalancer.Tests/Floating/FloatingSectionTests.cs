@@ -17,7 +17,12 @@ public sealed class FloatingSectionTests
 
     [Theory]
     [InlineData("", Unknown)]
-    [InlineData("+", Passes)]
+    [InlineData("+", Retries)]
+    [InlineData("++", Passes)]
+    [InlineData("+H", Passes)]
+    [InlineData("+-+", Retries)]
+    [InlineData("++-+", Passes)]
+    [InlineData("++P+", Retries)]
     [InlineData("-+", Refuses)]
     [InlineData("-++", Passes)]
     [InlineData("+H--+--", Passes)]
@@ -61,6 +66,20 @@ public sealed class FloatingSectionTests
     [InlineData("+H???????????", Yields)]
     public void Judge_ServerThatNeedsTheAddress(string history, Suitability expected) =>
         Play(Front with { StartTimeMs = 5000 }, history).Should().Be(expected);
+
+    [Theory]
+    [InlineData(0, "", "", Passes)]
+    [InlineData(80, "", "", Retries)]
+    [InlineData(0, "nginx", "", Retries)]
+    [InlineData(0, "", "digest", Retries)]
+    public void Judge_FirstPass_WaitsForRiseOnlyWithACheck(ushort port, string process, string exec, Suitability expected)
+    {
+        FloatingSection section = new(Front with { Unit = "", Process = process, HealthCheck = new() { Port = port } });
+
+        section.Record(section.PlanCheck(TimeSpan.Zero), new(CheckOutcome.Passed, "", exec), TimeSpan.Zero);
+
+        section.Judge(TimeSpan.Zero).Should().Be((expected, ""));
+    }
 
     [Fact]
     public void Record_ResultOfAFormerCheck_IsDiscarded()

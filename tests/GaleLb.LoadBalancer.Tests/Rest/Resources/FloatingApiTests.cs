@@ -50,6 +50,18 @@ public sealed class FloatingApiTests : IAsyncLifetime
         (await _api.SendAsync("POST", $"cluster/members/{SoleReplica.Id}/drain?dry_run=true")).Being(drain);
     }
 
+    [Fact]
+    public async Task Addresses_ReplicaThatWaitsForRise_PassesAndSaysSo()
+    {
+        ReplicaFitness rising = Offering(Retries) with { Floating = FloatingOffer.None.Add("front", new(Retries, 0)) };
+        _api.Fitness = new(SoleReplica.Id, Offering(Passes), FitnessView.Empty.Others.Add(Other, rising));
+
+        var checks = (await _api.GetAsync("addresses")).Json.GetProperty("addresses")[0].GetProperty("checks");
+
+        var check = checks.EnumerateArray().Single(one => one.GetProperty("replica").ValueEquals("10.98.2.2:9090"));
+        $"{check.GetProperty("result")}: {check.GetProperty("detail")}".Should().Match("passes: *after 2 passed checks (rise)");
+    }
+
     [Theory]
     [InlineData(Unknown, Passes, 200)]
     [InlineData(Refuses, Passes, 200)]
