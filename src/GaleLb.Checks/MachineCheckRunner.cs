@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
+using GaleLb.Platform;
 
 namespace GaleLb.Checks;
 
@@ -19,7 +20,8 @@ public sealed class MachineCheckRunner(string processes = "/proc", string system
         }
         catch (Win32Exception error)
         {
-            return new(CheckOutcome.Unreached, CheckProgram.HideArguments($"{command[0]} cannot be run: {error.Message}", command[0]));
+            string reason = ProgramFormat.FindFault(command[0]) ?? $"{command[0]} cannot be run: {error.Message}";
+            return new(CheckOutcome.Unreached, CheckProgram.HideArguments(reason, command[0]));
         }
     }
 

@@ -79,7 +79,7 @@ internal sealed class ProgramCalls(ProgramFile file, MachineCheckRunner probe, T
         }
         catch (Exception error) when (error is Win32Exception or AggregateException)
         {
-            return $"{command[0]}: {error.Message}";
+            return ProgramFormat.FindFault(command[0]) ?? $"{command[0]}: {error.Message}";
         }
     }
 }

@@ -26,8 +26,16 @@ internal static class NodeProgram
     public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time) =>
         arguments is [KeeperProcess.Argument, ..]
             ? KeeperProcess.RunAsync(arguments, output, errors, time)
-            : new ServiceCommand<NodeOptions>(Info, Description, ConfigurationFile.LoadNode).RunAsync(
-                arguments, output, errors, (_, _, options) => ServeAsync(options, output, errors, time));
+            : new ServiceCommand<NodeOptions>(Info, Description, ConfigurationFile.LoadNode) { CompareWithMachine = FindFaultsOfPrograms }
+                .RunAsync(arguments, output, errors, (_, _, options) => ServeAsync(options, output, errors, time));
+
+    private static IEnumerable<string> FindFaultsOfPrograms(NodeOptions options)
+    {
+        if (options.HealthCheck.Exec is [var check, ..] && ProgramFormat.FindFault(check) is { } ofCheck)
+            yield return $"health_check.exec: {ofCheck}";
+        if (options.Load.Exec is [var load, ..] && ProgramFormat.FindFault(load) is { } ofLoad)
+            yield return $"load.exec: {ofLoad}";
+    }
 
     private static async Task<int> ServeAsync(NodeOptions options, TextWriter output, TextWriter errors, TimeProvider time)
     {

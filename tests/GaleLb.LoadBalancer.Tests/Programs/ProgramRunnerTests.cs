@@ -155,6 +155,24 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
         output.ToString().Should().Contain(message);
     }
 
+    [Theory]
+    [InlineData("exec", "echo true >c", true, "Unknown: */c does not begin with*")]
+    [InlineData("on_hold", "echo true >c", true, "Passes: ")]
+    [InlineData("on_release", ": >empty; ln -s empty c", true, "Passes: ")]
+    [InlineData("exec", "echo '#!/bin/sh' >c", false, "Passes: ")]
+    [InlineData("on_hold", "cp /bin/true c", false, "Passes: ")]
+    public async Task Program_WithoutItsFirstLine_IsNamed(string key, string making, bool warns, string offer)
+    {
+        await CheckProgram.RunAsync(["sh", "-c", $"cd {_folder}; {making}; chmod 700 c"], _stop.Token);
+        Write($"{key} = ['{_folder}/c']");
+        await using StringWriter output = new();
+
+        int code = await LoadBalancer.Hosting.CommandLine.RunAsync(["--config", FilePath, "--check-config"], output, output, _time);
+
+        (code, output.ToString().Contains($"floating.front: {_folder}/c does not begin with")).Should().Be((0, warns));
+        (await CheckAsync()).Should().Match(offer);
+    }
+
     [Fact]
     public async Task Check_ProgramIsReplacedByOneThatFails_KeepsTheHolder()
     {

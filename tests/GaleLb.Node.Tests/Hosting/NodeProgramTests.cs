@@ -21,6 +21,19 @@ public sealed class NodeProgramTests : IDisposable
         (code, output.Trim(), errors).Should().Be((0, $"{_path}: ok", ""));
     }
 
+    [Theory]
+    [InlineData("health_check")]
+    [InlineData("load")]
+    public async Task RunAsync_CheckConfigWithATextAsProgram_Warns(string section)
+    {
+        await File.WriteAllTextAsync(_path, $"load_balancer.addresses = [{{ ip = '192.168.1.2' }}]\n{section}.exec = ['{_path}']");
+
+        (int code, _, string errors) = await RunAsync("--config", _path, "--check-config");
+
+        code.Should().Be(0);
+        errors.Should().Contain($"{section}.exec: {_path} does not begin with \"#!\"");
+    }
+
     [Fact]
     public async Task RunAsync_BadFile_IsTwoWithTheErrors()
     {

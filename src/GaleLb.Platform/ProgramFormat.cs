@@ -1,0 +1,35 @@
+namespace GaleLb.Platform;
+
+/// <summary>Recognizes scripts that a shell and keepalived run, but the kernel does not.</summary>
+public static class ProgramFormat
+{
+    private static ReadOnlySpan<byte> ElfMark => "\u007fELF"u8;
+
+    /// <summary>Returns why the kernel would refuse a program. Null also stands for one that this process cannot find or read.</summary>
+    public static string? FindFault(string program)
+    {
+        if (!Path.IsPathRooted(program) || ReadStart(program) is not { } start)
+            return null;
+        return start.StartsWith("#!"u8) || start.StartsWith(ElfMark)
+            ? null
+            : $"{program} does not begin with \"#!\", so it cannot be run; add a first line such as #!/bin/sh";
+    }
+
+    private static byte[]? ReadStart(string program)
+    {
+        if (!File.Exists(program))
+            return null;
+        try
+        {
+            // Pipes and devices have no length either, and opening them can block.
+            if (new FileInfo(File.ResolveLinkTarget(program, returnFinalTarget: true)?.FullName ?? program).Length == 0)
+                return [];
+            using BinaryReader reader = new(File.OpenRead(program));
+            return reader.ReadBytes(ElfMark.Length);
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            return null; // A program need not be readable, least of all for the user who only checks the configuration.
+        }
+    }
+}
