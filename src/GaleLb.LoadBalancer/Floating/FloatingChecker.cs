@@ -59,11 +59,12 @@ internal sealed class FloatingChecker(
         {
             if (floating.CheckInForce.Port != 0 && check.IsOfServer)
                 result = await ProbeAsync(floating, timeout, stop);
+            MachineCheck whole = new(floating.Name, floating.Unit, floating.Process, floating.HasPrograms, RunsExec: true, timeout);
+            MachineCheck ofFile = whole with { Unit = "", Process = "", RunsExec = false };
             if (result.Outcome == CheckOutcome.Passed && floating.NeedsRunner)
-            {
-                MachineCheck whole = new(floating.Name, floating.Unit, floating.Process, floating.HasPrograms, check.IsOfServer, timeout);
-                result = await runner.CheckAsync(check.IsOfServer ? whole : whole with { Unit = "", Process = "" }, stop);
-            }
+                result = await runner.CheckAsync(check.IsOfServer ? whole : ofFile, stop);
+            else if (result.Outcome == CheckOutcome.Unreached && floating.HasPrograms)
+                result = result with { CanHold = (await runner.CheckAsync(ofFile, stop)).CanHold };
         }
         catch (Exception error)
         {
@@ -71,7 +72,7 @@ internal sealed class FloatingChecker(
         }
 
         if (!stop.IsCancellationRequested)
-            holder.Record(check, result);
+            holder.Record(check, floating.HasPrograms ? result : result with { CanHold = true });
     }
 
     private async Task<MachineResult> ProbeAsync(FloatingDefinition floating, TimeSpan timeout, CancellationToken stop)

@@ -55,7 +55,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     /// <summary>The checks have changed under the holder, and have not passed since. The mistake may be in them.</summary>
     private bool _isOnTrial;
     private string _failure = "";
-    private (string Reason, TimeSpan Since)? _obstacle;
+    private (string Reason, TimeSpan Since, bool CanHold)? _obstacle;
     private TimeSpan? _failedAt, _awakeAt;
     private int _generation;
     private MachineResult? _ofFile;
@@ -128,7 +128,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
         }
 
         _hasResult = true;
-        _obstacle = result.Outcome == CheckOutcome.Unreached ? (result.Detail, _obstacle?.Since ?? now) : null;
+        _obstacle = result.Outcome == CheckOutcome.Unreached ? (result.Detail, _obstacle?.Since ?? now, result.CanHold) : null;
         if (_obstacle is not null || !check.IsOfServer)
             return;
         bool passed = result.Outcome == CheckOutcome.Passed;
@@ -151,7 +151,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     {
         if (!_hasResult)
             return (Suitability.Unknown, "");
-        if (_obstacle is var (reason, since))
+        if (_obstacle is var (reason, since, _))
             return (now < since + ObstacleTime ? Suitability.Unknown : WithoutEvidence(), reason);
         if (Definition.StartsWithAddress && Tenure is null && _failedAt is { } failedAt)
             return (now < failedAt + RetryTime ? Suitability.Refuses : Suitability.Retries, _failure);
@@ -177,6 +177,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     {
         (not null, { StartsWithAddress: true }) when _passes == true || _isOnTrial => Suitability.Unknown,
         (not null, { StaysIfAllFail: true }) => Suitability.LastResort,
+        (null, { StaysIfAllFail: true }) when _obstacle is { CanHold: true } => Suitability.LastResort,
         _ => Suitability.Yields,
     };
 

@@ -24,10 +24,10 @@ internal sealed class ProgramCalls(ProgramFile file, MachineCheckRunner probe, T
         ImmutableArray<string> exec = file.Find(check.Name)?.Exec ?? [];
         string digest = exec.IsEmpty ? "" : DigestOf(exec);
         if (result == CheckResult.Passed && file.FindFault(check.Name) is { } fault)
-            return new(CheckOutcome.Unreached, fault);
+            return new(CheckOutcome.Unreached, fault, CanHold: file.CanHold(check.Name));
         if (result == CheckResult.Passed && check.RunsExec && !exec.IsEmpty)
             result = await WithinAsync(exec[0], CheckOutcome.Failed, limit => MachineCheckRunner.ExecAsync(exec, limit));
-        return new(result.Outcome, result.Detail, digest, file.Fault);
+        return new(result.Outcome, result.Detail, digest, file.Fault, file.CanHold(check.Name));
 
         async Task<CheckResult> WithinAsync(string program, CheckOutcome ifLate, Func<CancellationToken, Task<CheckResult>> run)
         {

@@ -41,6 +41,10 @@ internal sealed class ProgramFile(string path, ILogger log)
             return $"{_fault ?? $"{path} names no programs for this section; add them"}, and then reload gale-lb";
     }
 
+    /// <summary>Whether on_hold and on_release of a section are known and trusted, whatever is wrong with its exec.</summary>
+    public bool CanHold(string name) =>
+        Find(name) is { } programs && (programs with { Exec = [] }).Paths.All(program => FindFaultOfProgram(program) is null);
+
     /// <summary>Returns why a program is missing or not trusted; null if it is neither.</summary>
     public static string? FindFaultOfPath(string program) =>
         TrustedPath.FindFault(program) is { } fault ? CheckProgram.HideArguments(fault, program) : null;

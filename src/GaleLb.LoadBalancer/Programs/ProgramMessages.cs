@@ -18,7 +18,9 @@ internal sealed record MachineCheck(string Name, string Unit, string Process, bo
 /// <summary>The answer to a <see cref="MachineCheck"/>.</summary>
 /// <param name="Exec">A digest of that key, which is empty without it; null if the file was not needed.</param>
 /// <param name="FileFault">Why the programs are those of an earlier version of the file.</param>
-internal sealed record MachineResult(CheckOutcome Outcome, string Detail, string? Exec = null, string? FileFault = null);
+/// <param name="CanHold">For a check that cannot run: whether the machine has all else that a holder needs, such as its on_hold.</param>
+internal sealed record MachineResult(
+    CheckOutcome Outcome, string Detail, string? Exec = null, string? FileFault = null, bool CanHold = false);
 
 /// <summary>The answer to a list of holds.</summary>
 /// <param name="Unreleased">The sections whose on_release has yet to end.</param>

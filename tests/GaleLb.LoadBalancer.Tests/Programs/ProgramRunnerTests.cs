@@ -27,12 +27,13 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
     private readonly ProgramLink _link;
     private readonly FloatingChecker _checker;
     private readonly Task _runner;
+    private TimeSpan _now;
     private System.Collections.Immutable.ImmutableArray<FloatingDefinition> _defined =
         [new("front", [Address]) { HasPrograms = true, HealthCheck = new() { Rise = 1, Fall = 1 } }];
 
     public ProgramRunnerTests()
     {
-        _holder = new(IPAddress.Loopback, Given.Floating(() => _defined), () => TimeSpan.Zero, NullLogger.Instance);
+        _holder = new(IPAddress.Loopback, Given.Floating(() => _defined), () => _now, NullLogger.Instance);
         _link = new(_holder, _folder, _time, NullLogger<ProgramLink>.Instance);
         _checker = new(
             _holder, Given.Floating(() => _defined), new MemoryDataPlane(new() { MemberId = "m", PrivateInterface = "priv" }, _time),
@@ -71,6 +72,26 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
         Write(keys);
 
         (await CheckAsync()).Should().Match(offer);
+    }
+
+    [Theory]
+    [InlineData("exec = ['/no/such']", false, true, "LastResort")]
+    [InlineData("exec = ['/no/such']", false, false, "Yields")]
+    [InlineData("on_hold = ['/no/such']", false, true, "Yields")]
+    [InlineData("programs = true", false, true, "Yields")]
+    [InlineData("", true, true, "LastResort")]
+    [InlineData("on_hold = ['/bin/true']", true, true, "LastResort")]
+    [InlineData("on_release = ['/no/such']", true, true, "Yields")]
+    public async Task Check_CannotRun_TakesAnAddressThatStaysIfAllElseWorks(string keys, bool lacksPassword, bool stays, string offer)
+    {
+        State.Services.ServiceCheck? login = lacksPassword ? new() { Port = 1, Send = "{password}", PasswordFile = "none" } : null;
+        _defined = [_defined[0] with { StaysIfAllFail = stays, HasPrograms = keys.Length > 0, HealthCheck = login }];
+        Write(keys);
+
+        for (; _now < FloatingSection.ObstacleTime; _now += Second)
+            (await CheckAsync()).Should().StartWith("Unknown");
+
+        (await CheckAsync()).Should().StartWith(offer);
     }
 
     [Fact]
