@@ -11,6 +11,7 @@ internal sealed class ProgramFile(string path, ILogger log)
     private readonly Lock _gate = new();
     private ImmutableArray<FloatingPrograms> _programs = [];
     private string? _reload, _fault;
+    private (DateTime WrittenAt, long Length)? _stampAtRead;
 
     /// <summary>Why some programs are those of an earlier version of the file; null if none are.</summary>
     public string? Fault => Volatile.Read(ref _fault) is { } fault ? $"the former programs stay only until a restart: {fault}" : null;
@@ -38,7 +39,11 @@ internal sealed class ProgramFile(string path, ILogger log)
         if (Find(name) is { } programs)
             return programs.Paths.Select(FindFaultOfProgram).FirstOrDefault(fault => fault is not null);
         lock (_gate)
-            return $"{_fault ?? $"{path} names no programs for this section; add them"}, and then reload gale-lb";
+        {
+            return ReadStamp() == _stampAtRead
+                ? $"{_fault ?? $"{path} names no programs for this section; add them"}, and then reload gale-lb"
+                : $"{path} has changed since its programs were read; reload gale-lb";
+        }
     }
 
     /// <summary>Whether on_hold and on_release of a section are known and trusted, whatever is wrong with its exec.</summary>
@@ -61,8 +66,23 @@ internal sealed class ProgramFile(string path, ILogger log)
         return lacking is [var name, ..] ? $"{path} names no programs for {name}; add them" : null;
     }
 
+    /// <summary>Returns what changes with the content of the file; null if there is no file, which <see cref="Read"/> reports.</summary>
+    private (DateTime WrittenAt, long Length)? ReadStamp()
+    {
+        try
+        {
+            FileInfo file = new(File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)?.FullName ?? path);
+            return (file.LastWriteTimeUtc, file.Length);
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
     private void Read()
     {
+        _stampAtRead = ReadStamp();
         _fault = TrustedPath.FindFault(path);
         if (_fault is null)
         {

@@ -114,6 +114,18 @@ public sealed class ProgramRunnerTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task File_IsCopiedAfterItsSectionWasApplied_AsksForAReload()
+    {
+        Write("");
+        (await CheckAsync()).Should().Contain("names no programs");
+
+        Write("on_hold = ['/bin/true']");
+
+        (await CheckAsync()).Should().Be($"Unknown: {FilePath} has changed since its programs were read; reload gale-lb");
+        (await ReloadAsync()).Should().StartWith("Passes");
+    }
+
+    [Fact]
     public async Task Check_PortAndProcess_MustBothPass()
     {
         using Socket server = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
