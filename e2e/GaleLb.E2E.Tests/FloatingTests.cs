@@ -71,6 +71,7 @@ public sealed class FloatingTests(FloatingFixture fixture) : ClusterTests(fixtur
         }
 
         await ShouldBeAtAsync(2);
+        await RemoveFromInterfaceAsync();
 
         Set(2, "slow");
         File.Delete(PathOf(2, "works"));
@@ -99,6 +100,14 @@ public sealed class FloatingTests(FloatingFixture fixture) : ClusterTests(fixtur
 
     private static async Task IpAsync(NetworkNamespace space, string words) =>
         await Command.SucceedAsync("ip", ["-n", space.Name, .. words.Split(' ')]);
+
+    private async Task RemoveFromInterfaceAsync()
+    {
+        Cluster.Replica(2).Log.Should().NotContain("to the interface again");
+        await IpAsync(Topology.Replica(2), $"address delete {Addresses[0]}/32 dev pub");
+        await Eventually.HoldsAsync("the log warns", () => Task.FromResult(Cluster.Replica(2).Log.Contains("on_hold does not run again")));
+        await ShouldBeAtAsync(2);
+    }
 
     /// <summary>The address stays on the interface, and the client keeps sending there, so that only the fence can stop them.</summary>
     private async Task PauseHolderAsync(List<Socket> open)

@@ -28,7 +28,8 @@ public interface IServiceAddresses
     /// Takes the leases of all service addresses that move between replicas: uses held ones, and neither answers for others nor opens
     /// connections to them. Called several times a second, also if nothing has changed.
     /// </summary>
-    void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases);
+    /// <returns>The held addresses that had to be added to their interface again.</returns>
+    ImmutableArray<IPAddress> HoldAddresses(IReadOnlyList<ServiceAddressLease> leases);
 
     /// <summary>Attaches the programs that floating addresses need, from now on. Returns why they are missing; null if not.</summary>
     string? FenceFloating();

@@ -141,7 +141,11 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
     public ImmutableArray<IPAddress> HeldAddresses =>
         [.. Leases.Concat(Routed).Where(l => l.Until > LeaseClock).Select(l => l.Address)];
 
-    public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases) => Leases = leases;
+    public ImmutableArray<IPAddress> HoldAddresses(IReadOnlyList<ServiceAddressLease> leases)
+    {
+        Leases = leases;
+        return [];
+    }
 
     public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases) => Routed = leases;
 

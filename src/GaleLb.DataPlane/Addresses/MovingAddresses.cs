@@ -38,6 +38,8 @@ internal sealed partial class MovingAddresses : IDisposable
         public Segment Segment { get; } = segment;
 
         public AnnouncementSchedule Announcements { get; set; } = new(now);
+
+        public bool WasOnInterface { get; set; }
     }
 
     private readonly Lock _gate = new();
@@ -52,6 +54,7 @@ internal sealed partial class MovingAddresses : IDisposable
     /// <summary>What is in the map, but for claims.</summary>
     private readonly Dictionary<GaleAddress, GaleLease> _written = [];
     private readonly Dictionary<GaleAddress, ulong> _epochs = [];
+    private readonly ImmutableArray<IPAddress>.Builder _addedAgain = ImmutableArray.CreateBuilder<IPAddress>();
     private readonly NetlinkSocket _requests = NetlinkSocket.Open();
     private readonly TemporaryAddresses _addresses;
     private readonly TimeSpan _lifetime;
@@ -189,11 +192,12 @@ internal sealed partial class MovingAddresses : IDisposable
                 _addresses.Remove(moving.Ifindex, moving.Address);
             foreach ((GaleAddress address, Held mine) in _held)
             {
+                mine.WasOnInterface = false;
                 // The kernel may still have a neighbour entry for a former holder.
                 if (isShared)
                     mine.Announcements = new AnnouncementSchedule(now);
                 else
-                    Keep(mine.Segment, address.ToIPAddress(), now);
+                    Keep(mine, address.ToIPAddress(), now);
             }
         }
     }
@@ -214,7 +218,8 @@ internal sealed partial class MovingAddresses : IDisposable
     }
 
     /// <summary>Applies the leases of all service addresses that move. Called often, also if nothing has changed.</summary>
-    public void Apply(IReadOnlyList<ServiceAddressLease> leases)
+    /// <returns>The held addresses that were missing on their interface.</returns>
+    public ImmutableArray<IPAddress> Apply(IReadOnlyList<ServiceAddressLease> leases)
     {
         lock (_gate)
         {
@@ -286,6 +291,7 @@ internal sealed partial class MovingAddresses : IDisposable
             }
 
             _failure = problem;
+            return _addedAgain.DrainToImmutable();
         }
     }
 
@@ -361,7 +367,7 @@ internal sealed partial class MovingAddresses : IDisposable
         try
         {
             if (!_isShared || lease.IsFloating)
-                Keep(segment, lease.Address, now);
+                Keep(mine, lease.Address, now);
             // Without a lease, a source address may be another replica's, which has not been heard here yet.
             if ((now <= lease.Until || !lease.IsSource) && mine.Announcements.IsDue(now, isClaimed))
                 segment.Announce(lease.Address);
@@ -424,11 +430,14 @@ internal sealed partial class MovingAddresses : IDisposable
         _arrived = now;
     }
 
-    private void Keep(Segment segment, IPAddress address, TimeSpan now)
+    private void Keep(Held mine, IPAddress address, TimeSpan now)
     {
+        Segment segment = mine.Segment;
         if (HasSeveral && address.AddressFamily == AddressFamily.InterNetwork && segment != _private)
             segment.KeepRoutes(_requests);
-        _addresses.Keep(segment.Ifindex, address, now);
+        if (_addresses.Keep(segment.Ifindex, address, now) == KeptAddress.Added && mine.WasOnInterface)
+            _addedAgain.Add(address);
+        mine.WasOnInterface = true;
     }
 
     /// <summary>Removes an address from the interface if this process has put it there.</summary>

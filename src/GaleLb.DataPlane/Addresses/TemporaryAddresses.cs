@@ -49,7 +49,7 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
             return KeptAddress.Permanent;
         }
 
-        if (!isPresent || !_renewed.TryGetValue((ifindex, address), out TimeSpan last) || now >= last + (lifetime / 4))
+        if (!isPresent || !_renewed.TryGetValue((ifindex, address), out TimeSpan last) || IsDue(last, now))
         {
             _requests.Request(
                 NetlinkRequests.PutAddress(ifindex, address, lifetime, isHostOnly), Ignore,
@@ -95,6 +95,15 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
     }
 
     public void Dispose() => _requests.Dispose();
+
+    /// <summary>
+    /// A renewal also adds a missing address, and the kernel does not say so. It therefore follows a reading if the next one is too late.
+    /// </summary>
+    private bool IsDue(TimeSpan renewedAt, TimeSpan now)
+    {
+        TimeSpan due = renewedAt + (lifetime / 4);
+        return now >= due || (_readAt > renewedAt && _readAt + ReadInterval > due);
+    }
 
     private void Read(TimeSpan now)
     {

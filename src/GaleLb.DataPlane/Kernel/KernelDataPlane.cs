@@ -135,7 +135,7 @@ public sealed partial class KernelDataPlane : IDataPlane
 
     public State.Addresses.PublicNetworks? ReadPublicNetworks(bool evenOne) => _leased.Moving?.ReadNetworks(evenOne);
 
-    public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases) => _leased.HoldAddresses(leases, _copier);
+    public ImmutableArray<IPAddress> HoldAddresses(IReadOnlyList<ServiceAddressLease> leases) => _leased.HoldAddresses(leases, _copier);
 
     public string? FenceFloating() => _machine.FenceFloating();
 

@@ -57,14 +57,15 @@ internal sealed class LeasedAddresses : IDisposable
     public bool CanHoldAddresses => Moving?.HasCarrier ?? Routed is not null;
 
     /// <summary>Applies the leases of moving addresses, and tells the copier which NAT source addresses this replica has.</summary>
-    public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases, FlowCopier? copier)
+    public ImmutableArray<IPAddress> HoldAddresses(IReadOnlyList<ServiceAddressLease> leases, FlowCopier? copier)
     {
         if (Moving is null)
-            return;
-        Moving.Apply(leases);
+            return [];
+        ImmutableArray<IPAddress> addedAgain = Moving.Apply(leases);
         // If leases are not applied for so long, as after a pause of this process, another replica may have the NAT source addresses.
         copier?.Hold(Moving.Sources, BootClock.Now + _setup.Options.FailoverTime.ShortLease);
         Sources?.Apply(leases, Moving.InUse);
+        return addedAgain;
     }
 
     /// <summary>

@@ -283,7 +283,7 @@ internal sealed class AddressHolder(
         }
 
         _isApplied = false;
-        dataPlane.HoldAddresses(leases);
+        LogAddedAgain(dataPlane.HoldAddresses(leases));
         _isApplied = true;
         LogExpired(leases);
         if (_floating.Count > 0)
@@ -309,6 +309,16 @@ internal sealed class AddressHolder(
         return _held.All.Where(one => applied.Contains(one.Address.Address)).ToDictionary(
             one => one.Address.Address,
             one => one.Until < now && inUse.Contains(one.Address.Address) ? one with { Until = now + Granted.Lease } : one);
+    }
+
+    private void LogAddedAgain(ImmutableArray<IPAddress> addresses)
+    {
+        if (addresses.IsEmpty)
+            return;
+        bool hasPrograms = addresses.Any(address => store.State.FindFloating(address) is { HasPrograms: true });
+        Log.LogWarning(
+            "{Addresses} had to be added to the interface again, as after a restart of the network{Programs}", string.Join(", ", addresses),
+            hasPrograms ? ". on_hold does not run again, so routes that it has added may be missing" : "");
     }
 
     private void LogExpired(ServiceAddressLease[] next)

@@ -32,6 +32,19 @@ public sealed class TemporaryAddressesTests : IDisposable
     }
 
     [RootFact]
+    public void Keep_AddressIsRemovedShortlyBeforeItsRenewal_ReportsThatItWasAdded()
+    {
+        using TemporaryAddresses kept = Open();
+        kept.Keep(Loopback, Four, _now);
+        kept.Keep(Loopback, Four, _now + TimeSpan.FromSeconds(7));
+        _space.Ip($"addr del {Four} dev lo");
+
+        kept.Keep(Loopback, Four, _now + TimeSpan.FromSeconds(7.5));
+
+        kept.Keep(Loopback, Four, _now + TimeSpan.FromSeconds(8)).Should().Be(KeptAddress.Added);
+    }
+
+    [RootFact]
     public void Keep_KeepsNothingForever()
     {
         using TemporaryAddresses kept = Open();

@@ -62,7 +62,7 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public ImmutableArray<IPAddress> HeldAddresses => inner.HeldAddresses;
 
-    public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases) => inner.HoldAddresses(leases);
+    public ImmutableArray<IPAddress> HoldAddresses(IReadOnlyList<ServiceAddressLease> leases) => inner.HoldAddresses(leases);
 
     public void ExpectCopies() => inner.ExpectCopies();
 
