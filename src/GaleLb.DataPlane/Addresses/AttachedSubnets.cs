@@ -5,7 +5,7 @@ using GaleLb.DataPlane.Netlink;
 namespace GaleLb.DataPlane.Addresses;
 
 /// <summary>Finds the subnets that routes of any table reach without a gateway.</summary>
-internal static class AttachedSubnets
+public static class AttachedSubnets
 {
     /// <summary>Of each family. Reading a full BGP table would take seconds.</summary>
     private const int RoutesMax = 10_000;

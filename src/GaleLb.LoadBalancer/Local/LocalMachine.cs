@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
+using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.LoadBalancer.Runtime;
 
@@ -16,6 +17,9 @@ internal sealed record MachineView(ImmutableArray<IPAddress> Own, ImmutableArray
 
     /// <summary>The private and public interfaces and all others that are up, with their global addresses that do not move.</summary>
     public ImmutableArray<LocalInterface> Interfaces { get; init; } = [];
+
+    /// <summary>The subnets that routes reach on the public interfaces without a gateway, the link-local one of IPv6 included.</summary>
+    public ImmutableArray<IPNetwork> PublicRoutes { get; init; } = [];
 
     public LocalInterface Find(string name) => Interfaces.FirstOrDefault(i => i.Name == name) ?? LocalInterface.None;
 }
@@ -67,8 +71,19 @@ internal sealed class LocalMachine(
         {
             Further = [.. furtherAddresses],
             Interfaces = [.. interfaces],
+            PublicRoutes = ReadPublicRoutes(network),
         };
     }
+
+    /// <summary>Routes to single hosts are left out, because the kernel can add one for a held address itself.</summary>
+    private ImmutableArray<IPNetwork> ReadPublicRoutes(NetworkSnapshot network) =>
+    [
+        .. from routes in AttachedSubnets.Read()
+           where network.Find(routes.Key) is { } link && options.PublicInterfaces.Contains(link.Name)
+           from subnet in routes
+           where new LocalAddress(subnet.BaseAddress, subnet.PrefixLength).HasSubnet
+           select subnet,
+    ];
 
     private sealed record Reading(NetworkSnapshot Network, long At);
 }

@@ -41,5 +41,15 @@ public sealed class FloatingFindingsTests
             .Select(finding => impact.Weigh(finding).Severity == Severity.Outage).Should().Equal(holds, holds, false);
     }
 
+    [Theory]
+    [InlineData("192.0.2.0/24")]
+    [InlineData("198.51.100.0/24", "address_outside_subnets")]
+    public void Address_InARouteOfItsInterface_IsNotOutside(string route, params string[] codes)
+    {
+        MachineView machine = MachineView.None with { PublicRoutes = [IPNetwork.Parse(route)] };
+
+        ServiceAddressFindings.OnOtherInterfaces(Floats, machine, ["eth0"]).Select(finding => finding.Code).Should().Equal(codes);
+    }
+
     private static HashSet<IPAddress> Served(bool holds) => holds ? [Address] : [];
 }

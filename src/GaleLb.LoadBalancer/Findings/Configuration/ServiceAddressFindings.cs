@@ -28,6 +28,8 @@ internal static class ServiceAddressFindings
             {
                 if (networks.FirstOrDefault(network => network.Subnet.Contains(address)) is not { Name: not null } other)
                 {
+                    if (machine.PublicRoutes.Any(subnet => subnet.Contains(address)))
+                        continue;
                     yield return new Finding(
                         FindingCode.AddressOutsideSubnets,
                         $"The address is in no subnet of {publicInterface}. Unless a router sends its clients here, correct it.")
