@@ -82,7 +82,7 @@ internal static class ImportText
     /// <summary>Parses a number of seconds, which can have a fraction.</summary>
     public static TimeSpan? Seconds(string? text) =>
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
-        && seconds <= TimeSpan.FromDays(1).TotalSeconds
+        && seconds >= 0 && seconds <= TimeSpan.FromDays(1).TotalSeconds
             ? TimeSpan.FromSeconds(seconds)
             : null;
 

@@ -163,6 +163,12 @@ internal static class LbTomlWriter
                 + $"\n# {{ ip = \"{quorum[0]}\", port = {FreePort(9090)}, source_addresses = [\"FREE_ADDRESS\"] }}";
         }
 
+        if (hasFloating)
+        {
+            replicas += "\n# The addresses of a machine move when it has been silent for this long. It replaces advert_int."
+                + $"\nfailover_time = \"{KeepalivedTimes.ReadFailoverTime(setup.Keepalived, setup)}\"";
+        }
+
         string moved = hasFloating ? "the addresses that move" : "the addresses of the services";
         string link = TomlLine.Text(setup.PublicInterfaces.FirstOrDefault("eth0"));
         string links = setup.PublicInterfaces.Count > 1 ? TomlLine.List(setup.PublicInterfaces) : link;

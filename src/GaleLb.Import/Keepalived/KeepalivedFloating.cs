@@ -145,10 +145,14 @@ internal sealed class KeepalivedFloating(Statement root, ImportedSetup setup)
             bool allowsWeight = block == group.Head || group.Head.Find("sync_group_tracking_weight", "global_tracking") is not null;
             foreach (Statement list in block.All("track_script").Concat(block.All("track_process")))
                 Track(list, checks, allowsWeight);
-            if (block.Find("preempt_delay") is { Words: not [_, "0"] } delay && section.Failback)
-                setup.Note(delay.At, "preempt_delay: the address returns as soon as the checks pass; a higher rise in check delays that");
             if (block.Find("accept", "no_accept") is { Keyword: "no_accept" } refusal)
                 setup.Block(refusal.At, "no_accept: the holder accepts packets to a floating address; drop them in its firewall");
+        }
+
+        if (section.Failback)
+        {
+            foreach (Statement delay in group.Instances.SelectMany(instance => instance.All("preempt_delay")))
+                KeepalivedTimes.NotePreemptDelay(delay, checks.Section.HealthCheck, setup);
         }
 
         (string[] onHold, string[] onRelease) = _programs.ReadNotify(group.Blocks, priority);
@@ -158,9 +162,11 @@ internal sealed class KeepalivedFloating(Statement root, ImportedSetup setup)
             setup.ToDo(group.Head.At, "if on_hold starts the checked server, add start_time; otherwise no replica passes without it");
         if (checks.Section.HealthCheck is not null && setup.Services.Count > 0)
             setup.ToDo(group.Head.At, "if the floating section checks the balancer that GaleLB replaces, remove that check");
+        if (checks.Section.HealthCheck is not null && onRelease.Length > 0)
+            setup.Note(group.Head.At, "wait_after_failure: the address leaves a failed server at once; set true for a shared disk");
         (string Key, string[] Words)[] programs = [("exec", checks.Exec), ("on_hold", onHold), ("on_release", onRelease)];
         var keys = programs.Where(one => one.Words.Length > 0).Select(one => new Setting(one.Key, TomlLine.List(one.Words)));
-        FileEntry entry = SettingsEntries.Of(checks.Section);
+        FileEntry entry = SettingsEntries.Of(checks.Section with { WaitsAfterFailure = onRelease.Length == 0 });
         return entry with { Keys = [.. entry.Keys, .. keys] };
     }
 

@@ -10,20 +10,29 @@ internal static class KeepalivedVocabulary
     private const string NoTracking =
         "GaleLB moves an address when its replica fails or reaches no node, and for nothing else; see galectl addresses move";
 
+    private const string Announcements = "GaleLB announces an address five times after a move, and then every 10 s";
+    private const string NoStrictMode = "GaleLB has no strict mode, so the holder accepts packets to the address that keepalived may drop";
+
     /// <summary>What a virtual server hands down to its real servers, and these to their checks.</summary>
     private const string OfChecks = "alpha connect_timeout delay_before_retry delay_loop retry nb_get_retry virtualhost warmup";
 
     public static readonly Vocabulary Top = new Vocabulary()
         .Harmless("""
             global_defs virtual_server virtual_server_group vrrp_instance vrrp_script vrrp_track_* track_file bfd_instance track_group
-            garp_group instance use_pid_dir linkbeat_* interface_up_down_delays child_wait_time namespace_with_ipsets vrrp_sync_group
+            instance use_pid_dir linkbeat_* child_wait_time namespace_with_ipsets vrrp_sync_group
             """)
         .Noted("static_ipaddress static_routes static_rules", "GaleLB does not set these; configure them on all replicas")
+        .Noted("garp_group", Announcements)
+        .Noted("interface_up_down_delays", "GaleLB has no such setting, so a short loss of the link can move an address")
         .Noted("SSL", "checks present no certificate; see cert_file and key_file in check")
         .Noted("net_namespace*", "GaleLB uses the namespace in which it is started")
         .Blocking("~* $*", "this is not expanded, so what it stands for is missing; write it out and import again");
 
     public static readonly Vocabulary Global = new Vocabulary()
+        .Noted("vrrp_garp_master_*", Announcements)
+        .Noted("vrrp_strict", NoStrictMode)
+        .Noted("vrrp_startup_delay", "a replica can take addresses as soon as it reaches the others and passes its checks")
+        .Noted("enable_snmp* enable_traps enable_dbus", "GaleLB has neither SNMP nor D-Bus; use its metrics or its REST API")
         .Harmless("""
             bfd_* checker_* config_save_dir data_use_instance dbus_* default_interface disable_local_igmp dynamic_interfaces enable_*
             fifo_write_* include_check log_* lvs_flush* lvs_id lvs_netlink_* lvs_timeouts max_auto_priority min_auto_priority_delay
@@ -36,8 +45,10 @@ internal static class KeepalivedVocabulary
         .Noted("startup_script* shutdown_script* notify_fifo* lvs_notify_fifo* vrrp_notify_fifo vrrp_notify_fifo_script", NoScripts);
 
     public static readonly Vocabulary Instance = new Vocabulary()
+        .Noted("garp_master_*", Announcements)
+        .Noted("dont_track_primary", "GaleLB moves an address when the link of its interface is lost")
         .Harmless("""
-            accept advert_int authentication check_unicast_src debug dont_track_primary down_timer_adverts garp_* higher_prio_send_advert
+            accept advert_int authentication check_unicast_src debug down_timer_adverts garp_* higher_prio_send_advert
             interface kernel_rx_buf_size linkbeat_use_polling lower_prio_no_advert mcast_* native_ipv6 no_accept nopreempt
             old_unicast_checksum preempt preempt_delay priority promote_secondaries skip_check_adv_addr smtp_alert state strict_mode
             unicast_* use_vmac_addr version virtual_ipaddress virtual_ipaddress_excluded virtual_router_id vmac_xmit_base
@@ -57,9 +68,14 @@ internal static class KeepalivedVocabulary
             """)
         .Noted("track_interface", "GaleLB follows only the link of the address; check other links in exec")
         .Noted("track_file track_bfd track_src_ip", "this does not move a floating address; check it in exec")
-        .Noted("virtual_routes virtual_rules", "GaleLB sets no routes or rules; add them in on_hold, and remove them in on_release");
+        .Noted("strict_mode", NoStrictMode)
+        .Noted(
+            "virtual_routes virtual_rules",
+            "GaleLB sets none; make them permanent in each machine's network configuration (docs/reference/addresses.md#routes)");
 
-    public static readonly Vocabulary Script = new Vocabulary().Harmless("script interval timeout weight rise fall user init_fail");
+    public static readonly Vocabulary Script = new Vocabulary()
+        .Harmless("script interval timeout weight rise fall user")
+        .Noted("init_fail", "after a start, one passed check is enough to take an address that no working replica holds");
 
     public static readonly Vocabulary Process = new Vocabulary()
         .Harmless("process param_match full_command weight quorum")

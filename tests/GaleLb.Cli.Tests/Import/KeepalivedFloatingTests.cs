@@ -23,7 +23,7 @@ public sealed class KeepalivedFloatingTests
             check = { interval = "1s", rise = 1, fall = 1 }
 
             """);
-        files.ShouldHaveNotes("4: to do: prefer", "4: to do: a pair");
+        files.ShouldHaveNotes("4: advert_int: *all addresses", "4: to do: prefer", "4: to do: a pair");
     }
 
     [Theory]
@@ -57,6 +57,7 @@ public sealed class KeepalivedFloatingTests
 
     [Theory]
     [InlineData("nopreempt", "failback = false")]
+    [InlineData("notify_backup /b", "wait_after_failure = false")]
     [InlineData(Unicast + "priority 90", """prefer = ["10.0.0.2", "10.0.0.1"]""")]
     [InlineData("priority 120\nunicast_peer { 10.0.0.2\n10.0.0.3 }", """prefer = ["192.0.2.1", "10.0.0.2", "10.0.0.3"]""")]
     [InlineData("notify '/n a'", """on_release = ["/n", "a", "INSTANCE", "front", "BACKUP", "100"]""")]
@@ -70,11 +71,20 @@ public sealed class KeepalivedFloatingTests
 
     [Theory]
     [InlineData("state MASTER\nnopreempt", "nopreempt: keepalived ignores")]
-    [InlineData("preempt_delay 9", "preempt_delay: ")]
+    [InlineData("preempt_delay 9", "preempt_delay: *failback = false")]
+    [InlineData("preempt_delay 9\ntrack_script { s }", "preempt_delay: *rise = 10 ")]
+    [InlineData("preempt_delay 300\ntrack_script { s }", "preempt_delay: *failback = false")]
+    [InlineData("notify_backup /b\ntrack_script { s }", "wait_after_failure: *shared disk")]
+    [InlineData("dont_track_primary", "dont_track_primary: *link")]
+    [InlineData("garp_master_refresh 1", "garp_master_refresh: *every 10 s")]
+    [InlineData("}\nglobal_defs { vrrp_startup_delay 5", "vrrp_startup_delay: a replica")]
+    [InlineData("}\nglobal_defs { vrrp_strict", "vrrp_strict: *accepts")]
+    [InlineData("}\nglobal_defs { enable_snmp_vrrp", "enable_snmp_vrrp: *metrics")]
+    [InlineData("track_script { t } }\nvrrp_script t { script /t\ninit_fail", "init_fail: after a start")]
     [InlineData("track_interface { eth1 }", "track_interface: *exec")]
     [InlineData("track_file { f }", "track_file: *exec")]
     [InlineData("use_vmac", "use_vmac: ")]
-    [InlineData("virtual_routes { default via 10.0.0.9 }", "virtual_routes: *on_hold")]
+    [InlineData("virtual_routes { default via 10.0.0.9 }", "virtual_routes: *permanent")]
     [InlineData("virtual_ipaddress { 10.0.0.51 dev eth0 label eth0:a }", "label eth0:a: ")]
     [InlineData("virtual_ipaddress { 10.7.0.1/16 }", "to do: 10.7.0.0/16: ")]
     [InlineData("virtual_ipaddress { 10.0.0.1 }", "must be resolved: *machine's own")]
@@ -132,6 +142,29 @@ public sealed class KeepalivedFloatingTests
         await shell.WaitForExitAsync();
         shell.ExitCode.Should().Be(1);
     }
+
+    [Theory]
+    [InlineData("", "3.6s", "applies to all addresses")]
+    [InlineData("advert_int 0.55", "1.98s", "waited 1.98s")]
+    [InlineData("advert_int 0.1", "0.55s", "never stall")]
+    [InlineData("advert_int 5", "10s", "the longest possible")]
+    [InlineData("advert_int 0", "3.6s", "expected seconds")]
+    [InlineData("advert_int -Infinity", "3.6s", "expected seconds")]
+    [InlineData("down_timer_adverts 5", "5.6s", "waited 5.6s")]
+    [InlineData("down_timer_adverts 0", "3.6s", "expected a number")]
+    [InlineData("}\nglobal_defs { vrrp_down_timer_adverts 2", "2.6s", "waited 2.6s")]
+    public async Task Import_Advertisements_GiveTheFailoverTime(string lines, string time, string note)
+    {
+        ImportedFiles files = await ImportAsync(Instance(lines));
+
+        files.Run.Lines.Should().Contain($"failover_time = \"{time}\"");
+        files.Run.Error.Should().Contain(note).And.NotContain("must be resolved");
+    }
+
+    [Fact]
+    public async Task Import_FilesWithDifferentIntervals_FollowsTheLongest() =>
+        (await ImportedFiles.RunAsync(["a", "b"], ("a", Instance("priority 200")), ("b", Instance("advert_int 2"))))
+            .Lines.Should().Contain("failover_time = \"7.2s\"");
 
     private static string Script(string lines) => $"vrrp_script s {{\n{lines}\n}}\n";
 

@@ -184,7 +184,11 @@ public sealed class KeepalivedWordTests
         {
             Lines = ["interface eth1", "virtual_ipaddress {", "10.0.0.254", "203.0.113.10 dev eth2", "}"],
             Writes = ["net_interface_public = [\"eth2\", \"eth1\"]", "[[floating]]\nname = \"a\"\naddresses = [\"10.0.0.254\"]"],
-            Notes = ["8: *tracks no", "11: 10.0.0.254: no service", "8: to do: 192.0.2.1", "8: to do: prefer", Pair, "11: to do: *eth1"],
+            Notes =
+            [
+                "8: advert_int", "8: *tracks no", "11: 10.0.0.254: no service", "8: to do: 192.0.2.1", "8: to do: prefer", Pair,
+                "11: to do: *eth1",
+            ],
         },
         new() { Lines = ["virtual_ipaddress { lb.example }"], Notes = [Pair, "9: must be resolved: lb.example is not an IP address"] },
         new()

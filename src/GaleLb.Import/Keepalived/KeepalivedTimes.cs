@@ -1,0 +1,74 @@
+using System.Globalization;
+using GaleLb.State.Addresses;
+using GaleLb.State.Services;
+
+namespace GaleLb.Import.Keepalived;
+
+/// <summary>Converts the times after which keepalived moves an address.</summary>
+internal static class KeepalivedTimes
+{
+    private const int UsualAdverts = 3, AdvertsMax = 100;
+
+    /// <summary>A backup with the usual priority also waits for this share of an interval (RFC 5798, section 6.1).</summary>
+    private const double Skew = 0.6;
+
+    /// <summary>Returns the failover_time for the longest silence that an instance tolerates. There must be an instance.</summary>
+    public static string ReadFailoverTime(Statement root, ImportedSetup setup)
+    {
+        var defaults = root.All("global_defs").SelectMany(all => all.All("vrrp_down_timer_adverts"));
+        int adverts = defaults.Max(line => ReadAdverts(line, setup)) ?? UsualAdverts;
+        (double silence, SourceLine at) = root.All("vrrp_instance").Select(one => ReadSilence(one, adverts, setup)).MaxBy(one => one.Ms);
+        string time = Format(Math.Clamp(silence, FailoverTime.Default.Wait.TotalMilliseconds, FailoverTime.Longest.Wait.TotalMilliseconds));
+        string text = $"advert_int: keepalived waited {Format(silence)} for a silent machine; "
+            + $"failover_time = \"{time}\" applies to all addresses";
+        if (silence > FailoverTime.Longest.Milliseconds)
+            text += ", and is the longest possible";
+        else if (silence < FailoverTime.Default.Milliseconds)
+            text += "; a shorter one needs machines that never stall";
+        setup.Note(at, text);
+        return time;
+    }
+
+    /// <param name="check">Null if the section has none.</param>
+    public static void NotePreemptDelay(Statement line, ServiceCheck? check, ImportedSetup setup)
+    {
+        TimeSpan? delay = ImportText.Seconds(line.Words.ElementAtOrDefault(1));
+        if (delay == TimeSpan.Zero)
+            return;
+        string advice = "set failback = false, and move it back with galectl addresses move";
+        if (delay is { } time && check is { IntervalMs: var interval, Rise: var present })
+        {
+            long rise = present + (long)Math.Ceiling(time.TotalMilliseconds / interval);
+            if (rise <= ServiceCheck.CountMax)
+                advice = $"set rise = {rise} in check, with which a repaired server also waits for a free address";
+        }
+
+        setup.Note(line.At, $"preempt_delay: the address returns without this delay; {advice}");
+    }
+
+    private static (double Ms, SourceLine At) ReadSilence(Statement instance, int usualAdverts, ImportedSetup setup)
+    {
+        Statement? line = instance.Find("advert_int");
+        TimeSpan interval = TimeSpan.FromSeconds(1);
+        if (ImportText.Seconds(instance.Value("advert_int")) is { Ticks: > 0 } given)
+            interval = given;
+        else if (line is not null)
+            setup.Note(line.At, "advert_int: expected seconds above 0, so the default of 1 applies");
+        int adverts = ReadAdverts(instance.Find("down_timer_adverts"), setup) ?? usualAdverts;
+        return (Math.Round(interval.TotalMilliseconds * (adverts + Skew)), (line ?? instance).At);
+    }
+
+    /// <summary>Returns null for a wrong value too, which keepalived reports and skips.</summary>
+    private static int? ReadAdverts(Statement? line, ImportedSetup setup)
+    {
+        if (line is null)
+            return null;
+        int? count = ImportText.Number(line.Words.ElementAtOrDefault(1));
+        if (count is > 0 and <= AdvertsMax)
+            return count;
+        setup.Note(line.At, $"{line.Keyword}: expected a number from 1 to {AdvertsMax}, so the default applies");
+        return null;
+    }
+
+    private static string Format(double milliseconds) => string.Create(CultureInfo.InvariantCulture, $"{milliseconds / 1000:0.###}s");
+}
