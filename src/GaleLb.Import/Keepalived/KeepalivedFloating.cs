@@ -165,6 +165,8 @@ internal sealed class KeepalivedFloating(Statement root, ImportedSetup setup)
         if (checks.Section.HealthCheck is not null && onRelease.Length > 0)
             setup.Note(group.Head.At, "wait_after_failure: the address leaves a failed server at once; set true for a shared disk");
         (string Key, string[] Words)[] programs = [("exec", checks.Exec), ("on_hold", onHold), ("on_release", onRelease)];
+        foreach ((_, string[] words) in programs)
+            _programs.NoteFormat(words);
         var keys = programs.Where(one => one.Words.Length > 0).Select(one => new Setting(one.Key, TomlLine.List(one.Words)));
         FileEntry entry = SettingsEntries.Of(checks.Section with { WaitsAfterFailure = onRelease.Length == 0 });
         return entry with { Keys = [.. entry.Keys, .. keys] };

@@ -7,6 +7,9 @@ internal sealed class KeepalivedPrograms(Statement root, ImportedSetup setup)
 
     private readonly string[] _user = root.All("global_defs").SelectMany(all => all.All("script_user")).FirstOrDefault()?.Words[1..] ?? [];
 
+    /// <summary>The line that has last named each program.</summary>
+    private readonly Dictionary<string, SourceLine> _lines = new(StringComparer.Ordinal);
+
     /// <summary>Returns one program that runs all. Only the separator has a meaning for the shell.</summary>
     public static string[] Join(List<string[]> programs, string separator) =>
         programs.Count > 1 ? ["/bin/sh", "-c", string.Join(separator, programs.Select(Quote))] : programs.FirstOrDefault([]);
@@ -40,7 +43,9 @@ internal sealed class KeepalivedPrograms(Statement root, ImportedSetup setup)
     /// <param name="user">The user and the group; empty for those of script_user.</param>
     public string[] Program(string[] words, string[] user, SourceLine at)
     {
-        setup.ToDo(at, "each replica needs this program, writable only by root; if it stops keepalived, let a check fail instead");
+        setup.ToDo(at, "each replica needs this program, writable only by root");
+        KeepalivedScriptFiles.NoteStops(words, at, setup);
+        _lines[words[0]] = at;
         string[] account = user.Length > 0 ? user : _user;
         if (account.Length == 0)
             setup.Note(at, "this program runs as root; keepalived ran it as keepalived_script if that user exists");
@@ -48,6 +53,13 @@ internal sealed class KeepalivedPrograms(Statement root, ImportedSetup setup)
             return words[0].StartsWith('/') ? words : ["/usr/bin/env", "--", .. words];
         string[] group = account.ElementAtOrDefault(1)?.TrimStart(':') is { Length: > 0 } name ? ["-g", name] : [];
         return ["/usr/sbin/runuser", "-u", account[0], .. group, "--", .. words];
+    }
+
+    /// <summary>Checks the first word of a finished command, unless it is a wrapper that the import has added.</summary>
+    public void NoteFormat(string[] command)
+    {
+        if (command.Length > 0 && _lines.TryGetValue(command[0], out SourceLine at))
+            KeepalivedScriptFiles.NoteFormat(command[0], at, setup);
     }
 
     /// <param name="blocks">Instances, and their group if they have one.</param>

@@ -166,6 +166,33 @@ public sealed class KeepalivedFloatingTests
         (await ImportedFiles.RunAsync(["a", "b"], ("a", Instance("priority 200")), ("b", Instance("advert_int 2"))))
             .Lines.Should().Contain("failover_time = \"7.2s\"");
 
+    [Theory]
+    [InlineData("exit 0", "script FILE", "does not begin with", "stops keepalived")]
+    [InlineData("exit 0", "script FILE\nuser ann", "only by root", "#!")]
+    [InlineData("exit 0", "script FILE\nweight 0 reverse", "only by root", "#!")]
+    [InlineData("#!/bin/sh\npidof a || systemctl stop keepalived", "script FILE", "line 2 of ", "#!")]
+    [InlineData("/etc/init.d/keepalived stop", "script '/bin/sh FILE'", "line 1 of ", "#!")]
+    [InlineData("#!/bin/sh\n# pkill keepalived\n/etc/keepalived/vpn stop", "script FILE", "only by root", "stops keepalived")]
+    [InlineData("", "script FILE.missing", "a script must begin with", "does not begin with")]
+    [InlineData("", "script FILE.missing", "if it stops keepalived", "line 1 of ")]
+    public async Task Import_ScriptFile_GetsOnlyTheNotesThatApply(string content, string lines, string expected, string absent)
+    {
+        string directory = Directory.CreateTempSubdirectory("galelb-script-").FullName, path = Path.Combine(directory, "check");
+        try
+        {
+            await File.WriteAllTextAsync(path, content);
+            string script = Script(lines.Replace("FILE", path, StringComparison.Ordinal));
+
+            ImportedFiles files = await ImportAsync(script + Instance("track_script { s }"));
+
+            files.Run.Error.Should().Contain(expected).And.NotContainAny(absent, "must be resolved");
+        }
+        finally
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+    }
+
     private static string Script(string lines) => $"vrrp_script s {{\n{lines}\n}}\n";
 
     private static string Instance(string lines) => $"vrrp_instance front {{\nvirtual_ipaddress {{ 10.0.0.50/24 }}\n{lines}\n}}\n";
