@@ -33,10 +33,13 @@ internal static class ImportedInterfaces
         }
     }
 
+    public static bool IsName(string name) =>
+        name.Length <= 15 && name is not ("" or "." or "..") && name.All(c => c is > ' ' and < '\x7F' and not ('/' or ':' or '$'));
+
     /// <param name="earlier">The interface that an earlier line names for the same address, or else the same one.</param>
     private static string? FindObstacle(string name, string earlier, ImportedSetup setup)
     {
-        if (name.Length > 15 || name is "" or "." or ".." || !name.All(c => c is > ' ' and < '\x7F' and not ('/' or ':' or '$')))
+        if (!IsName(name))
             return "expected the name of an interface, such as eth0; set it in the result";
         if (earlier != name)
             return $"GaleLB holds an address on one interface, here {earlier}; use another address";

@@ -141,6 +141,9 @@ internal sealed class ImportedSetup
     /// <summary>The interfaces of the service addresses; empty if no file names one.</summary>
     public List<string> PublicInterfaces { get; } = [];
 
+    /// <summary>The interface on which the load balancers talk to each other; null if no file names one.</summary>
+    public string? PrivateInterface { get; set; }
+
     /// <summary>The addresses of the load balancers; empty if no file lists them.</summary>
     public List<IPAddress> Replicas { get; } = [];
 

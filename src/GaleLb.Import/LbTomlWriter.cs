@@ -171,6 +171,7 @@ internal static class LbTomlWriter
 
         string moved = hasFloating ? "the addresses that move" : "the addresses of the services";
         string link = TomlLine.Text(setup.PublicInterfaces.FirstOrDefault("eth0"));
+        string privateLink = setup.PrivateInterface is { } name ? TomlLine.Text(name) : link;
         string links = setup.PublicInterfaces.Count > 1 ? TomlLine.List(setup.PublicInterfaces) : link;
         string failover = hasFloating || !settings.Pools.IsEmpty || settings.Services.Any(service => !service.Addresses.IsEmpty)
             ? $"# The replicas answer for {moved}. No machine may have them as its own.\nfailover = \"arp\"\n" : "";
@@ -183,7 +184,7 @@ internal static class LbTomlWriter
             node_port = {FreePort(7070)}
             api_port = {FreePort(5555)}
             load_balancer_port = {FreePort(9090)}
-            net_interface_private = {link}
+            net_interface_private = {privateLink}
 
             [public_interface]
             net_interface_public = {links}

@@ -193,6 +193,11 @@ public sealed class KeepalivedFloatingTests
         }
     }
 
+    [Fact]
+    public async Task Import_AddressOnAnotherDevice_KeepsTheQuorumOnTheInstancesInterface() =>
+        (await ImportAsync("vrrp_instance a {\ninterface ens3\nvirtual_ipaddress { 10.9.0.5 dev ens4 }\n}"))
+            .Run.Lines.Should().Contain(["net_interface_private = \"ens3\"", "net_interface_public = \"ens4\""]);
+
     private static string Script(string lines) => $"vrrp_script s {{\n{lines}\n}}\n";
 
     private static string Instance(string lines) => $"vrrp_instance front {{\nvirtual_ipaddress {{ 10.0.0.50/24 }}\n{lines}\n}}\n";
