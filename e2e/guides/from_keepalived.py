@@ -34,6 +34,8 @@ def compare(pair: Pair) -> None:
     with pair.measure(GALE, "switch", 1):
         hosts.follow(PAGE, "Switch")
     pair.recover(GALE, "switch", 2)
+    hosts.follow(PAGE, "Try a failover")
+    pair.recover(GALE, "trial", 2)
     pair.check_clients(holder=1)
     pair.fail_in_turns(GALE, holder=1)
     pair.check_clients(holder=2)

@@ -54,6 +54,11 @@ scp() { # FILE... ADDRESS:[DIRECTORY]
 	cp -t "$directory" "${@:1:$#-1}"
 }
 
+ssh() { # ADDRESS COMMAND...
+	[[ ${*:2} == 'systemctl reload gale-lb' ]] || unknown ssh "$@"
+	nsenter --target "$(<"$disk/../$1/units/gale-lb")" --net --mount gale-lb --config /etc/gale-lb/lb.toml --reload
+}
+
 systemd-run() { # --unit NAME COMMAND...
 	[[ $1 == --unit && ! -e $disk/units/$2 ]] || unknown systemd-run "$@"
 	setsid "${@:3}" >>"$logs/${disk##*/}-$2.log" 2>&1 </dev/null &
@@ -71,6 +76,7 @@ systemctl() {
 		stop_unit gale-lb TERM
 		boot
 		;;
+	'reload gale-lb') gale-lb --config /etc/gale-lb/lb.toml --reload ;;
 	'stop '*) for unit in "${@:2}"; do stop_unit "$unit" TERM; done ;;
 	*) unknown systemctl "$@" ;;
 	esac
