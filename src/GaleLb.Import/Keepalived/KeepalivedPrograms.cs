@@ -75,7 +75,7 @@ internal sealed class KeepalivedPrograms(Statement root, ImportedSetup setup)
             foreach (Statement other in releases.Where(other => !HasFirstProgram(other)))
                 setup.ToDo(other.At, $"{other.Keyword}: this was left out; on_release runs {releases[0].Keyword} for every cause");
             if ((release ?? any) is { } line)
-                setup.Note(line.At, $"{line.Keyword}: on_release runs only on the holder, before the address goes, and not at a start");
+                setup.Note(line.At, $"{line.Keyword}: on_release runs only on a replica that gives the address up, and not at a start");
             if (any is not null)
                 setup.Note(any.At, "notify: the program gets MASTER or BACKUP, never FAULT or STOP, and always the same priority");
             (string kind, int number) = block.Keyword == "vrrp_instance" ? ("INSTANCE", priority) : ("GROUP", 0);
