@@ -148,6 +148,7 @@ public sealed class ImportCommandTests
         files.ShouldHaveNotes(
             "5: NAT: ",
             "4: notification_email: ",
+            "7: advert_int: ",
             "7: VI_1: it tracks no script",
             "18: 203.0.113.11: no service",
             "21: this program runs as root",
@@ -157,6 +158,8 @@ public sealed class ImportCommandTests
             "7: to do: a pair",
             "18: to do: 203.0.113.0/24: ",
             "21: to do: each replica needs this program",
+            "21: to do: galectl has not read this program",
+            "21: to do: a script must begin with",
             "3: must be resolved: firewall mark 7",
             "10: must be resolved: MISC_CHECK: ",
             "29: must be resolved: 10.0.0.99 has no check*line 41");
