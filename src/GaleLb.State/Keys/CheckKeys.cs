@@ -223,7 +223,7 @@ public static class CheckKeys
         tag: 24, "fallback_port", KeyKinds.Port, c => c.FallbackPort, (c, v) => c with { FallbackPort = (ushort)v })
     {
         Help = "TCP port whose handshake keeps a healthy static node while port refuses connections, for tcp and http. Never use it "
-            + "for a check that finds a primary (docs/operations/checks.md).",
+            + "for a check that finds a primary (docs/reference/checks.md).",
         Since = StateVersions.CheckFallbacks,
         WhenOmitted = "none",
         AppliesTo = CanFallBack,
