@@ -54,6 +54,7 @@ public sealed class FloatingSectionsTests
     [InlineData("prefer = ['10.0.0.1', '10.0.0.3']", "warning: floating[0].prefer[1]: 10.0.0.3 is a witness*")]
     [InlineData("prefer = ['10.0.0.9']", "warning: floating[0].prefer[0]: *not in the quorum*")]
     [InlineData("[[floating]]\nname = 'front'\naddresses = ['10.0.0.51']", "floating[1].name: another section has this name*")]
+    [InlineData("[[floating]]\nname = 'a b'\naddresses = ['10.0.0.51']", "floating[1].name: *expected a name of 1 to 63 *")]
     [InlineData("[[floating]]\nname = 'b'\naddresses = []", "floating[1].addresses: at least one address expected")]
     [InlineData("[[floating]]\nname = 'b'\naddresses = ['10.0.0.50']", "floating[1].addresses: *already an address of 'front'*")]
     [InlineData("[[floating]]\nname = 'b'\naddresses = ['10.0.0.2']", "floating[1].addresses[0]: *a replica's own address*")]

@@ -61,6 +61,7 @@ internal static class KeyReaders
         TextForm.UnitName => TextKinds.UnitName,
         TextForm.ProcessName => TextKinds.ProcessName,
         TextForm.PoolName => TextKinds.PoolName,
+        TextForm.FloatingName => TextKinds.FloatingName,
         TextForm.Namespace => TextKinds.Namespace,
         TextForm.FilePath => TextKinds.FilePath,
         TextForm.SecretFile => CheckDialogueKinds.SecretFile,

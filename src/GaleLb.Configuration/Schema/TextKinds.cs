@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Toml;
 using GaleLb.Platform.Credentials;
+using GaleLb.State;
 using GaleLb.State.Keys;
 using GaleLb.State.Pools;
 using GaleLb.State.Services;
@@ -29,6 +30,9 @@ internal static class TextKinds
         Text("a name of 1 to 253 letters, digits, '.', '_' and '-'", t => t.Length is > 0 and <= 253 && t.All(IsNameCharacter));
 
     public static readonly ValueKind<string> NodeName = ServiceName;
+
+    public static readonly ValueKind<string> FloatingName =
+        Text("a name of 1 to 63 letters, digits, '.', '_' and '-'", t => NameRules.CheckFloating(t) is null);
 
     /// <summary>The name of a backup node, or its beginning followed by <c>*</c>.</summary>
     public static readonly ValueKind<string> BackupNode = Text(

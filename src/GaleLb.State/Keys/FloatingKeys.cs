@@ -12,9 +12,9 @@ public static class FloatingKeys
     public static readonly KeyTable<FloatingDefinition> All = new(new("", []));
 
     public static readonly Key<FloatingDefinition> Name = All.Add<string>(new(
-        tag: 1, "name", new TextKind(TextForm.Name), f => f.Name, (f, v) => f with { Name = v })
+        tag: 1, "name", new TextKind(TextForm.FloatingName), f => f.Name, (f, v) => f with { Name = v })
     {
-        Help = "Name of the section, with at most 63 characters.",
+        Help = "Name of the section, unique in the cluster.",
         IsRequired = true,
         InDigest = InDigest.Never,
     });

@@ -23,6 +23,7 @@ public enum TextForm
     UnitName,
     ProcessName,
     PoolName,
+    FloatingName,
 
     /// <summary>The name of a namespace of Kubernetes.</summary>
     Namespace,
