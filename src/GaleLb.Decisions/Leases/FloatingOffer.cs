@@ -33,4 +33,7 @@ public readonly record struct FloatingOffer(Suitability Suitability, int Positio
     /// <summary>Offers are listed by the names of their sections.</summary>
     public static readonly ImmutableSortedDictionary<string, FloatingOffer> None =
         ImmutableSortedDictionary.Create<string, FloatingOffer>(StringComparer.Ordinal);
+
+    /// <summary>Whether its checks pass, but have not yet done so rise times. Only an offer with its detail can tell.</summary>
+    public bool IsRising => Suitability == Suitability.Retries && Detail.Length == 0;
 }

@@ -44,6 +44,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     internal static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(5);
 
     private bool _hasResult;
+    private bool _hasEverPassed;
     private bool? _passes;
 
     /// <summary>The number of results in a row that contradict <see cref="_passes"/>.</summary>
@@ -136,8 +137,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
             (_isOnTrial, _failedAt) = (false, null);
         else
             _failure = result.Detail;
-        if (IsRising)
-            _firstPasses = passed ? _firstPasses + 1 : 0;
+        CountSinceStart(passed);
         bool isStarting = _passes is null && now < check.Tenure?.Since + TimeSpan.FromMilliseconds(Definition.StartTimeMs);
         if (isStarting && !passed)
             return;
@@ -162,6 +162,15 @@ internal sealed class FloatingSection(FloatingDefinition definition)
         if (_isOnTrial)
             return (WithoutEvidence(), _failure);
         return (Definition.StaysIfAllFail ? Suitability.LastResort : Suitability.Refuses, _failure);
+    }
+
+    private void CountSinceStart(bool passed)
+    {
+        if (IsRising)
+            _firstPasses = passed ? _firstPasses + 1 : 0;
+        // After a boot, the server may start later than its checks. Those failures must not keep it from a free address.
+        if (passed && !_hasEverPassed)
+            (_hasEverPassed, _passes) = (true, null);
     }
 
     /// <summary>No address fails back to a server that is about to fail, or that has only just started.</summary>

@@ -75,7 +75,7 @@ internal sealed class AddressApi(
         {
             if (!fitness.View.Reported(member.Id).Floating.TryGetValue(floating.Name, out FloatingOffer offer))
                 continue;
-            if (offer is { Suitability: Suitability.Retries, Detail: "" })
+            if (offer.IsRising)
             {
                 string rising = $"it takes the address from a working holder after {floating.CheckInForce.Rise} passed checks (rise)";
                 offer = new(Suitability.Passes, offer.Position, rising);

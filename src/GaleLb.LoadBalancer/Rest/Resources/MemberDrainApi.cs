@@ -68,8 +68,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, L
             return new Problem(
                 StatusCodes.Status409Conflict, "Refused",
                 $"the floating address '{staying.Name}' would stay on {member.Address}, because no other replica passes its checks "
-                + "(galectl addresses); move it or its primary first, wait for rise after a start, or set force to drain the rest",
-                "force");
+                + "(galectl addresses); move it or its primary first, or set force to drain the rest", "force");
         }
 
         if (HasSuccessor(member.Id))
@@ -115,7 +114,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, L
         Suitability needed = isLastResort ? Suitability.LastResort : Suitability.Passes;
         IEnumerable<MemberId> others = view.Others.Keys.Append(view.Self).Except([member, .. state.DrainedMembers]);
         return state.Addresses.GetValueOrDefault(State.Nodes.IpKey.Of(floating.Addresses[0]))?.Holder == member
-            && !others.Any(other => view.OfferOf(other, floating).Suitability >= needed);
+            && !others.Select(other => view.OfferOf(other, floating)).Any(offer => offer.Suitability >= needed || offer.IsRising);
     }
 
     private bool HasSuccessor(MemberId member)

@@ -60,6 +60,7 @@ public sealed class FloatingApiTests : IAsyncLifetime
 
         var check = checks.EnumerateArray().Single(one => one.GetProperty("replica").ValueEquals("10.98.2.2:9090"));
         $"{check.GetProperty("result")}: {check.GetProperty("detail")}".Should().Match("passes: *after 2 passed checks (rise)");
+        (await _api.SendAsync("POST", $"cluster/members/{SoleReplica.Id}/drain?dry_run=true")).Being(200);
     }
 
     [Theory]
