@@ -8,16 +8,17 @@ public static class ProgramFormat
     /// <summary>Returns why the kernel would refuse a program. Null also stands for one that this process cannot find or read.</summary>
     public static string? FindFault(string program)
     {
-        if (!Path.IsPathRooted(program) || ReadStart(program) is not { } start)
+        if (ReadStart(program, ElfMark.Length) is not { } start)
             return null;
         return start.StartsWith("#!"u8) || start.StartsWith(ElfMark)
             ? null
             : $"{program} does not begin with \"#!\", so it cannot be run; add a first line such as #!/bin/sh";
     }
 
-    private static byte[]? ReadStart(string program)
+    /// <summary>Returns the first bytes of a program; null if its path is relative, or this process cannot read it.</summary>
+    public static byte[]? ReadStart(string program, int count)
     {
-        if (!File.Exists(program))
+        if (!Path.IsPathRooted(program) || !File.Exists(program))
             return null;
         try
         {
@@ -25,7 +26,7 @@ public static class ProgramFormat
             if (new FileInfo(File.ResolveLinkTarget(program, returnFinalTarget: true)?.FullName ?? program).Length == 0)
                 return [];
             using BinaryReader reader = new(File.OpenRead(program));
-            return reader.ReadBytes(ElfMark.Length);
+            return reader.ReadBytes(count);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

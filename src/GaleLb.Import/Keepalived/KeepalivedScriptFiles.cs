@@ -40,21 +40,5 @@ internal static class KeepalivedScriptFiles
             && words.Any(word => word is "stop" or "restart" or "kill" or "killall" or "pkill");
     }
 
-    private static string? ReadStart(string path)
-    {
-        if (!path.StartsWith('/') || !File.Exists(path))
-            return null;
-        try
-        {
-            // Pipes and devices have no length either, and opening them can block.
-            if (new FileInfo(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path).Length == 0)
-                return "";
-            using BinaryReader reader = new(File.OpenRead(path));
-            return FileBytes.Decode(reader.ReadBytes(BytesMax));
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            return null; // The caller gives its reminder.
-        }
-    }
+    private static string? ReadStart(string path) => ProgramFormat.ReadStart(path, BytesMax) is { } bytes ? FileBytes.Decode(bytes) : null;
 }
