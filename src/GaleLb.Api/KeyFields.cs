@@ -305,7 +305,7 @@ public sealed partial record CheckFields
 
     /// <summary>
     /// TCP port whose handshake keeps a healthy static node while port refuses connections, for tcp and http. Never use it for a check that
-    /// finds a primary (docs/operations/checks.md). From 1 to 65535. Default: none.
+    /// finds a primary (docs/reference/checks.md). From 1 to 65535. Default: none.
     /// </summary>
     [KeyField("fallback_port"), JsonPropertyOrder(24), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? FallbackPort { get; set; }
