@@ -27,7 +27,7 @@ public static class ChangeOutcome
 
     private static IEnumerable<string> OrdersOnlyIn(ClusterState one, ClusterState other) => OrdersIn(one).Except(OrdersIn(other));
 
-    /// <summary>Returns lines about renames, withdrawals, the weights that apply, and new choices of the scheduler first.</summary>
+    /// <summary>Returns lines about renames, withdrawals, new services, weights, and new choices of the scheduler first.</summary>
     public static IEnumerable<string> Describe(ClusterState before, ClusterState after, bool isDryRun)
     {
         Renames renames = after.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, after) : Renames.None;
@@ -41,7 +41,7 @@ public static class ChangeOutcome
                 yield return $"node {node.Name}: {line}";
         }
 
-        foreach (string line in DescribeWithdrawals(before, after))
+        foreach (string line in DescribeWithdrawals(before, after).Concat(NewServices.Describe(before, after)))
             yield return line;
         foreach (System.Net.IPAddress gone in ServiceAddresses.Floating(before).Except(ServiceAddresses.Floating(after)))
             yield return $"{gone} floats no more, which ends its open connections";

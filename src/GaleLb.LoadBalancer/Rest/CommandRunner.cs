@@ -19,7 +19,7 @@ namespace GaleLb.LoadBalancer.Rest;
 /// Runs write requests: checks conditions, submits the command and answers. With <c>?dry_run=true</c> it only shows what would
 /// change.
 /// </summary>
-/// <param name="endingsReport">Finds the connections that a request for one node or service would end.</param>
+/// <param name="endingsReport">Finds the side effects of a request for one node or service, such as connections that end.</param>
 internal sealed class CommandRunner(
     CommandProposer proposer, IReplica replica, StateReader states, AppliedWait applied, PendingChanges pending, ChangeReport endingsReport,
     TimeProvider time)
@@ -199,10 +199,14 @@ internal sealed class CommandRunner(
         if (!answer.IsOk)
             return Refused(answer, envelope.Command);
         bool mayChangeChecks = MayChangeChecks(envelope.Command);
+        bool addsService = envelope.Command is AddService;
+        bool needsEntry = report is not null || mayChangeChecks || addsService;
         // The report compares the states before and after the entry. It says so if they are missing.
-        if ((report is not null || mayChangeChecks) && states.State.AppliedIndex < answer.Index)
+        if (needsEntry && states.State.AppliedIndex < answer.Index)
             await ReadBarrier.PassAsync(replica, time, aborted);
         ChangesDocument? changes = report?.Of(answer);
+        if (addsService)
+            changes = WithNotes(changes, endingsReport.DescribeNewServices(answer));
         if (!mayChangeChecks)
             return await RespondAsync(answer, "committed", options, aborted, changes);
 

@@ -34,6 +34,12 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
     public ChangesDocument Of(CommandAnswer answer) =>
         Of(answer, parts.Store.History.Find(answer.Index.Previous()), parts.Store.History.Find(answer.Index));
 
+    /// <summary>Names the nodes of the services that an entry has added, if this replica has the states around it.</summary>
+    public string[] DescribeNewServices(CommandAnswer answer) =>
+        (parts.Store.History.Find(answer.Index.Previous()), parts.Store.History.Find(answer.Index)) is ({ } before, { } after)
+            ? [.. NewServices.Describe(before, after)]
+            : [];
+
     public ChangesDocument OfDryRun(CommandAnswer answer, ClusterState before, ClusterState after)
     {
         EndingConnections ending = new(before, after) { Timeouts = parts.Options.Timeouts };
@@ -42,13 +48,16 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
         return report with { Ending = Count(ending), Notes = [.. report.Notes, .. orders, .. DescribeTimeouts(ending)] };
     }
 
-    /// <summary>Returns only what clients would lose; null if they would lose nothing.</summary>
+    /// <summary>Returns only what clients would lose, and the nodes of a new service; null if there is neither.</summary>
     public ChangesDocument? OfEnding(ClusterState before, ClusterState after)
     {
         EndingConnections ending = new(before, after) { Timeouts = parts.Options.Timeouts };
         EndingDocument[] counted = Count(ending);
         string[] notes =
-            [.. ChangeOutcome.DescribeWithdrawals(before, after), .. DescribeSharing(before, after), .. DescribeTimeouts(ending)];
+        [
+            .. ChangeOutcome.DescribeWithdrawals(before, after), .. NewServices.Describe(before, after), .. DescribeSharing(before, after),
+            .. DescribeTimeouts(ending),
+        ];
         IEnumerable<ServiceDefinition> services = LocalNodes.ServicesIn(after);
         string[] warnings =
         [

@@ -1,0 +1,39 @@
+using GaleLb.State;
+using GaleLb.State.Nodes;
+using GaleLb.State.Rules;
+using GaleLb.State.Services;
+
+namespace GaleLb.Decisions.Preview;
+
+/// <summary>Names the nodes of new services. A node without a list of services also gets their clients, which is easy to miss.</summary>
+public static class NewServices
+{
+    private const int ServicesMax = 20;
+    private const int NodesMax = 8;
+
+    /// <summary>Returns lines for each service that has nodes, and that an entry has added rather than renamed.</summary>
+    public static IEnumerable<string> Describe(ClusterState before, ClusterState after)
+    {
+        string[] added = [.. after.Services.Keys.Where(name => before.FindService(name) is null)];
+        if (added.Length == 0)
+            return [];
+        added = [.. added.Except(Renames.Between(before, after).Services.Values)];
+        List<string> lines = [.. added.Take(ServicesMax).SelectMany(name => DescribeNodes(after.Services[name], after))];
+        if (added.Length > ServicesMax)
+            lines.Add("galectl services show names the nodes of the other new services");
+        return lines;
+    }
+
+    private static IEnumerable<string> DescribeNodes(ServiceRecord service, ClusterState state)
+    {
+        NodeRecord[] nodes = [.. state.Nodes.Values.Where(service.Includes)];
+        if (nodes.Length > 0)
+            yield return $"service {service.Name} gets these nodes: {Names(nodes)}";
+        NodeRecord[] unlisted = [.. nodes.Where(node => node.Services.IsEmpty)];
+        if (unlisted.Length > 0 && service.Definition.Nodes.IsEmpty && state.Services.Count > 1)
+            yield return $"nodes without the key services serve every service, also {service.Name}: {Names(unlisted)}";
+    }
+
+    private static string Names(NodeRecord[] nodes) => string.Join(", ", nodes.Take(NodesMax).Select(node => node.Name))
+        + (nodes.Length > NodesMax ? $" and {nodes.Length - NodesMax} more" : "");
+}
