@@ -33,7 +33,8 @@ internal sealed class FileReloader(
     private const int AttemptsMax = 10;
     private const int KeysShownMax = 12;
     private const int RemovalsShownMax = 5;
-    private const string Update = "To update the file: copy the one that you applied, or save the output of galectl config export";
+    private const string Update =
+        "To update the file: copy the edited one here, or save the output of galectl config export; then systemctl reload gale-lb";
 
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);

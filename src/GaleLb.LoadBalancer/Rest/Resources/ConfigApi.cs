@@ -87,7 +87,7 @@ internal sealed class ConfigApi(
         if (bytes > ConfigurationFile.BytesMax)
             warnings.Add($"{BodyName}: {ExportWarnings.TooLargeForReplicas}");
         if (file.Options is { Programs.IsEmpty: false })
-            warnings.Add($"{BodyName}: exec, on_hold and on_release are not applied; each replica takes them from its file at a reload");
+            warnings.Add($"{BodyName}: exec, on_hold and on_release are not applied; copy the file to all replicas, and reload each");
         RequestOptions options = RequestOptions.Read(request, ApiEndpoints.ApplyConfig);
         ClusterSettings settings = Require(file);
         await runner.RequireVersionAsync(StateVersions.AppliedFiles, request);
