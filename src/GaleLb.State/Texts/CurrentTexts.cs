@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace GaleLb.State.Texts;
 
 /// <summary>
@@ -6,7 +8,16 @@ namespace GaleLb.State.Texts;
 /// </summary>
 internal static class CurrentTexts
 {
-    public static string Of(TextCode code) => code switch
+    public static string Of(StateText text) => Of(IsBeyondLimit(text) ? TextCode.Failure : text.Code);
+
+    /// <summary>The last node of a service is not blacklisted, so its failures can exceed the limit.</summary>
+    private static bool IsBeyondLimit(StateText text) =>
+        text is { Code: TextCode.FailureOf, Values: [_, var count, var limit] } && NumberOf(count) > NumberOf(limit);
+
+    private static long? NumberOf(StateText text) =>
+        long.TryParse(text.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
+
+    private static string Of(TextCode code) => code switch
     {
         TextCode.CheckFailed => "its health check failed",
         TextCode.Left => "it announced that it leaves",

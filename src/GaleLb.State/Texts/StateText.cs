@@ -31,7 +31,7 @@ public sealed class StateText : IEquatable<StateText>
         if (Code == TextCode.Literal)
             return CanonicalWriter.Fit(_literal);
         if (stateVersion < StateVersions.TextCodes)
-            return CanonicalWriter.Fit(Format(ReleasedTexts.Of));
+            return CanonicalWriter.Fit(Format(text => ReleasedTexts.Of(text.Code)));
         return new StateText(Code, [.. Values.Select(v => v.For(stateVersion))]);
     }
 
@@ -48,7 +48,7 @@ public sealed class StateText : IEquatable<StateText>
 
     public override int GetHashCode() => HashCode.Combine(Code, _literal, Values.Length);
 
-    private string Format(Func<TextCode, string> sentences)
+    private string Format(Func<StateText, string> sentences)
     {
         if (Code == TextCode.Literal)
             return _literal;
@@ -58,7 +58,7 @@ public sealed class StateText : IEquatable<StateText>
             TextCode.List => string.Join(", ", values),
             TextCode.Differences => Shorten(string.Join("; ", values)),
             TextCode.Finding => $"{Events.FindingKey.Of(this)}",
-            _ => Fill(sentences(Code), values),
+            _ => Fill(sentences(this), values),
         };
     }
 

@@ -75,6 +75,12 @@ public sealed class StoredTextTests
         cluster.Apply(repeated).Message.Should().Be("it is draining already");
     }
 
+    [Theory]
+    [InlineData(5, "silent, failure 5 of 5")]
+    [InlineData(13, "silent, failure 13")]
+    public void ToString_Failure_NamesNoLimitThatItExceeds(int count, string text) =>
+        new StateText(TextCode.FailureOf, "silent", count, 5).ToString().Should().Be(text);
+
     [Fact]
     public void ToString_ValueWithBraces_IsNotReplaced() =>
         new StateText(TextCode.BannedFor, 5, "{0} {1}").ToString().Should().Be("for 5 ms: {0} {1}");
