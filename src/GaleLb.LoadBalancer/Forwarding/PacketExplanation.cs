@@ -52,6 +52,12 @@ internal sealed record PacketExplanation(
                 verdict, service.Name, Node: null, NodePort: null, Slot: null, KnownFlow,
                 [Why[0], $"The service has client_limits, and this client {limit}.", asked]);
         }
+        if (decision.Reason == "drop_dead_man")
+        {
+            const string NoLease = "This replica does not hold the address, or takes no new connections. Otherwise, this would apply:";
+            return new PacketExplanation(
+                verdict, service?.Name, Node: null, NodePort: null, Slot: null, KnownFlow, [asked, NoLease, .. Why]);
+        }
         // The model also knows the flows of L4.
         if (verdict == Verdict && service is { Forwarding: not ForwardingMode.L4 })
         {
@@ -72,6 +78,11 @@ internal sealed record PacketExplanation(
             verdict, service?.Name, verdict == "forward" ? node : null, verdict == "forward" ? port : null, Slot: null, KnownFlow,
             [asked, $"The cluster state gives another result. It may have just changed{full}:", .. Why]);
     }
+
+    /// <summary>Names the other replica that holds the address, if this one refuses the packet.</summary>
+    public PacketExplanation WithHolder(string? holder) => holder is not null && Verdict == "refuse"
+        ? this with { Why = Why.Insert(0, $"This replica is a standby: {holder} holds the address. Run galectl explain there.") }
+        : this;
 
     /// <summary>Adds the client's entry, if the service has persistence.</summary>
     public PacketExplanation WithClient(ForwardingTable table, Func<string, KeptClient?> find)

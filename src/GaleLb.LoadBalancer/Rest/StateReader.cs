@@ -5,6 +5,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Rest;
 
@@ -15,6 +16,10 @@ internal sealed class StateReader(
     private volatile PortConflicts _conflicts = PortConflicts.None;
 
     public ClusterState State => store.State;
+
+    public MemberId Self => replica.Self;
+
+    public Membership Members => replica.Status.Membership;
 
     public long AgeMs => (long)contact.Age.TotalMilliseconds;
 

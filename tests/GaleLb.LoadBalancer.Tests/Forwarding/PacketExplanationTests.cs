@@ -329,6 +329,17 @@ public sealed class PacketExplanationTests
     }
 
     [Fact]
+    public void AsDecided_OnAStandby_NamesTheHolderAndBlamesNoChange()
+    {
+        PacketExplanation trace = Trace(Table()).AsDecided(new("drop", "drop_dead_man", null, new ServiceId(1), null), Table(), Vip);
+
+        trace.Verdict.Should().Be("refuse");
+        trace.Why.Should().NotContain(line => line.Contains("just changed"));
+        trace.WithHolder("10.0.0.2:9090").Why[0].Should().Contain("10.0.0.2:9090 holds the address");
+        trace.WithHolder(null).Should().BeSameAs(trace);
+    }
+
+    [Fact]
     public void AsDecided_BothRefuse_KeepsTheExplanation()
     {
         PacketExplanation model = Trace(Table(), flow: Flow(First) with { WasEnded = true });

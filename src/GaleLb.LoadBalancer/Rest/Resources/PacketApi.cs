@@ -13,6 +13,7 @@ using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Rest.Resources;
 
@@ -107,9 +108,15 @@ internal sealed class PacketApi(
         if (decision is null)
             return Answer(view.Table, newest, "table", model, decision);
         (PacketExplanation decided, string? lack) = CapacityExplanation.Add(
-            model.AsDecided(decision, view.Table, destination), capacity.Current, view.Table);
+            model.AsDecided(decision, view.Table, destination).WithHolder(FindOtherHolder(destination.Address)), capacity.Current,
+            view.Table);
         return Answer(view.Table, newest, "kernel", decided, decision with { Reason = lack ?? decision.Reason });
     }
+
+    private string? FindOtherHolder(IPAddress address) =>
+        store.State.Addresses.GetValueOrDefault(IpKey.Of(address)) is { IsSource: false } assigned && assigned.Holder != states.Self
+            ? states.Members.Find(assigned.Holder)?.Address
+            : null;
 
     private IResult ExplainOfThen(HttpRequest request, IPEndPoint source, IPEndPoint destination, Protocol protocol)
     {
