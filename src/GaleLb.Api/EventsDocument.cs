@@ -21,4 +21,10 @@ public sealed record EventDocument
     /// <summary>Who caused the event, such as the caller of a write request.</summary>
     public string Origin { get; set; } = "";
     public string Cause { get; set; } = "";
+
+    /// <summary>The whole event as a sentence for people. Its wording can change in any release.</summary>
+    public string Text { get; set; } = "";
+
+    /// <summary>Whether people need not see the event, such as a leader_elected that was no election.</summary>
+    public bool Routine { get; set; }
 }

@@ -40,7 +40,9 @@ public sealed class ReportCommandTests : IDisposable
             .Answer("GET /api/v1/pools/public?consistency=local&limit=1000", """{"assignments":[{"key":"default/web"}]}""")
             .Answer(
                 "GET /api/v1/events?consistency=local",
-                """{"events":[{"kind":"service_added","cause":"check secret-9"},{"kind":"node_down","cause":"timeout"}]}""");
+                """
+                {"events":[{"kind":"service_added","cause":"check secret-9","text":"secret-9"},{"kind":"node_down","cause":"timeout"}]}
+                """);
         string token = Path.Combine(_folder.FullName, "token");
         await File.WriteAllTextAsync(token, "secret-0");
 

@@ -29,11 +29,12 @@ internal static class EventsCommand
         Command command = new("events", "Show events: index, time, subject, cause") { after, follow, kind, node };
         globals.Handle(command, async (call, parsed, cancellation) =>
         {
+            bool isTerminal = globals.Environment.IsTerminal;
             ulong index = parsed.GetValue(after);
             (string, string?)[] filter = [("kind", parsed.GetValue(kind)), ("node", parsed.GetValue(node))];
             if (!parsed.GetValue(follow))
             {
-                Show(await call.Api.GetAsync("events" + QueryText.Of([("after", $"{index}"), .. filter]), cancellation), call);
+                Show(await call.Api.GetAsync("events" + QueryText.Of([("after", $"{index}"), .. filter]), cancellation), call, isTerminal);
                 return;
             }
 
@@ -43,7 +44,8 @@ internal static class EventsCommand
             try
             {
                 await follower.FollowAsync(
-                    "events" + QueryText.Of([("watch", "true"), .. filter]), index, received => ShowNow(received, call), cancellation);
+                    "events" + QueryText.Of([("watch", "true"), .. filter]), index, received => ShowNow(received, call, isTerminal),
+                    cancellation);
             }
             catch (OperationCanceledException)
             {
@@ -53,20 +55,20 @@ internal static class EventsCommand
         return command;
     }
 
-    private static void ShowNow(ServerEvent received, ApiCall call)
+    private static void ShowNow(ServerEvent received, ApiCall call, bool isTerminal)
     {
-        Show(Encoding.UTF8.GetBytes(received.Data), call);
+        Show(Encoding.UTF8.GetBytes(received.Data), call, isTerminal);
         call.Output.Flush();
     }
 
-    private static void Show(byte[] body, ApiCall call)
+    private static void Show(byte[] body, ApiCall call, bool isTerminal)
     {
         EventsDocument document = ApiClient.Parse(body, CliJson.Default.EventsDocument);
         if (!call.IsJson)
         {
-            foreach (EventDocument e in document.Events)
+            foreach (EventDocument e in document.Events.Where(one => call.IsWide || !one.Routine))
             {
-                Write(e, call);
+                Write(e, call, isTerminal);
             }
 
             return;
@@ -79,12 +81,19 @@ internal static class EventsCommand
         }
     }
 
-    private static void Write(EventDocument e, ApiCall call)
+    private static void Write(EventDocument e, ApiCall call, bool isTerminal)
     {
         TextOutput output = call.Output;
         output.Write($"{Quantity.Time(e.Time)}  {e.Index,8}  ", Tone.Faint);
-        output.Write($"{e.Kind,-24} {e.Subject,-20} ");
-        output.Write(e.Cause);
+        output.Write($"{e.Kind,-24} ");
+        // The sentence names the subject. A replica of release 0.3.0 sends none.
+        bool hasSentence = e.Text.Length > 0;
+        if (!isTerminal || call.IsWide || !hasSentence)
+        {
+            output.Write($"{e.Subject,-20} ");
+        }
+
+        output.Write(hasSentence ? e.Text : e.Cause);
         output.WriteLine(call.IsWide && e.Origin.Length > 0 ? $"  [{e.Origin}]" : "", Tone.Faint);
     }
 }

@@ -25,7 +25,7 @@ internal static partial class ReportSecrets
         "fallback_port", "refusal_grace", "port_optional", "tls", "login",
     ];
 
-    /// <summary>Events whose cause can describe a check.</summary>
+    /// <summary>Events whose cause and text can describe a check.</summary>
     private static readonly string[] Describing = ["cluster_founded", "settings_changed", "service_added", "service_changed"];
 
     public static void Remove(JsonObject report)
@@ -43,7 +43,7 @@ internal static partial class ReportSecrets
             {
                 bool isCheckSetting = name.EndsWith(Setting, StringComparison.Ordinal);
                 bool isDifferingCheck = isDifference && name is not ("key" or "compared_with");
-                bool mayDescribeCheck = name == "cause" && Describing.Contains(TextOf(part["kind"]));
+                bool mayDescribeCheck = name is "cause" or "text" && Describing.Contains(TextOf(part["kind"]));
                 if (isCheckSetting || isDifferingCheck || mayDescribeCheck)
                 {
                     part[name] = Removed;

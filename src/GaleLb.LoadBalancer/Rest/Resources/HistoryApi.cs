@@ -30,8 +30,9 @@ internal sealed class HistoryApi(StateStore store, StateReader states, EventStre
         LogIndex after = IndexQuery.Read(request, "after") ?? LogIndex.Zero;
         Func<StateEvent, bool> selects = ListFilter.OfEvents(request);
         ClusterState state = store.State;
+        EventDocuments documents = new(state.Events, states.Members);
         return Results.Json(
-            states.Describe(state, new EventsDocument { Events = [.. state.EventsAfter(after).Where(selects).Select(EventDocuments.Of)] }),
+            states.Describe(state, new EventsDocument { Events = [.. state.EventsAfter(after).Where(selects).Select(documents.Of)] }),
             RestJson.Answers.EventsDocument);
     }
 
@@ -41,7 +42,7 @@ internal sealed class HistoryApi(StateStore store, StateReader states, EventStre
         LogIndex after = resumed ?? IndexQuery.Read(request, "after") ?? LogIndex.Zero;
         if (EventFeed.Check(store.State, after) is { } problem)
             throw problem;
-        return new EventFeed(store, after, ListFilter.OfEvents(request));
+        return new EventFeed(states, after, ListFilter.OfEvents(request));
     }
 
     private IResult State(HttpRequest request)

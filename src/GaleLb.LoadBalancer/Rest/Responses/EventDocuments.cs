@@ -1,13 +1,18 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Documents;
 using GaleLb.State.Events;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Rest.Responses;
 
 /// <summary>Converts events of the history to JSON documents.</summary>
-internal static class EventDocuments
+/// <remarks>A stream creates one for each change, so the history is searched only for the few events that need it.</remarks>
+internal sealed class EventDocuments(EventList history, Membership members)
 {
-    public static EventDocument Of(StateEvent source) => new()
+    private HashSet<LogIndex>? _elections;
+    private ILookup<string, string?>? _requested;
+
+    public EventDocument Of(StateEvent source) => new()
     {
         Index = source.Index.Value,
         LogTimeMs = source.LogTime.Milliseconds,
@@ -16,5 +21,35 @@ internal static class EventDocuments
         Subject = source.Subject,
         Origin = source.Origin,
         Cause = source.Cause,
+        Text = IsEmptyEntry(source) ? $"The leader wrote an empty entry in {source.Cause}" : EventSentence.Of(source, AddressOf),
+        Routine = source.Kind == EventKind.PlaceReleased || IsEmptyEntry(source),
     };
+
+    /// <summary>The state records each empty entry as an election, but only the first one of a term follows one.</summary>
+    private bool IsEmptyEntry(StateEvent source) =>
+        source.Kind == EventKind.LeaderElected && !(_elections ??= FindElections()).Contains(source.Index);
+
+    private HashSet<LogIndex> FindElections()
+    {
+        HashSet<LogIndex> elections = [];
+        string? term = null;
+        foreach (StateEvent entry in history.Where(one => one.Kind == EventKind.LeaderElected))
+        {
+            if (entry.Cause != term)
+                elections.Add(entry.Index);
+            term = entry.Cause;
+        }
+
+        return elections;
+    }
+
+    /// <summary>The address of a former member is in the stored request that removed it. An unknown member keeps its id.</summary>
+    private string AddressOf(string id)
+    {
+        if (MemberId.TryParse(id, out MemberId parsed) && members.Find(parsed) is { } member)
+            return member.Address;
+        _requested ??= history.Where(one => one.Kind == EventKind.MemberOrdered)
+            .ToLookup(one => one.Subject, one => one.Cause.Split(' ').FirstOrDefault(word => word.Contains(':')));
+        return _requested[id].LastOrDefault() ?? id;
+    }
 }

@@ -1,5 +1,4 @@
 using GaleLb.Api;
-using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest.Responses;
 using GaleLb.State;
 using GaleLb.State.Events;
@@ -12,7 +11,7 @@ namespace GaleLb.LoadBalancer.Rest.Watching;
 /// begins with the oldest event.
 /// </summary>
 /// <param name="selects">Selects the events for this client.</param>
-internal sealed class EventFeed(StateStore store, LogIndex after, Func<StateEvent, bool> selects) : IWatchFeed
+internal sealed class EventFeed(StateReader states, LogIndex after, Func<StateEvent, bool> selects) : IWatchFeed
 {
     private LogIndex _sent = after;
 
@@ -30,13 +29,14 @@ internal sealed class EventFeed(StateStore store, LogIndex after, Func<StateEven
 
     public IEnumerable<WatchMessage> Next()
     {
-        ClusterState state = store.State;
+        ClusterState state = states.State;
         if (Check(state, _sent) is { } problem)
         {
             yield return WatchMessage.Of("gone", id: null, problem.Document, RestJson.Answers.ProblemDocument, endsStream: true);
             yield break;
         }
 
+        EventDocuments documents = new(state.Events, states.Members);
         List<EventDocument> entry = [];
         LogIndex index = _sent;
         foreach (StateEvent change in state.EventsAfter(_sent).Where(selects))
@@ -49,7 +49,7 @@ internal sealed class EventFeed(StateStore store, LogIndex after, Func<StateEven
             }
 
             index = change.Index;
-            entry.Add(EventDocuments.Of(change));
+            entry.Add(documents.Of(change));
         }
 
         if (entry.Count > 0)

@@ -1,0 +1,108 @@
+using GaleLb.Configuration.Writing;
+using GaleLb.State.Events;
+using GaleLb.State.Texts;
+
+namespace GaleLb.LoadBalancer.Rest.Responses;
+
+/// <summary>Describes a stored event in one sentence, with units for durations and addresses for replicas.</summary>
+internal static class EventSentence
+{
+    /// <summary>Returns the sentence. <paramref name="addressOf"/> finds the address for the id of a replica.</summary>
+    public static string Of(StateEvent e, Func<string, string> addressOf)
+    {
+        string cause = e.Text.Code is TextCode.Ordered or TextCode.Unblocked ? "" : Reword(e.Text, addressOf).ToString();
+        return e.Kind switch
+        {
+            EventKind.LeaderElected => $"A leader was elected for {cause}",
+            EventKind.MembershipChanged => "The list of replicas changed",
+            EventKind.StateVersionRaised => $"The state version was raised {cause}",
+            EventKind.NodeBlacklisted => $"Node {e.Subject} is blacklisted {cause}",
+            EventKind.AddressAssigned => $"Address {e.Subject} went {cause}",
+            EventKind.AddressMoveRequested => $"Address {e.Subject} is moving {cause}",
+            EventKind.MemberDrained => $"Replica {addressOf(e.Subject)} is drained",
+            EventKind.MemberUndrained => $"Replica {addressOf(e.Subject)} is no longer drained",
+            _ when cause.Length == 0 => MainClause(e.Kind, e.Subject),
+            _ => $"{MainClause(e.Kind, e.Subject)}: {cause}",
+        };
+    }
+
+    private static string MainClause(EventKind kind, string subject) => kind switch
+    {
+        EventKind.SettingsChanged when subject == "baseline" => "The settings changed",
+        EventKind.SettingsChanged when subject == "staged" => "The staged file changed",
+        EventKind.SettingsChanged when subject == "security" => "The security settings changed",
+        EventKind.SettingsChanged => $"The {subject} changed",
+        EventKind.ClusterFounded => $"Cluster {subject} was founded",
+        EventKind.StateRestored => "A backup was restored",
+        EventKind.EntryUnreadable => "An entry of the log cannot be read",
+        EventKind.MemberOrdered => "The cluster got a request",
+        EventKind.NodeRegistered => $"Node {subject} was registered",
+        EventKind.NodeChanged => $"Node {subject} changed",
+        EventKind.NodeReturned => $"Node {subject} returned",
+        EventKind.NodeRoutable => $"Node {subject} is routable",
+        EventKind.NodeDown => $"Node {subject} is down",
+        EventKind.NodeSuspect => $"Node {subject} is suspect",
+        EventKind.NodeSuspectCleared => $"Node {subject} is no longer suspect",
+        EventKind.NodeBlacklistEnded => $"Node {subject} is no longer blacklisted",
+        EventKind.NodeFailsReset => $"The failures of node {subject} no longer count",
+        EventKind.NodeFlowsRefused => $"The connections of node {subject} were ended",
+        EventKind.NodeForgotten => $"Node {subject} was forgotten",
+        EventKind.NodeRemoved => $"Node {subject} was removed",
+        EventKind.NodeDrained => $"Node {subject} is drained",
+        EventKind.NodeUndrained => $"Node {subject} is no longer drained",
+        EventKind.NodeAddressLost => $"Node {subject} lost its address",
+        EventKind.PlaceReleased => $"A former address of node {subject} left the forwarding table",
+        EventKind.NodeBypassed => $"Node {subject} is bypassed",
+        EventKind.NodeBypassEnded => $"Node {subject} is no longer bypassed",
+        EventKind.ServiceAdded => $"Service {subject} was added",
+        EventKind.ServiceChanged => $"Service {subject} changed",
+        EventKind.ServiceRemoved => $"Service {subject} was removed",
+        EventKind.ClientsBlocked => $"The clients {subject} are blocked",
+        EventKind.ClientsUnblocked => $"The clients {subject} are no longer blocked",
+        EventKind.AddressReleased => $"Address {subject} was released",
+        EventKind.PoolAddressAssigned => $"Address {subject} was taken from its pool",
+        EventKind.PoolAddressReleased => $"Address {subject} returned to its pool",
+        EventKind.FindingRaised => "A finding began",
+        EventKind.FindingEnded => "A finding ended",
+        _ => $"{kind} {subject}",
+    };
+
+    private static StateText Reword(StateText text, Func<string, string> addressOf) => (text.Code, text.Values) switch
+    {
+        (TextCode.Literal, _) => text,
+        (TextCode.KeyDiffers, [var key, var before, var after]) => Difference(key.ToString(), before, after),
+        (TextCode.Service, [.., { Code: TextCode.List } options]) =>
+            new StateText(text.Code, [.. text.Values.SkipLast(1), new StateText(TextCode.List, [.. options.Values.Select(Option)])]),
+
+        (TextCode.BannedFor, [var ms, var reason]) => $"for {Duration(ms)}: {reason}".TrimEnd(':', ' '),
+        (TextCode.OutForFlowGrace, [var ms]) => $"it was out for flow_grace ({Duration(ms)})",
+        (TextCode.SilentForForgetAfter, [var ms]) => $"it was silent for forget_after ({Duration(ms)})",
+        (TextCode.HeldByEjectShare, [var allowed, var all, var ms, var gone]) =>
+            $"max_eject_share allows the removal of {allowed} of {all} nodes within {Duration(ms)}, and {gone} were removed",
+
+        (TextCode.AssignedTo, [var holder, var reason]) =>
+            new StateText(text.Code, addressOf(holder.ToString()), Reword(reason, addressOf)),
+        (TextCode.LeaseNotRenewed or TextCode.HandedOver or TextCode.MovedFrom or TextCode.MoveRequested or TextCode.NoSourceAnyMore, _) =>
+            new StateText(text.Code, [.. text.Values.Select(id => (StateText)addressOf(id.ToString()))]),
+        _ => new StateText(text.Code, [.. text.Values.Select(value => Reword(value, addressOf))]),
+    };
+
+    private static string Difference(string key, StateText before, StateText after)
+    {
+        if (after.Code == TextCode.Absent)
+            return $"removed {key}";
+        return before.Code == TextCode.Absent ? $"set {key} to {Show(after)}" : $"changed {key} from {Show(before)} to {Show(after)}";
+
+        string Show(StateText value) => value.ToString() is { Length: > 0 } stored ? SettingText.Of(key, stored) : "default";
+    }
+
+    /// <summary>The state stores an option of a service as its key, a blank and its value.</summary>
+    private static StateText Option(StateText option)
+    {
+        if (option.Code == TextCode.Literal && option.ToString().Split(' ', 2) is [var key, var value])
+            return $"{key} {SettingText.Of(key, value)}";
+        return option;
+    }
+
+    private static string Duration(StateText ms) => SettingText.Duration(ms.ToString());
+}

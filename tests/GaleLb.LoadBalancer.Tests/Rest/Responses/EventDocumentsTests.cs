@@ -1,0 +1,81 @@
+using GaleLb.Api;
+using GaleLb.LoadBalancer.Rest.Responses;
+using GaleLb.State.Events;
+using GaleLb.State.Log;
+using GaleLb.State.Texts;
+
+namespace GaleLb.LoadBalancer.Tests.Rest.Responses;
+
+public sealed class EventDocumentsTests
+{
+    private const string Present = "0000000000000011", Former = "0000000000000012";
+
+    private EventList _history = [];
+
+    [Fact]
+    public void Of_ChangedSettings_HasVerbsAndUnitsAndKeepsTheCause()
+    {
+        StateText text = new(
+            TextCode.Differences, new StateText(TextCode.KeyDiffers, "nodes.a.ip", TextCode.Absent, "10.0.0.1"),
+            new StateText(TextCode.KeyDiffers, "services.b.persistence", "600000", "1500"),
+            new StateText(TextCode.KeyDiffers, "services.c.port", "80", TextCode.Absent));
+
+        EventDocument shown = Add(EventKind.SettingsChanged, "baseline", text);
+
+        shown.Text.Should().Be(
+            "The settings changed: set nodes.a.ip to 10.0.0.1; changed services.b.persistence from 10m to 1s500ms; "
+            + "removed services.c.port");
+        shown.Cause.Should().StartWith("nodes.a.ip: (absent) and 10.0.0.1");
+    }
+
+    [Theory]
+    [InlineData("persistence 600000", "persistence 10m")]
+    [InlineData("slow_start 30000 ms", "slow_start 30s")]
+    [InlineData("flow_grace forever", "flow_grace forever")]
+    [InlineData("check port = 2000, interval_ms = 2000", "check port = 2000, interval = \"2s\"")]
+    public void Of_OptionOfAService_HasUnits(string stored, string shown)
+    {
+        StateText text = new(TextCode.Service, "web", TextCode.Tcp, "10.0.0.50", 80, 81, TextCode.L4, new StateText(TextCode.List, stored));
+
+        Add(EventKind.ServiceAdded, "web", text).Text.Should().Be($"Service web was added: tcp 10.0.0.50:80 to port 81, l4, {shown}");
+    }
+
+    [Fact]
+    public void Of_Ban_HasADurationAndKeepsTheReason() =>
+        Add(EventKind.NodeBlacklisted, "a", new StateText(TextCode.BannedFor, 600_000, "took 5000 ms")).Text
+            .Should().Be("Node a is blacklisted for 10m: took 5000 ms");
+
+    [Fact]
+    public void Of_Replicas_NamesPresentAndRemovedOnesByAddress()
+    {
+        StateText text = new(TextCode.AssignedTo, Present, new StateText(TextCode.HandedOver, Former));
+        Add(EventKind.MemberDrained, Former, TextCode.Ordered).Text.Should().Be($"Replica {Former} is drained");
+        Add(EventKind.MemberOrdered, Former, "remove 10.0.0.2:9090");
+
+        Add(EventKind.AddressAssigned, "10.0.0.50", text).Text
+            .Should().Be("Address 10.0.0.50 went to 10.0.0.1:9090: 10.0.0.2:9090 handed it over");
+    }
+
+    [Fact]
+    public void Of_SecondEmptyEntryOfATerm_IsRoutine()
+    {
+        bool[] routine = [.. new[] { "2", "2", "3" }.Select(term => Add(EventKind.LeaderElected, "", new(TextCode.Term, term)).Routine)];
+
+        routine.Should().Equal(false, true, false);
+    }
+
+    [Fact]
+    public void Of_EachKind_HasASentence()
+    {
+        foreach (EventKind kind in Enum.GetValues<EventKind>())
+            Add(kind, "a", "why").Text.Should().NotContain(kind.ToString());
+    }
+
+    private EventDocument Add(EventKind kind, string subject, StateText text)
+    {
+        StateEvent added = new(new LogIndex((ulong)_history.Count + 1), default, 0, kind, subject, "test", text);
+        _history = _history.Add(added);
+        Membership members = new([new Member(new MemberId(0x11), "10.0.0.1:9090", MemberRole.Voter)]);
+        return new EventDocuments(_history, members).Of(added);
+    }
+}
