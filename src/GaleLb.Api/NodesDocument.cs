@@ -32,6 +32,10 @@ public sealed partial record NodeDocument : AnswerDocument
     public bool Defined { get; set; }
     public string State { get; set; } = "";
 
+    /// <summary>Present and true while an operator has drained the node, also if it is down or blacklisted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Drained { get; set; }
+
     /// <summary>Whether the node is silent but still routable, because too many nodes became silent at once.</summary>
     public bool Suspect { get; set; }
     public int Weight { get; set; }

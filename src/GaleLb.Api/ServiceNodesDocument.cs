@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 /// <summary>The nodes of one service.</summary>
@@ -58,6 +60,10 @@ public sealed record ServiceNodeDocument
 
     /// <summary>Returns the word that text for people has for a state. Two states have other names in this document.</summary>
     public static string WordFor(string state) => state switch { "active" => "routable", "checking" => "probing", _ => state };
+
+    /// <summary>Present and true while an operator has drained the node, also if it is down or blacklisted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Drained { get; set; }
 
     /// <summary>Why the node has this state; null if there is nothing to add.</summary>
     public string? Reason { get; set; }

@@ -18,7 +18,7 @@ internal static class ConfigCommand
     {
         Command command = globals.Show(
             "config", "Show or change the cluster's settings, and show which replicas' files match them", CliJson.Default.ConfigDocument,
-            Write);
+            (config, call) => Write(config, call, globals.Environment.IsTerminal));
         command.Subcommands.Add(Export(globals));
         command.Subcommands.Add(Stage(globals));
         command.Subcommands.Add(Unstage(globals));
@@ -85,7 +85,7 @@ internal static class ConfigCommand
         return content;
     }
 
-    private static void Write(ConfigDocument config, ApiCall call)
+    private static void Write(ConfigDocument config, ApiCall call, bool isTerminal)
     {
         TextTable settings = new("KEY", "VALUE", "STAGED");
         Dictionary<string, string?> staged = config.Staged?.Differences.ToDictionary(d => d.Key, d => d.Staged, StringComparer.Ordinal)
@@ -93,7 +93,13 @@ internal static class ConfigCommand
         foreach (string key in config.Settings.Keys.Union(staged.Keys, StringComparer.Ordinal).Order(StringComparer.Ordinal))
         {
             string next = staged.TryGetValue(key, out string? value) ? value ?? "(removed)" : "";
-            settings.Add(key, config.Settings.GetValueOrDefault(key, ""), new Cell(next, Tone.Attention));
+            string present = config.Settings.GetValueOrDefault(key, "");
+            if (isTerminal)
+            {
+                (present, next) = (SettingText.Of(key, present), SettingText.Of(key, next));
+            }
+
+            settings.Add(key, present, new Cell(next, Tone.Attention));
         }
 
         settings.Write(call.Output);

@@ -98,7 +98,7 @@ internal static class NodesCommand
             ("node", n.Id), ("address", Address(n)), ("state", State(n)), ("reason", Reason(n)), ("weight", Weight(n)),
             ("load share", n.LoadShare < 100 ? $"{n.LoadShare} %" : ""),
             ("passes", $"{n.Passes}"), ("fails", Fails(n)),
-            ("heartbeat", n.LastHeartbeatMsAgo is null ? "none heard" : Heartbeat(n).Text + " ago"),
+            ("heartbeat", LastHeard(n)),
             ("replica", Quantity.OrDash(n.Replica)), ("next hop", NextHop(n)), ("services", Services(n)), ("limit", Limit(n)),
             ("connections", Open(n)), ("total", $"{n.Connections}"), ("packets", $"{n.Packets}"), ("bytes", Quantity.Bytes(n.Bytes)),
             ("changed at", $"{n.Index}"),
@@ -143,8 +143,16 @@ internal static class NodesCommand
 
     private static Cell Fails(NodeDocument n) => new($"{n.Fails}", n.Fails > 0 ? Tone.Attention : Tone.Plain);
 
-    private static Cell Heartbeat(NodeDocument n) =>
-        n.LastHeartbeatMsAgo is { } ms ? Quantity.Milliseconds(ms) : new Cell("-", Tone.Faint);
+    /// <summary>A static node sends no heartbeats. Its field has the age of the last check, even of a failed one.</summary>
+    internal static Cell Heartbeat(NodeDocument n) =>
+        n is { Defined: false, LastHeartbeatMsAgo: { } ms } ? Quantity.Milliseconds(ms) : new Cell("-", Tone.Faint);
+
+    private static string LastHeard(NodeDocument n) => n switch
+    {
+        { Defined: true } => "-",
+        { LastHeartbeatMsAgo: { } ms } => $"{Quantity.Milliseconds(ms)} ago",
+        _ => "none heard",
+    };
 
     private static Cell NextHop(NodeDocument n) => n.Resolved ? new Cell("known") : new Cell("unresolved", Tone.Bad);
 
@@ -162,8 +170,8 @@ internal static class NodesCommand
         string failing = n.NotServing.Count > 0 ? $"does not serve {string.Join(" and ", n.NotServing)}" : "";
         string second = n.SecondNotServing is [_, ..] names ? $"does not serve {string.Join(" and ", names)} at {n.SecondAddress}" : "";
         string draining = n.DrainRequests.Count > 0 ? $"asks to drain {string.Join(" and ", n.DrainRequests)}" : "";
-        return string.Join(
-            ", ",
-            new[] { n.Reason ?? "", left, failing, second, draining, n.CheckFailure ?? "", n.Warning ?? "" }.Where(t => t.Length > 0));
+        string drained = n is { Drained: true, State: not "draining", Reason: not "drained" } ? "drained" : "";
+        string[] parts = [n.Reason ?? "", left, drained, failing, second, draining, n.CheckFailure ?? "", n.Warning ?? ""];
+        return string.Join(", ", parts.Where(t => t.Length > 0));
     }
 }

@@ -64,8 +64,11 @@ internal static class ServiceShowCommand
         _ => null,
     };
 
-    private static string Reason(ServiceNodeDocument n) =>
-        n.DownForMs is { } ms ? $"{n.Reason} (for {Quantity.Milliseconds(ms)})".TrimStart() : n.Reason ?? "";
+    private static string Reason(ServiceNodeDocument n)
+    {
+        string reason = n.DownForMs is { } ms ? $"{n.Reason} (for {Quantity.Milliseconds(ms)})".TrimStart() : n.Reason ?? "";
+        return n is { Drained: true, State: not "draining" } ? $"{reason}; it stays drained" : reason;
+    }
 
     private static Cell State(ServiceNodeDocument n) => new(
         ServiceNodeDocument.WordFor(n.State) + (n.Backup ? ", backup" : ""),

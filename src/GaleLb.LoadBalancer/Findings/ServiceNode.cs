@@ -75,6 +75,8 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
         _ when !service.CanServe(node) => ("failing", "it fails the check of this service"),
         _ when service.Bypasses(node) => ("failing", "bypassed: it passes its check, but connections fail on the clients' path"),
         _ when service.Definition.Scheduler == Scheduler.First || service.IsOnBackup => ("standby", $"{service.Chosen} is in use"),
+        _ when state.ControllerOf(service.Definition.Group) is not null =>
+            ("standby", "enough other nodes serve; in Kubernetes, it is cordoned, excluded, or without a network or ready pods"),
         _ => ("standby", "enough other nodes serve"),
     };
 

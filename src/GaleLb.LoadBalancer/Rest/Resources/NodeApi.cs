@@ -141,6 +141,7 @@ internal sealed class NodeApi(
             Port = node.Port,
             Defined = node.IsStatic,
             State = Word(node.State),
+            Drained = node.Draining ? true : null,
             Suspect = node.IsSuspect,
             Weight = node.EffectiveWeight,
             OwnWeight = node.WeightOverride is null ? null : node.Weight,

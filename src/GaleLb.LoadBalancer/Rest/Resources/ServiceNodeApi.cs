@@ -127,6 +127,7 @@ internal sealed class ServiceNodeApi(
             Id = one.Name,
             Defined = one.Node?.IsStatic == true,
             State = one.State,
+            Drained = one.Node is { Draining: true } ? true : null,
             Reason = one is { Node.IsStatic: false, IsUnhealthy: true } && heartbeats.Of(one.Name).CheckFailure is { } failure
                 ? $"{one.Reason}: {failure}"
                 : one.Reason,

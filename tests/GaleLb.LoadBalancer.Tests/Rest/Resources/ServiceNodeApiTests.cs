@@ -26,6 +26,28 @@ public sealed class ServiceNodeApiTests : IAsyncLifetime
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
     [Fact]
+    public async Task Get_BackupNodeOfAController_NamesTheCordonAndADrain()
+    {
+        const string Group = """
+            {"services":[{"name":"shop","port":81,"backup_nodes":["w-2"]}],
+             "nodes":[{"name":"w-1","address":"10.98.2.21"},{"name":"w-2","address":"10.98.2.22"}]}
+            """;
+        (await _api.SendAsync("PUT", "groups/prod", Group)).Being(200);
+        _api.Replica.Apply(new BindGroup("prod", "kube", "")).IsOk.Should().BeTrue();
+        string[] names = ["w-1", "w-2"];
+        foreach (string name in names)
+            _api.Replica.Apply(new NodeRoutable(name, _api.State.Nodes[name].LastChange)).IsOk.Should().BeTrue();
+        _api.Replica.Apply(new ServiceChecked(
+            "shop", _api.State.Services["shop"].CheckChange, [.. names.Select(name => _api.State.Nodes[name].Place!.Index)]));
+
+        Column(await _api.GetAsync("services/shop/nodes"), "reason")[^1].Should().Contain("cordoned");
+
+        _api.Replica.Apply(new DrainNode("w-2", Force: true)).IsOk.Should().BeTrue();
+        Column(await _api.GetAsync("services/shop/nodes?state=draining"), "drained").Should().Equal("True");
+        (await _api.GetAsync("nodes/w-2")).Json.GetProperty("drained").GetBoolean().Should().BeTrue();
+    }
+
+    [Fact]
     public async Task Get_NodeThatFailsOneService_HasAStateInEach()
     {
         _api.Replica.Apply(new NodeServiceHealth("node-3", _api.State.FindNode("node-3")!.LastChange, ["db"])).IsOk.Should().BeTrue();

@@ -1,0 +1,36 @@
+namespace GaleLb.Cli.Tests;
+
+public sealed class ReadableTextTests
+{
+    private const string Events = """
+        {"events":[{"index":5,"kind":"node_down","subject":"a","cause":"why","text":"Node a is down"},
+                   {"index":6,"kind":"leader_elected","text":"An empty entry","routine":true}]}
+        """;
+
+    [Theory]
+    [InlineData("events", "- 5 node_down Node a is down")]
+    [InlineData("events -o wide", "- 5 node_down a Node a is down", "- 6 leader_elected An empty entry")]
+    public async Task Events_OnATerminal_ShowsSentencesAndRoutineOnlyIfWide(string command, params string[] lines) =>
+        (await GalectlRun.WithAnswerAsync(command, "GET events?after=0", Events)).Lines.Should().Equal(lines);
+
+    [Fact]
+    public async Task Events_InAPipe_KeepsItsColumns()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/events?after=0", Events);
+
+        (await GalectlRun.OfAsync("--api", replica.Url, "events")).Lines.Should().Equal("- 5 node_down a Node a is down");
+    }
+
+    [Theory]
+    [InlineData("config", "config", """{"settings":{"services.a.persistence":"600000"}}""", "services.a.persistence 10m")]
+    [InlineData("config", "config", """{"settings":{"services.hold.port":"6000"}}""", "services.hold.port 6000")]
+    [InlineData("nodes a", "nodes/a?open=true", """{"state":"down","reason":"timeout","drained":true}""", "reason timeout, drained")]
+    [InlineData(
+        "nodes", "nodes?open=true", """{"nodes":[{"id":"a","state":"down","defined":true,"last_heartbeat_ms_ago":7}]}""",
+        "a - red(down) 0 0 - -")]
+    [InlineData(
+        "services show s", "services/s/nodes", """{"nodes":[{"id":"a","state":"down","defined":true,"reason":"off","drained":true}]}""",
+        "a - red(down) 0 0.00 % - - off; it stays drained")]
+    public async Task Command_OnATerminal_ShowsUnitsAndDrainsAndOnlyRealHeartbeats(string command, string path, string body, string line) =>
+        (await GalectlRun.WithAnswerAsync(command, $"GET {path}", body)).Lines.Should().Contain(line);
+}
