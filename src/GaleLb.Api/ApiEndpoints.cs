@@ -415,7 +415,8 @@ public static class ApiEndpoints
         "Add a waiting replica.",
         typeof(MemberRequest));
 
-    public static ApiEndpoint RemoveMember { get; } = WriteWithoutTag("DELETE", "/api/v1/cluster/members/{id}", "Remove a member.");
+    public static ApiEndpoint RemoveMember { get; } = WriteWithoutTag(
+        "DELETE", "/api/v1/cluster/members/{id}", "Remove a member, named by its id or IP.");
 
     public static ApiEndpoint DrainMember { get; } = WriteWithoutTag(
         "POST", "/api/v1/cluster/members/{id}/drain", "Take a replica, named by its id or IP, out of service. It keeps its vote.");

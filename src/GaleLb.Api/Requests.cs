@@ -12,6 +12,7 @@ public sealed record BlockRequest(string? Cidr, string? Duration, [property: Len
 
 public sealed record MemberRequest(string? Address, string? Role);
 
+/// <param name="To">The id of the new leader, its address as IP:PORT, or its IP. Without it, the leader chooses.</param>
 public sealed record TransferRequest(string? To);
 
 /// <param name="Replica">Its id, its address as IP:PORT, or its IP.</param>

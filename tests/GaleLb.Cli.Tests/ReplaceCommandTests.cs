@@ -9,13 +9,16 @@ public sealed class ReplaceCommandTests
     private const string Gone = """{"index":43,"outcome":"committed","detail":"a1 at 10.0.0.1:9090 is no longer a member"}""";
     private const string Learns = """{"index":44,"outcome":"committed","detail":"d4 was added, and votes once it has received the log"}""";
 
-    [Fact]
-    public async Task Replace_WhoseAddressAnotherReplicaHas_RemovesAndAdmits()
+    [Theory]
+    [InlineData("a1")]
+    [InlineData("10.0.0.1")]
+    [InlineData("10.0.0.1:9090")]
+    public async Task Replace_WhoseAddressAnotherReplicaHas_RemovesAndAdmits(string name)
     {
         await using ReplicaDouble replica = (await StartAsync("refused", "10.0.0.1:9090"))
             .Answer("DELETE /api/v1/cluster/members/a1", Gone).Answer("POST /api/v1/cluster/members", Learns);
 
-        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "cluster", "replace", "a1");
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "cluster", "replace", name);
 
         run.Error.Should().BeEmpty();
         run.ExitCode.Should().Be(0);

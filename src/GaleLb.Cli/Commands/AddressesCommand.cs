@@ -96,7 +96,7 @@ internal static class AddressesCommand
     private static Command Move(GlobalOptions globals)
     {
         Argument<string> address = new("ADDRESS") { Description = "The service address, or any address of a floating section" };
-        Argument<string> replica = new("REPLICA") { Description = "The replica's id or IP, as `galectl cluster` shows them" };
+        Argument<string> replica = new("REPLICA") { Description = MemberCommands.ReplicaHelp };
         return globals.HandleWrite(new Command("move", "Move an address to another replica") { address, replica }, parsed =>
         {
             string text = parsed.GetRequiredValue(address);

@@ -8,6 +8,8 @@ namespace GaleLb.Cli.Commands;
 /// <summary><c>galectl cluster add|remove|replace|transfer|drain|undrain</c>: changes the members of a cluster.</summary>
 internal static class MemberCommands
 {
+    public const string ReplicaHelp = "The replica's IP, IP:PORT or id";
+
     public static IEnumerable<Command> Create(GlobalOptions globals)
     {
         yield return Add(globals);
@@ -20,7 +22,7 @@ internal static class MemberCommands
 
     private static Command Drain(GlobalOptions globals, string verb, string description)
     {
-        Argument<string> replica = new("REPLICA") { Description = "The replica's id or IP, as `galectl cluster` shows them" };
+        Argument<string> replica = new("REPLICA") { Description = ReplicaHelp };
         return globals.HandleWrite(
             new Command(verb, description) { replica },
             parsed => new ApiRequest(HttpMethod.Post, $"cluster/members/{Uri.EscapeDataString(parsed.GetRequiredValue(replica))}/{verb}"),
@@ -37,7 +39,7 @@ internal static class MemberCommands
 
     private static Command Remove(GlobalOptions globals)
     {
-        Argument<string> id = new("ID") { Description = "The member's id" };
+        Argument<string> id = new("REPLICA") { Description = ReplicaHelp };
         return globals.HandleWrite(
             new Command("remove", "Remove a replica from the cluster") { id },
             parsed => new ApiRequest(HttpMethod.Delete, $"cluster/members/{Uri.EscapeDataString(parsed.GetRequiredValue(id))}"),
@@ -50,7 +52,7 @@ internal static class MemberCommands
     /// </summary>
     private static Command Replace(GlobalOptions globals)
     {
-        Argument<string> id = new("ID") { Description = "Id of the member that has failed permanently" };
+        Argument<string> id = new("REPLICA") { Description = "IP, IP:PORT or id of the member that has failed permanently" };
         Argument<string?> address = new("ADDRESS")
         {
             Description = "Address of the empty replica that waits (default: the failed member's address)",
@@ -64,11 +66,11 @@ internal static class MemberCommands
         write.AddTo(command);
         globals.Handle(command, async (call, parsed, cancellation) =>
         {
-            string gone = parsed.GetRequiredValue(id);
+            string name = parsed.GetRequiredValue(id);
             string? given = parsed.GetValue(address) is { } text ? ReplicaAddress(text) : null;
             ClusterDocument cluster = ApiClient.Parse(await call.Api.GetAsync("cluster", cancellation), CliJson.Default.ClusterDocument);
-            MemberDocument member = cluster.Members.FirstOrDefault(m => m.Id == gone)
-                ?? throw new ApiException($"no member has the id {gone}; to add a waiting replica: galectl cluster add ADDRESS");
+            MemberDocument member = FindMember(cluster, name);
+            string gone = member.Id;
             string wanted = given ?? member.Address;
             if (cluster.Members.FirstOrDefault(m => m.Address == wanted && m.Id != gone) is { } other)
             {
@@ -115,6 +117,13 @@ internal static class MemberCommands
         return command;
     }
 
+    private static MemberDocument FindMember(ClusterDocument cluster, string name)
+    {
+        string kind = name.All(char.IsAsciiHexDigit) ? "id" : "address";
+        return ReplicaNames.Find(cluster.Members, name, member => (member.Id, member.Address), detail => new ApiException(detail))
+            ?? throw new ApiException($"no member has the {kind} {name}; to add a waiting replica: galectl cluster add ADDRESS");
+    }
+
     private static ApiRequest Admission(string address) =>
         ApiRequest.Of(HttpMethod.Post, "cluster/members", new MemberRequest(address, null), CliJson.Default.MemberRequest);
 
@@ -125,9 +134,9 @@ internal static class MemberCommands
 
     private static Command Transfer(GlobalOptions globals)
     {
-        Argument<string?> id = new("ID")
+        Argument<string?> id = new("REPLICA")
         {
-            Description = "Id of the new leader (default: the leader chooses)",
+            Description = "IP, IP:PORT or id of the new leader (default: the leader chooses)",
             Arity = ArgumentArity.ZeroOrOne,
         };
         return globals.HandleWrite(

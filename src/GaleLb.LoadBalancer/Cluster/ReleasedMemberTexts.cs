@@ -25,6 +25,8 @@ internal static class ReleasedMemberTexts
         return start + address + end;
     }
 
+    public static string AddressOfRemoval(StateEvent recorded) => recorded.Cause.Split(' ')[^1];
+
     /// <summary>The kind of a recorded request: its data if the entry has it, otherwise by its text.</summary>
     public static MemberRequestKind KindOf(StateEvent recorded) => recorded.MemberRequest != MemberRequestKind.None
         ? recorded.MemberRequest

@@ -95,7 +95,7 @@ internal sealed class AddressApi(
     {
         if (RequestValues.ReadAddress(text) is not { } address)
             throw Problem.NotFound("service address", text);
-        if (FindMember(replica.Status.Membership, body.Replica) is not { } member)
+        if (ClusterApi.FindMember(replica.Status.Membership.Members, body.Replica ?? "", "replica") is not { } member)
             throw Problem.Invalid("replica", $"the id or the address of a replica expected; not \"{body.Replica}\"");
         if (member.Id == replica.Self ? identity.IsWitness : network.Directory.IsWitness(member.Id))
             throw Problem.Invalid("replica", $"a replica that can hold addresses expected; {member.Id} at {member.Address} is a witness");
@@ -136,15 +136,5 @@ internal sealed class AddressApi(
         (ClusterState state, FitnessView view) = (states.State, fitness.View);
         return state.Addresses.GetValueOrDefault(address) is { IsSource: false } assigned
             && view.Of(assigned.Holder).Replaces(view.Of(by), ServiceAddresses.ServicesAt(state)[address], assigned.Address);
-    }
-
-    /// <summary>By its id, its IP:PORT, or its IP if no other replica has that.</summary>
-    internal static Member? FindMember(Membership members, string? text)
-    {
-        if (MemberId.TryParse(text, out MemberId id) && members.Find(id) is { } byId)
-            return byId;
-        Member[] found = [.. members.Members.Where(
-            m => m.Address == text || (IPEndPoint.TryParse(m.Address, out IPEndPoint? at) && at.Address.ToString() == text))];
-        return found is [{ } only] ? only : null;
     }
 }

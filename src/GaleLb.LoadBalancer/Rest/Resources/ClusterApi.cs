@@ -29,7 +29,7 @@ internal sealed class ClusterApi(
     {
         routes.Map(ApiEndpoints.Cluster, _ => Results.Json(Describe(), RestJson.Answers.ClusterDocument));
         routes.Map(ApiEndpoints.AdmitMember, request => AdmitAsync(request));
-        routes.Map(ApiEndpoints.RemoveMember, (request, id) => ExpelAsync(request, id));
+        routes.Map(ApiEndpoints.RemoveMember, (request, id) => ExpelAsync(request, Uri.UnescapeDataString(id)));
         routes.Map(ApiEndpoints.TransferLeadership, request => TransferAsync(request));
     }
 
@@ -152,7 +152,9 @@ internal sealed class ClusterApi(
     {
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
-        return MemberId.TryParse(id, out MemberId member)
+        // When a request is repeated, its address belongs to nobody, or already to the successor of the removed member.
+        Member[] removed = membership.FindRemoved(RequestOptions.Read(request).IdempotencyKey) is { } earlier ? [earlier] : [];
+        return (FindMember(removed, id, "id")?.Id ?? FindId(id, "id")) is { } member
             ? await RunAsync(request, "committed", options => new MembersRequest
             {
                 Expel = new ExpelMember { MemberId = member.Value, Force = options.Force },
@@ -163,11 +165,19 @@ internal sealed class ClusterApi(
     private async Task<IResult> TransferAsync(HttpRequest request)
     {
         TransferRequest body = await RequestBody.ReadAsync(request, RestJson.Default.TransferRequest, whenEmpty: new TransferRequest(null));
-        MemberId to = MemberId.None;
-        return body.To is null || MemberId.TryParse(body.To, out to)
+        MemberId? named = body.To is null ? MemberId.None : FindId(body.To, "to");
+        return named is { } to
             ? await RunAsync(request, "transferred", _ => new MembersRequest { HandOver = new HandOver { To = to.Value } })
-            : Problem.Invalid("to", $"a member's id, or no value to let the leader choose, expected; not \"{body.To}\"");
+            : Problem.Invalid("to", $"a member's id or address, or no value to let the leader choose, expected; not \"{body.To}\"");
     }
+
+    /// <summary>Passes an id on as it is, because the leader may know members that this replica does not know yet.</summary>
+    private MemberId? FindId(string name, string field) =>
+        MemberId.TryParse(name, out MemberId id) ? id : FindMember(parts.Replica.Status.Membership.Members, name, field)?.Id;
+
+    /// <exception cref="Problem">Several members have this name.</exception>
+    internal static Member? FindMember(IEnumerable<Member> members, string name, string field) =>
+        ReplicaNames.Find(members, name, member => (member.Id.ToString(), member.Address), detail => Problem.Invalid(field, detail));
 
     /// <summary>Reads the options of a request about members, and refuses conditions.</summary>
     internal static RequestOptions ReadOptions(HttpRequest request)

@@ -153,6 +153,37 @@ public sealed class MemberApiTests : IAsyncLifetime
         _api.Replica.Membership.Members.Should().HaveCount(2);
     }
 
+    [Theory]
+    [InlineData("10.0.0.2:9090", "10.0.0.2", 200)]
+    [InlineData("10.0.0.2:9090", "10.0.0.2:9090", 200)]
+    [InlineData("[fd00::2]:9090", "FD00:0::2", 200)]
+    [InlineData("[fd00::2]:9090", "[fd00::2]:9090", 200)]
+    [InlineData("10.0.0.2:9090", "10.0.0.2:5555", 404)]
+    [InlineData("10.0.0.2:9090", "10.0.2", 404)]
+    [InlineData("10.0.0.2:9090", "167772162", 404)]
+    public async Task Delete_ByAddress_RemovesOnlyTheMemberThere(string address, string name, int status)
+    {
+        _api.Replica.Membership = _api.Replica.Membership.With(new Member(Two, address, MemberRole.Voter));
+
+        (await _api.SendAsync("DELETE", $"cluster/members/{Uri.EscapeDataString(name)}")).Being(status);
+
+        _api.Replica.Membership.Members.Should().HaveCount(status == 200 ? 1 : 2);
+    }
+
+    [Fact]
+    public async Task Requests_ForAnIpOfTwoMembers_AreRefusedWithBothIds()
+    {
+        SetPeer(Two, active: true);
+        _api.Replica.Membership = _api.Replica.Membership.With(new Member(Three, "10.98.2.34:9091", MemberRole.Voter));
+        string both = $"{Two} at 10.98.2.34:9090, {Three} at 10.98.2.34:9091";
+
+        (await _api.SendAsync("DELETE", "cluster/members/10.98.2.34")).Being(422)["detail"].Should().Contain(both);
+        (await TransferTo("10.98.2.34")).Being(422)["detail"].Should().Contain(both);
+        (await TransferTo("10.98.2.34:9090")).Being(200);
+
+        _api.Replica.Transfers.Should().Equal(Two);
+    }
+
     private Task<ApiAnswer> TransferTo(string id) => _api.SendAsync("POST", "cluster/transfer-leadership", $$"""{"to":"{{id}}"}""");
 
     private void SetPeer(MemberId id, bool active)

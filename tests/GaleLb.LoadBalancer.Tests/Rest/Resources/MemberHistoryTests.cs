@@ -182,6 +182,20 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Removal_ByAddressRepeatedUnderItsKey_SparesTheSuccessor()
+    {
+        const string path = "cluster/members/10.98.2.51";
+        Member successor = new(new MemberId(0x44), "10.98.2.51:9090", MemberRole.Learner);
+        (await _api.SendAsync("DELETE", path, key: "k")).Being(200);
+        (await _api.SendAsync("DELETE", path, key: "k")).Being(200);
+        _api.Replica.Membership = _api.Replica.Membership.With(successor);
+
+        (await _api.SendAsync("DELETE", path, key: "k")).Being(200)["detail"].Should().Be($"{Three} is no longer a member");
+
+        _api.Replica.Membership.Members.Should().Contain(successor);
+    }
+
+    [Fact]
     public async Task Removal_RepeatedUnderItsKey_IsAnsweredAsTheFirst()
     {
         ApiAnswer first = (await _api.SendAsync("DELETE", $"cluster/members/{Three}", key: "k")).Being(200);
