@@ -6,6 +6,9 @@ namespace GaleLb.Cli;
 internal sealed record GalectlEnvironment(
     Func<string, string?> Variable, TextWriter Output, TextWriter Error, bool IsTerminal, TimeProvider Time)
 {
+    /// <summary>The width of the terminal, with or without colors; null if the output is a pipe or a file.</summary>
+    public int? Columns { get; init; }
+
     /// <summary>Creates an idempotency key, with which a request takes effect only once, even if it is sent repeatedly.</summary>
     public Func<string> NewKey { get; init; } = () => Guid.NewGuid().ToString("N");
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Net;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
@@ -29,9 +28,9 @@ internal static class AddressesCommand
             new Command("addresses", "Show moving addresses and the replicas that hold them") { local, program },
             (call, parsed, cancellation) => parsed.GetValue(program) is { } path
                 ? ExecuteAsync(path, globals.Environment, call, cancellation)
-                : call.ShowAsync(
+                : call.ShowWithDetailsAsync(
                     $"addresses{LocalRead.Query(parsed.GetValue(local))}", CliJson.Default.AddressesDocument,
-                    document => Write(document, call), cancellation));
+                    document => WriteAsync(document, call, cancellation), cancellation));
         command.Subcommands.Add(Move(globals));
         return command;
     }
@@ -125,10 +124,50 @@ internal static class AddressesCommand
         }
 
         call.Output.WriteLine("");
-        table.Write(call.Output);
+        table.WriteFitted(call.Output);
     }
 
-    private static void Write(AddressesDocument document, ApiCall call)
+    private static async Task WriteBriefAsync(IReadOnlyList<AddressDocument> addresses, ApiCall call, CancellationToken cancellation)
+    {
+        ReplicaLabels replicas = await ReplicaLabels.ReadAsync(call, addresses.Select(a => a.Holder ?? a.Next ?? a.SourceOf), cancellation);
+        TextTable table = new("ADDRESS", "HOLDER", "REASON", "LAST CLIENT", "SERVICES");
+        foreach (AddressDocument address in addresses)
+        {
+            table.Add(
+                address.Address, replicas.Apply(Quantity.OrDash(address.Holder)), replicas.Apply(Reason(address)), LastClient(address),
+                replicas.Apply(Purpose(address)));
+        }
+
+        table.WriteFitted(call.Output);
+    }
+
+    private static void WriteInFull(IReadOnlyList<AddressDocument> addresses, TextOutput output)
+    {
+        TextTable table = new("ADDRESS", "HOLDER", "REPLICA", "REASON", "#EPOCH", "LAST CLIENT", "SERVICES");
+        foreach (AddressDocument address in addresses)
+        {
+            table.Add(
+                address.Address, Quantity.OrDash(address.Holder), Quantity.OrDash(address.HolderAddress), Reason(address),
+                Quantity.Number(address.Epoch), LastClient(address), Purpose(address));
+        }
+
+        table.Write(output);
+    }
+
+    private static string Reason(AddressDocument address) =>
+        address.Next is { } next ? $"moving to {next}" : Quantity.OrDash(address.Reason);
+
+    private static string LastClient(AddressDocument address) =>
+        address.LastClientAgoMs is { } ago ? $"{Quantity.Milliseconds(ago)} ago" : "-";
+
+    private static string Purpose(AddressDocument address) => address switch
+    {
+        { SourceOf: { } home } => $"source of {home}",
+        { Floating: { } name } => $"floating {name}",
+        _ => string.Join(", ", address.Services),
+    };
+
+    private static async Task WriteAsync(AddressesDocument document, ApiCall call, CancellationToken cancellation)
     {
         if (document.Addresses.Count == 0)
         {
@@ -136,23 +175,10 @@ internal static class AddressesCommand
             return;
         }
 
-        TextTable table = new("ADDRESS", "HOLDER", "REPLICA", "REASON", "#EPOCH", "LAST CLIENT", "SERVICES");
-        foreach (AddressDocument address in document.Addresses)
-        {
-            table.Add(
-                address.Address, Quantity.OrDash(address.Holder), Quantity.OrDash(address.HolderAddress),
-                address.Next is { } next ? $"moving to {next}" : Quantity.OrDash(address.Reason),
-                address.Epoch?.ToString(CultureInfo.InvariantCulture) ?? "-",
-                address.LastClientAgoMs is { } ago ? $"{Quantity.Milliseconds(ago)} ago" : "-",
-                address switch
-                {
-                    { SourceOf: { } home } => $"source of {home}",
-                    { Floating: { } name } => $"floating {name}",
-                    _ => string.Join(", ", address.Services),
-                });
-        }
-
-        table.Write(call.Output);
+        if (call.IsBrief)
+            await WriteBriefAsync(document.Addresses, call, cancellation);
+        else
+            WriteInFull(document.Addresses, call.Output);
         WriteChecks([.. document.Addresses.Where(address => address.Checks is [_, ..]).DistinctBy(address => address.Floating)], call);
         if (document.FailoverTimeMs is { } time && time != FailoverTime.Default.Milliseconds)
         {

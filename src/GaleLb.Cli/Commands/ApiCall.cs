@@ -15,8 +15,24 @@ internal sealed class ApiCall(ApiClient api, Display display)
     public bool IsWide => Format == OutputFormat.Wide;
     public bool IsJson => Format == OutputFormat.Json;
 
+    /// <summary>Whether a terminal shows the default format. That omits ids and digests, which programs may read from a pipe.</summary>
+    public bool IsBrief => Format == OutputFormat.Table && Output.Columns is not null;
+
     /// <summary>Requests a document and prints it: as JSON, or formatted by <paramref name="view"/>.</summary>
-    public async Task ShowAsync<T>(string path, JsonTypeInfo<T> type, Action<T> view, CancellationToken cancellation)
+    public Task ShowAsync<T>(string path, JsonTypeInfo<T> type, Action<T> view, CancellationToken cancellation)
+        where T : class
+    {
+        return ShowWithDetailsAsync(path, type, ViewAsync, cancellation);
+
+        Task ViewAsync(T document)
+        {
+            view(document);
+            return Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Requests a document and prints it: as JSON, or by a view that makes further requests.</summary>
+    public async Task ShowWithDetailsAsync<T>(string path, JsonTypeInfo<T> type, Func<T, Task> view, CancellationToken cancellation)
         where T : class
     {
         byte[] body = await Api.GetAsync(path, cancellation);
@@ -26,7 +42,7 @@ internal sealed class ApiCall(ApiClient api, Display display)
         }
         else
         {
-            view(ApiClient.Parse(body, type));
+            await view(ApiClient.Parse(body, type));
         }
     }
 

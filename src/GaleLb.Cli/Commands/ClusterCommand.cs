@@ -13,25 +13,37 @@ internal static class ClusterCommand
         (call, _, cancellation) =>
             call.ShowAsync("cluster", CliJson.Default.ClusterDocument, document => Write(document, call), cancellation));
 
-    private static void Write(ClusterDocument cluster, ApiCall call)
+    private static Cell Reachable(MemberDocument member) => member.Reachable ? new Cell("yes", Tone.Good) : new Cell("no", Tone.Bad);
+
+    private static Cell Role(MemberDocument member) => member switch
     {
-        TextOutput output = call.Output;
+        { Vacant: true } => new Cell(member.Role + ", vacant", Tone.Attention),
+        { Witness: true } => new Cell(member.Role + ", witness"),
+        { Drained: true } => new Cell(member.Role + ", drained", Tone.Attention),
+        _ => new Cell(member.Role),
+    };
+
+    private static void WriteBrief(ClusterDocument cluster, TextOutput output)
+    {
+        TextTable table = new("ADDRESS", "ROLE", "REACHABLE", "#APPLIED", "VERSION");
+        foreach (MemberDocument m in cluster.Members.OrderBy(member => member.Address, StringComparer.Ordinal))
+        {
+            table.Add(m.Address, Role(m), Reachable(m), Quantity.Number(m.AppliedIndex), Quantity.OrDash(m.Version));
+        }
+
+        table.WriteFitted(output);
+    }
+
+    private static void WriteInFull(ClusterDocument cluster, ApiCall call)
+    {
         TextTable table = call.IsWide
             ? new("MEMBER", "ADDRESS", "ROLE", "REACHABLE", "#MATCH", "#APPLIED", "TABLE", "CONFIG", "API", "VERSION")
             : new("MEMBER", "ADDRESS", "ROLE", "REACHABLE", "#MATCH", "#APPLIED", "TABLE");
         foreach (MemberDocument m in cluster.Members)
         {
-            Cell reachable = m.Reachable ? new Cell("yes", Tone.Good) : new Cell("no", Tone.Bad);
-            Cell role = m switch
-            {
-                { Vacant: true } => new Cell(m.Role + ", vacant", Tone.Attention),
-                { Witness: true } => new Cell(m.Role + ", witness"),
-                { Drained: true } => new Cell(m.Role + ", drained", Tone.Attention),
-                _ => new Cell(m.Role),
-            };
             Cell[] cells =
             [
-                m.Id, m.Address, role, reachable, Quantity.Number(m.MatchIndex), Quantity.Number(m.AppliedIndex),
+                m.Id, m.Address, Role(m), Reachable(m), Quantity.Number(m.MatchIndex), Quantity.Number(m.AppliedIndex),
                 call.IsWide ? Quantity.OrDash(m.TableDigest) : Quantity.Digest(m.TableDigest),
             ];
             table.Add(call.IsWide
@@ -39,7 +51,17 @@ internal static class ClusterCommand
                 : cells);
         }
 
-        table.Write(output);
+        table.Write(call.Output);
+    }
+
+    private static void Write(ClusterDocument cluster, ApiCall call)
+    {
+        TextOutput output = call.Output;
+        // After an alarm, the digests show which replica differs.
+        if (call.IsBrief && cluster.DigestsAgree)
+            WriteBrief(cluster, output);
+        else
+            WriteInFull(cluster, call);
         foreach (MemberDocument m in cluster.Members.Where(m => m.Differences.Count > 0))
         {
             WriteDifferences(output, $"{m.Address} has different settings:", m.Differences);
@@ -50,7 +72,7 @@ internal static class ClusterCommand
         {
             if (advice?.Contains(obstacle, StringComparison.Ordinal) != true)
             {
-                output.WriteLine(obstacle, Tone.Bad);
+                output.WriteWrapped(obstacle, Tone.Bad);
             }
         }
 
@@ -58,22 +80,22 @@ internal static class ClusterCommand
         WriteNonMembers(output, "refused", cluster.Refused);
         if (cluster.Founding is { } bootstrap)
         {
-            output.WriteLine($"founding: {bootstrap}", Tone.Attention);
+            output.WriteWrapped($"founding: {bootstrap}", Tone.Attention);
         }
 
         if (cluster.Leader is null)
         {
-            output.WriteLine("no known leader", Tone.Bad);
+            output.WriteWrapped("no known leader", Tone.Bad);
         }
 
         if (advice is not null)
         {
-            output.WriteLine(advice, Tone.Bad);
+            output.WriteWrapped(advice, Tone.Bad);
         }
 
         if (!cluster.DigestsAgree)
         {
-            output.WriteLine("ALARM: replicas at the same index have different tables", Tone.Bad);
+            output.WriteWrapped("ALARM: replicas at the same index have different tables", Tone.Bad);
         }
     }
 
@@ -81,7 +103,7 @@ internal static class ClusterCommand
     {
         foreach (NonMemberDocument s in replicas)
         {
-            output.WriteLine($"{what}: {s.Address} ({s.Id}): {s.Reason}", Tone.Attention);
+            output.WriteWrapped($"{what}: {s.Address} ({s.Id}): {s.Reason}", Tone.Attention);
             WriteDifferences(output, null, s.Differences);
         }
     }
@@ -90,7 +112,7 @@ internal static class ClusterCommand
     {
         if (title is not null)
         {
-            output.WriteLine(title, Tone.Attention);
+            output.WriteWrapped(title, Tone.Attention);
         }
 
         foreach (DifferenceDocument d in differences)
@@ -98,7 +120,7 @@ internal static class ClusterCommand
             string other = d.ComparedWith == "here"
                 ? $"{d.Here ?? "(absent)"} in the file of the responding replica"
                 : $"{d.Cluster ?? "(absent)"} in the cluster";
-            output.WriteLine($"  {d.Key}: {d.Replica ?? "(absent)"} there, {other}");
+            output.WriteWrapped($"  {d.Key}: {d.Replica ?? "(absent)"} there, {other}");
         }
     }
 }

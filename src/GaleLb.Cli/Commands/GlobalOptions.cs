@@ -190,7 +190,7 @@ internal sealed class GlobalOptions
             "wide" => OutputFormat.Wide,
             _ => OutputFormat.Table,
         },
-        new TextOutput(_environment.Output, _environment.IsTerminal),
+        new TextOutput(_environment.Output, _environment.IsTerminal) { Columns = _environment.Columns },
         new TextOutput(_environment.Error, hasColours: false));
 
     private (string? Token, X509Certificate2? Authority) Token(string? option)

@@ -18,12 +18,12 @@ internal static class HealthCommand
         {
             try
             {
-                return Write(await ReadAsync(call.Api, cancellation), call);
+                return await WriteAsync(await ReadAsync(call.Api, cancellation), call, cancellation);
             }
             catch (ApiException error) when (!call.IsJson)
             {
                 // Monitors show only the standard output.
-                call.Output.WriteLine(Plain($"UNKNOWN: {error.Message}"));
+                call.Output.WriteWrapped(Plain($"UNKNOWN: {error.Message}"));
                 return Unknown;
             }
         });
@@ -55,7 +55,7 @@ internal static class HealthCommand
         return best ?? throw new ApiException(string.Join("; ", failures));
     }
 
-    private static int Write(byte[] status, ApiCall call)
+    private static async Task<int> WriteAsync(byte[] status, ApiCall call, CancellationToken cancellation)
     {
         HealthDocument health = ApiClient.Parse(status, CliJson.Default.StatusDocument).Health!;
         (string word, int code) = health.State switch
@@ -72,10 +72,12 @@ internal static class HealthCommand
             return code;
         }
 
-        call.Output.WriteLine(Plain($"{word}: {health.Summary}"), FindingText.ToneOf(health.State));
+        call.Output.WriteWrapped(Plain($"{word}: {health.Summary}"), FindingText.ToneOf(health.State));
+        ReplicaLabels replicas = await ReplicaLabels.ReadAsync(call, FindingText.Lines(health).Select(one => one.Text), cancellation);
         foreach ((string severity, string line) in FindingText.Lines(health))
         {
-            call.Output.WriteLine(Plain($"{severity,-7} {line}"), FindingText.ToneOf(severity));
+            string label = Plain($"{severity,-7} "), text = call.Output.Wrap(Plain(replicas.Apply(line)), label.Length);
+            call.Output.WriteLines(label + text, label.Length, FindingText.ToneOf(severity));
         }
 
         return code;

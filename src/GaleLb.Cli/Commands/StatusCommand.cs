@@ -10,10 +10,20 @@ internal static class StatusCommand
 {
     public static Command Create(GlobalOptions globals) => globals.Handle(
         new Command("status", "Show a replica: role, log, nodes and data plane"),
-        (call, _, cancellation) =>
-            call.ShowAsync("status", CliJson.Default.StatusDocument, document => Write(document, call), cancellation));
+        (call, _, cancellation) => call.ShowWithDetailsAsync(
+            "status", CliJson.Default.StatusDocument, status => WriteAsync(status, call, cancellation), cancellation));
 
-    private static void Write(StatusDocument status, ApiCall call)
+    private static async Task WriteAsync(StatusDocument status, ApiCall call, CancellationToken cancellation)
+    {
+        Write(status, await HolderSummary.ReadAsync(call, status, cancellation), call);
+        ReplicaLabels replicas = await ReplicaLabels.ReadAsync(call, FindingText.Lines(status).Select(line => line.Text), cancellation);
+        foreach ((string label, string text, Tone tone) in FindingText.Lines(status))
+        {
+            Line(call.Output, label, replicas.Apply(text), tone);
+        }
+    }
+
+    private static void Write(StatusDocument status, Cell[] holders, ApiCall call)
     {
         RaftDocument raft = status.Raft;
         DataPlaneDocument plane = status.DataPlane;
@@ -23,9 +33,7 @@ internal static class StatusCommand
             Line(output, "health", health.Summary, FindingText.ToneOf(health.State));
         }
 
-        Line(output, "replica", $"{Quantity.OrDash(status.Replica.Address)}, member {Quantity.OrDash(status.Replica.Id)}, "
-            + $"version {Quantity.OrDash(status.Replica.Version)}, up {Quantity.Milliseconds(status.Replica.UptimeMs)}");
-        Line(output, "cluster", Quantity.OrDash(status.Replica.ClusterId));
+        WriteIdentity(status.Replica, call);
         if (raft.Members > 0)
         {
             Line(
@@ -37,20 +45,29 @@ internal static class StatusCommand
         Line(output, "role", $"{(isWitness ? "witness, " : "")}{raft.Role}, term {raft.Term}", raft.LeaderContact ? Tone.Good : Tone.Bad);
         if (status.Replica.Drained)
         {
-            Line(output, "drained", $"yes; to put it back into service: galectl cluster undrain {status.Replica.Id}", Tone.Attention);
+            string? self = call.IsBrief ? status.Replica.Address : status.Replica.Id;
+            Line(output, "drained", $"yes; to put it back into service: galectl cluster undrain {self}", Tone.Attention);
         }
 
         Line(output, "leader", Leader(raft), raft.Leader is not null && raft.LeaderContact ? Tone.Plain : Tone.Bad);
         Line(
             output, "log", $"committed {raft.CommitIndex}, applied {raft.AppliedIndex}{Log(raft.Log)}",
             raft.Log is "" or "complete" ? Tone.Plain : Tone.Bad);
+        for (int i = 0; i < holders.Length; i++)
+        {
+            Line(output, i == 0 ? "addresses" : "", holders[i].Text, holders[i].Tone);
+        }
+
         Line(output, "nodes", Nodes(status.Nodes), status.Nodes.Routable > 0 ? Tone.Good : Tone.Attention);
         Line(
             output, "data plane", isWitness ? "none: a witness only votes" : DataPlane(plane),
             isWitness || plane is { Attached: true, Error: null } ? Tone.Good : Tone.Bad);
-        Line(
-            output, "table",
-            $"{(call.IsWide ? Quantity.OrDash(plane.TableDigest) : Quantity.Digest(plane.TableDigest))} at index {plane.AppliedIndex}");
+        if (!call.IsBrief)
+        {
+            string digest = call.IsWide ? Quantity.OrDash(plane.TableDigest) : Quantity.Digest(plane.TableDigest);
+            Line(output, "table", $"{digest} at index {plane.AppliedIndex}");
+        }
+
         foreach (InterfaceDocument side in plane.Interfaces)
         {
             string name = side.Down ? $"{side.Name} (down)" : side.Name;
@@ -84,10 +101,16 @@ internal static class StatusCommand
         {
             Line(output, "waiting", waiting, Tone.Attention);
         }
+    }
 
-        foreach ((string label, string text, Tone tone) in FindingText.Lines(status))
+    private static void WriteIdentity(ReplicaDocument replica, ApiCall call)
+    {
+        string id = call.IsBrief ? "" : $"member {Quantity.OrDash(replica.Id)}, ";
+        Line(call.Output, "replica", $"{Quantity.OrDash(replica.Address)}, {id}"
+            + $"version {Quantity.OrDash(replica.Version)}, up {Quantity.Milliseconds(replica.UptimeMs)}");
+        if (!call.IsBrief)
         {
-            Line(output, label, text, tone);
+            Line(call.Output, "cluster", Quantity.OrDash(replica.ClusterId));
         }
     }
 
@@ -126,6 +149,6 @@ internal static class StatusCommand
     {
         const int valueAt = 14;
         output.Write(name.PadRight(valueAt), Tone.Faint);
-        output.WriteLines(value, valueAt, tone);
+        output.WriteLines(output.Wrap(value, valueAt), valueAt, tone);
     }
 }

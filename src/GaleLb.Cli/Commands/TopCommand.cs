@@ -63,8 +63,9 @@ internal static class TopCommand
                     .Concat(nodes.Nodes.Select(n => ("node " + n.Id, new Traffic(n.Connections, n.Packets, n.Bytes))))
                     .ToDictionary(StringComparer.Ordinal);
                 Traffic? Growth(string name) => before.TryGetValue(name, out Traffic? then) ? now[name].Since(then) : null;
+                Cell[] holders = await HolderSummary.ReadAsync(call, status, cancellation);
                 call.Output.Control(ClearScreen);
-                Write(status, call.Output);
+                Write(status, holders, new ReplicaLabels(call.IsBrief ? cluster.Members : []), call);
                 Write(cluster, call.Output);
                 Write(services, s => Growth("service " + s), pause.TotalSeconds, call.Output);
                 Write(nodes, n => Growth("node " + n), pause.TotalSeconds, call.Output);
@@ -92,19 +93,26 @@ internal static class TopCommand
         }
     }
 
-    private static void Write(StatusDocument status, TextOutput output)
+    private static void Write(StatusDocument status, Cell[] holders, ReplicaLabels replicas, ApiCall call)
     {
+        TextOutput output = call.Output;
+        string digest = call.IsBrief ? "" : $"  table {Quantity.Digest(status.DataPlane.TableDigest)}";
         NodeCountsDocument counts = status.Nodes;
         output.WriteLine($"{status.Replica.Address}  {status.Raft.Role}, term {status.Raft.Term}, index {status.Raft.AppliedIndex}  "
-            + $"{counts.Routable} of {counts.Total} nodes routable  table {Quantity.Digest(status.DataPlane.TableDigest)}");
+            + $"{counts.Routable} of {counts.Total} nodes routable{digest}");
         if (status.Health is { } health)
         {
-            output.WriteLine(health.Summary, FindingText.ToneOf(health.State));
+            output.WriteWrapped(health.Summary, FindingText.ToneOf(health.State));
+        }
+
+        foreach (Cell holder in holders)
+        {
+            output.WriteWrapped(holder.Text.ReplaceLineEndings(" "), holder.Tone);
         }
 
         foreach ((_, string warning, Tone tone) in FindingText.Lines(status).Where(line => line.Label != "note").Take(WarningsMax))
         {
-            output.WriteLines($"warning: {warning}", indent: 0, tone);
+            output.WriteLines(output.Wrap($"warning: {replicas.Apply(warning)}", indent: 0), indent: 0, tone);
         }
 
         output.WriteLine();

@@ -118,6 +118,8 @@ internal sealed class WriteOptions
             },
             cancellation);
         WriteDocument answer = ApiClient.Parse(body, CliJson.Default.WriteDocument);
+        if (answer.Detail is { } detail)
+            answer.Detail = (await ReplicaLabels.ReadAsync(call, [detail], cancellation)).Apply(detail);
         if (isDryRun)
         {
             return ShowDryRun(call, request, body, answer);

@@ -9,6 +9,9 @@ namespace GaleLb.Cli.Output;
 /// </summary>
 internal sealed class TextOutput(TextWriter writer, bool hasColours)
 {
+    /// <summary>The width of the terminal; null if the output is none.</summary>
+    public int? Columns { get; init; }
+
     /// <summary>Writes a part of a line.</summary>
     public void Write(string text, Tone tone = Tone.Plain)
     {
@@ -39,6 +42,18 @@ internal sealed class TextOutput(TextWriter writer, bool hasColours)
             WriteLine(i == 0 ? lines[i] : new string(' ', indent) + lines[i].TrimEnd('\r'), tone);
         }
     }
+
+    /// <summary>Writes one line. A terminal gets it in several, if it is too long.</summary>
+    public void WriteWrapped(string text, Tone tone = Tone.Plain)
+    {
+        const int indent = 2;
+        WriteLines(Wrap(PrintableText.Of(text), indent), indent, tone);
+    }
+
+    /// <summary>Replaces blanks with line breaks, so that an indented text fits the terminal. Words stay whole.</summary>
+    public string Wrap(string text, int indent) => Columns is { } columns
+        ? string.Join('\n', text.Split('\n').SelectMany(line => Break(line, Math.Max(1, columns - indent))))
+        : text;
 
     /// <summary>
     /// Writes JSON. Characters that could control a terminal are escaped as <c>\uXXXX</c>, so strings keep their exact value.
@@ -86,4 +101,25 @@ internal sealed class TextOutput(TextWriter writer, bool hasColours)
     }
 
     public void Flush() => writer.Flush();
+
+    private static IEnumerable<string> Break(string line, int width)
+    {
+        while (line.Length > width && FindBreak(line, width) is > 0 and var blank)
+        {
+            yield return line[..blank];
+            line = line[blank..].TrimStart(' ');
+        }
+
+        yield return line;
+    }
+
+    /// <summary>A suggested command begins a line, so that it can be copied in one piece.</summary>
+    private static int FindBreak(string line, int width)
+    {
+        int colon = line.IndexOf(": galectl ", StringComparison.Ordinal);
+        if (colon >= 0 && colon < width)
+            return colon + 1;
+        int blank = line.LastIndexOf(' ', width);
+        return blank > 0 ? blank : line.IndexOf(' ', width);
+    }
 }

@@ -22,12 +22,56 @@ internal sealed class TextTable(params string[] headings)
         _rows.Add([.. cells.Select(c => c with { Text = PrintableText.Of(c.Text) })]);
     }
 
-    public void Write(TextOutput output)
+    public void Write(TextOutput output) => WriteRows(output, _rows, Widths());
+
+    /// <summary>Fits a terminal by wrapping the last column. If that is not enough, each value gets its own line.</summary>
+    public void WriteFitted(TextOutput output)
+    {
+        int[] widths = Widths();
+        int lastAt = widths[..^1].Sum(width => width + Gap.Length);
+        List<Cell[]> lines = [];
+        foreach (Cell[] row in _rows)
+        {
+            Cell[] start = row[..^1];
+            foreach (string part in output.Wrap(row[^1].Text, lastAt).Split('\n'))
+            {
+                lines.Add([.. start, new Cell(part, row[^1].Tone)]);
+                start = [.. start.Select(_ => new Cell(""))];
+            }
+        }
+
+        int lastWidth = lines.Select(line => line[^1].Text).Append(_headings[^1]).Max(text => Width(text));
+        if (lastAt + lastWidth > output.Columns)
+            WriteAsList(output);
+        else
+            WriteRows(output, lines, widths);
+    }
+
+    private int[] Widths()
     {
         IEnumerable<int> WidthsInColumn(int i) => _rows.Select(r => Width(r[i].Text)).Append(Width(_headings[i]));
-        int[] widths = [.. Enumerable.Range(0, _headings.Length).Select(i => WidthsInColumn(i).Where(w => w <= PaddedWidthMax).Max())];
-        WriteRow(output, [.. _headings.Select(h => new Cell(h, Tone.Faint))], widths);
+        return [.. Enumerable.Range(0, _headings.Length).Select(i => WidthsInColumn(i).Where(w => w <= PaddedWidthMax).Max())];
+    }
+
+    private void WriteAsList(TextOutput output)
+    {
+        int valueAt = _headings.Max(heading => heading.Length) + Gap.Length;
         foreach (Cell[] row in _rows)
+        {
+            if (row != _rows[0])
+                output.WriteLine();
+            foreach ((string heading, Cell cell) in _headings.Zip(row))
+            {
+                output.Write(heading.PadRight(valueAt), Tone.Faint);
+                output.WriteLines(output.Wrap(cell.Text, valueAt), valueAt, cell.Tone);
+            }
+        }
+    }
+
+    private void WriteRows(TextOutput output, List<Cell[]> rows, int[] widths)
+    {
+        WriteRow(output, [.. _headings.Select(h => new Cell(h, Tone.Faint))], widths);
+        foreach (Cell[] row in rows)
         {
             WriteRow(output, row, widths);
         }
