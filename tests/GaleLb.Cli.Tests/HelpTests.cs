@@ -15,6 +15,7 @@ public sealed class HelpTests
         {
             GalectlRun run = await GalectlRun.OfAsync([.. path, "--help"]);
 
+            run.Lines.Should().Contain("Usage:").And.Contain("Options:");
             ParseResult[] examples =
                 [.. run.Lines.SkipWhile(line => line != "Examples:").Skip(1).Select(line => _root.Parse(line["galectl ".Length..]))];
             examples.SelectMany(example => example.Errors).Should().BeEmpty();

@@ -1,0 +1,129 @@
+using System.Net;
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests;
+
+/// <summary>A cluster with a key and moving addresses, which its one test takes apart.</summary>
+public sealed class HelpExampleFixture : ClusterFixture
+{
+    protected override string[] Settings => ["GALE_FAILOVER=arp", "GALE_MOVING_SOURCES=true"];
+
+    protected override ClusterShape Shape => ClusterShape.Plain with { HasPriority = true };
+}
+
+/// <summary>Runs each example of galectl --help in a shell on the first replica.</summary>
+public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(fixture), IClassFixture<HelpExampleFixture>
+{
+    private const string Pool = "\n[[pools]]\nname = \"public\"\naddresses = [\"10.98.1.128/28\"]\n";
+
+    /// <summary>The addresses and files of the test, for those of the examples.</summary>
+    private static readonly (string Example, string Here)[] Places =
+    [
+        ("10.0.0.11", "10.98.2.14"), ("10.0.0.4", "10.0.0.3"), ("10.0.0.", "10.98.2."), ("203.0.113.10", "10.98.1.60"),
+        ("/etc/haproxy/", ""), ("/var/lib/gale-lb", "lb-1/data"), ("key create", "key create new.key"), ("key show", "key show new.key"),
+        (" --api", " --token-file reader.token --api"), ("galectl report", "galectl report --token-file reader.token"),
+    ];
+
+    /// <summary>These examples create what others name.</summary>
+    private static readonly string[] First = ["health", "services add", "node add"];
+
+    /// <summary>These examples need stopped or empty replicas.</summary>
+    private static readonly string[] Last =
+        ["cluster replace", "replay", "cluster remove", "cluster add", "cluster recover", "export", "restore"];
+
+    [RootFact]
+    [Trait("Category", "Long")]
+    public Task Examples_OnAClusterWithAKey_Succeed() => ObserveAsync(async () =>
+    {
+        await WriteFilesAsync();
+        using var server = Daemon.Start(
+            Topology.Node(4), PathOf("web-1.log"), Repository.Script("servers/http_node.py"), "web-1", "10.98.2.14", "8080");
+        await Cluster.WaitForServerAsync(4, new IPEndPoint(Topology.NodeAddress(4), Topology.ClientsPort));
+        var examples = await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "src/GaleLb.Cli/Commands/examples.txt"));
+        string[] first = [.. First.SelectMany(Of)], last = [.. Last.SelectMany(Of)];
+
+        List<string> failures = [];
+        foreach (var example in first.Concat(examples.Except(first).Except(last)).Concat(last))
+        {
+            await PrepareAsync(example);
+            if (await FindFailureAsync(example) is { } failure)
+                failures.Add($"{example}: {failure}");
+        }
+
+        string.Join('\n', failures).Should().BeEmpty();
+
+        IEnumerable<string> Of(string command) => examples.Where(line => line.StartsWith($"galectl {command}", StringComparison.Ordinal));
+    });
+
+    private async Task WriteFilesAsync()
+    {
+        File.Copy(await Cluster.Key.TokenFileAsync("reader"), PathOf("reader.token"));
+        await File.WriteAllTextAsync(PathOf("lb.toml"), await File.ReadAllTextAsync(PathOf("lb-1/lb.toml")) + Pool);
+        await File.WriteAllTextAsync(PathOf("shop.toml"), "[[services]]\nname = \"shop\"\naddresses = [\"10.98.1.61\"]\nport = 8080\n");
+        await File.WriteAllTextAsync(PathOf("haproxy.cfg"), "listen web\n mode tcp\n bind 10.98.1.62:80\n server a 10.98.2.14:80 check\n");
+    }
+
+    private async Task PrepareAsync(string example)
+    {
+        switch (example.Split(' '))
+        {
+            case [_, "cluster", "replace", ..]:
+                await Cluster.Replica(3).TerminateAsync();
+                await Command.SucceedAsync("cp", "-a", PathOf("lb-3/data"), PathOf("copy-of-data"));
+                await StartEmptyAsync(3);
+                break;
+            case [_, "cluster", "add", ..]:
+                await StartEmptyAsync(3);
+                break;
+            case [_, "cluster", "recover"]:
+                await StopAsync(2, 3);
+                break;
+            case [_, "export", ..]:
+                await StopAsync(1);
+                break;
+            case [_, "restore", _, "--wait"]:
+                await StartEmptyAsync(1, 2, 3);
+                break;
+        }
+    }
+
+    private Task<int[]> StopAsync(params int[] replicas) =>
+        Task.WhenAll(replicas.Select(Cluster.Replica).Where(daemon => daemon.IsRunning).Select(daemon => daemon.TerminateAsync()));
+
+    private async Task StartEmptyAsync(params int[] replicas)
+    {
+        await StopAsync(replicas);
+        foreach (var replica in replicas)
+        {
+            Directory.Delete(PathOf($"lb-{replica}/data"), recursive: true);
+            Cluster.StartReplica(replica);
+        }
+    }
+
+    /// <summary>Waits until an example is accepted, because the one before may have begun an election or a health check.</summary>
+    private async Task<string?> FindFailureAsync(string example)
+    {
+        const int stoppedByTimeout = 124;
+        var line = Places.Aggregate(example, (text, place) => text.Replace(place.Example, place.Here, StringComparison.Ordinal));
+        var isEndless = example.Split(' ').Any(word => word is "top" or "--follow");
+        var script = $"cd \"$1\" && echo yes | timeout {(isEndless ? 3 : 60)} \"$0\" {line["galectl ".Length..]}";
+        var outcome = "";
+        try
+        {
+            await Eventually.HoldsAsync("it succeeds", Eventually.Patience, async () =>
+            {
+                var result = await Command.InAsync(
+                    Topology.Replica(1), "sh", "-c", script, Repository.Binary("galectl"), Cluster.Directory);
+                outcome = result.ToString();
+                return result.ExitCode == (isEndless ? stoppedByTimeout : 0);
+            });
+            return null;
+        }
+        catch (TimeoutException)
+        {
+            return outcome;
+        }
+    }
+
+    private string PathOf(string name) => Path.Combine(Cluster.Directory, name);
+}
