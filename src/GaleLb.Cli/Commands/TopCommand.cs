@@ -154,7 +154,7 @@ internal static class TopCommand
             table.Add(
             [
                 n.Id, NodesCommand.State(n), $"{n.Weight}",
-                n.LastHeartbeatMsAgo is { } ms ? Quantity.Milliseconds(ms) : "-", $"{n.Connections}", .. Rates(growth(n.Id), seconds),
+                NodesCommand.Heartbeat(n), $"{n.Connections}", .. Rates(growth(n.Id), seconds),
             ]);
         }
 
