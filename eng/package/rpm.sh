@@ -11,19 +11,22 @@ trap 'rm -rf "$work"' EXIT
 field() { dpkg-deb -f "$1" "$2"; }
 
 scripts() { # NAME
-	local units=() disable=
+	local units=() others=()
 	case $1 in
 	gale-lb)
 		units=(gale-lb-backup.timer gale-lb-addresses.service gale-lb.service gale-lb-programs.service)
-		disable="systemctl --quiet disable --now ${units[*]} gale-lb-programs.socket"
+		others=(gale-lb-backup.service gale-lb-programs.socket)
 		;;
 	gale-node) units=(gale-node.service) ;;
-	gale-kube) units=("'gale-kube@*.service'") disable="systemctl stop ${units[*]}; systemctl --quiet disable gale-kube@.service" ;;
+	gale-kube) units=("'gale-kube@*.service'") ;;
 	*) return 0 ;;
 	esac
 	cat <<-SCRIPTS
 		%post
 		systemd-sysusers $1.conf
+		for saved in /etc/$1/*.toml.rpmsave; do
+			if [ "\$1" = 1 ] && [ -f "\$saved" ]; then echo "$1: your configuration is in \$saved; move it back before the next start or boot"; fi
+		done
 		[ -d /run/systemd/system ] || exit 0
 		if [ -f /usr/lib/sysctl.d/50-$1.conf ]; then sysctl --quiet --load=/usr/lib/sysctl.d/50-$1.conf 2>/dev/null || true; fi
 		systemctl daemon-reload
@@ -34,7 +37,8 @@ scripts() { # NAME
 
 		%preun
 		[ "\$1" = 0 ] || exit 0
-		if [ -d /run/systemd/system ]; then ${disable:-systemctl --quiet disable --now ${units[*]}}; fi
+		# The units stay enabled, so that they start at boot again after a reinstallation.
+		if [ -d /run/systemd/system ]; then systemctl stop ${units[*]} ${others[*]}; fi
 	SCRIPTS
 	# Without the package, nobody could remove the programs from the interfaces.
 	[[ $1 != gale-lb ]] || echo 'gale-lb --config /etc/gale-lb/lb.toml --detach || true'
