@@ -28,7 +28,7 @@ public abstract class RecoveryPage(RecoveryPageFixture fixture) : ManualPageTest
 
     public static readonly string[] Headings =
     [
-        "Backup", "Every day", "Without a leader", "Restore", "Undoing changes", "A large backup", "Replacing a replica",
+        "Replacing a replica", "Backup", "Every day", "Without a leader", "Restore", "Undoing changes", "A large backup",
         "When only one replica is left", "Reading a copy",
     ];
 
@@ -70,7 +70,6 @@ public abstract class RecoveryPage(RecoveryPageFixture fixture) : ManualPageTest
 
     private async Task ReplaceAsync()
     {
-        Page.Variables["ID"] = await Cluster.Api(3).IdAsync();
         await Page.RunLineAsync(3, "systemctl stop gale-lb");
         await Page.RunAsync("Reading a copy", [3]);
         await Page.RunBlockAsync("Without a leader", 1, 3);
@@ -78,7 +77,8 @@ public abstract class RecoveryPage(RecoveryPageFixture fixture) : ManualPageTest
         await Cluster.WaitForSourcesAsync([1, 2]);
         await UnnoticedAsync(async () =>
         {
-            await Page.RunAsync("Replacing a replica", [3], [1]);
+            // The machine still has its programs and files. NewcomerTests also runs the first block, which copies them.
+            await Page.RunAsync("Replacing a replica", [], [3], [1], [3]);
             await WaitForVotersAsync();
         });
     }

@@ -6,13 +6,10 @@ namespace GaleLb.E2E.Tests.Harness;
 /// Runs the <c>sh</c> blocks of a page in docs/operations on a test cluster. The first line of a block says where, as "# on each replica".
 /// A line that ends with "# → words" is repeated until it prints them.
 /// </summary>
-/// <remarks>The paths of the package become those of the test. systemctl and apt-get act on its processes.</remarks>
+/// <remarks>The page's paths and addresses become those of the test. systemctl and apt-get act on its processes.</remarks>
 public sealed partial class ManualPage(string name, Cluster cluster)
 {
     private readonly Dictionary<int, Func<string, string>> _installed = Cluster.AllReplicas.ToDictionary(r => r, _ => cluster.Binary);
-
-    /// <summary>The shell variables that the page leaves to its reader.</summary>
-    public Dictionary<string, string> Variables { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The directory that stands for /var/backups on all machines.</summary>
     public string Backups => Directory.CreateDirectory(Path.Combine(cluster.Directory, "backups")).FullName;
@@ -74,13 +71,14 @@ public sealed partial class ManualPage(string name, Cluster cluster)
     {
         var home = Path.Combine(cluster.Directory, $"lb-{replica}");
         var local = command.Replace("/var/backups", Backups, StringComparison.Ordinal)
+            .Replace("10.0.0.3", Topology.PrivateAddress(3).ToString(), StringComparison.Ordinal)
             .Replace("/var/lib/gale-lb", $"{home}/data", StringComparison.Ordinal).Replace("/etc/gale-lb", home, StringComparison.Ordinal);
         return Command.RunWithInputAsync(
             Eventually.Limit, "yes\n", "nsenter",
             [
                 $"--net={Topology.Replica(replica).Path}", "env", "GALECTL_TIMEOUT=1m",
                 $"PATH={Path.GetDirectoryName(_installed[replica]("galectl"))}:{Environment.GetEnvironmentVariable("PATH")}",
-                .. Variables.Select(variable => $"{variable.Key}={variable.Value}"), "bash", "-euc", local,
+                "bash", "-euc", local,
             ]);
     }
 
@@ -116,7 +114,7 @@ public sealed partial class ManualPage(string name, Cluster cluster)
             case "systemctl stop gale-lb":
                 await StopAsync(replica);
                 return true;
-            case "systemctl start gale-lb":
+            case "systemctl start gale-lb" or "systemctl enable --now gale-lb":
                 Start(replica);
                 return true;
             case "systemctl enable --now gale-lb-backup.timer":
