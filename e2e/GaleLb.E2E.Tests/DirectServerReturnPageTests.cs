@@ -35,6 +35,7 @@ public sealed class DirectServerReturnPageTests
         (await NextAsync(Replica)).Should().NotContain("service default");
         await NextAsync(Replica);
         await NextAsync(Replica);
+        await NextAsync(Replica);
 
         await NextAsync(Node);
         await NextAsync(Replica);

@@ -80,6 +80,12 @@ public sealed class PageMachines(string name) : IAsyncDisposable
 
     private async Task ControlAsync(string host, string[] words)
     {
+        if (words is ["reload", "gale-lb"])
+        {
+            await RunAsync(host, "gale-lb --config /etc/gale-lb/lb.toml --reload");
+            return;
+        }
+
         words[0].Should().BeOneOf("daemon-reload", "restart", "stop");
         if (words is [_, var stopped] && _units.Remove((host, stopped), out var running))
         {
