@@ -11,9 +11,9 @@ import sys
 from floating.failures import GALE, KEEPALIVED, Pair
 from floating.traffic import NET
 from floating.units import Units
+from hosts import HOSTS, HostReader
 from lab import ROOT, Network, Stuck, call
 from pages import CLIENT, REPLICAS
-from pages_on_hosts import HOSTS, HostReader
 from report import Report
 
 PAGE = "docs/guides/keepalived.md"

@@ -1,8 +1,8 @@
 """Follows the pages for newcomers as a reader does: README.md, docs/tutorial.md and a guide.
 
-A place is "each replica", "each node", "a client" or "10.0.0.N".
-A toml block that begins with "# FILE, on PLACE" is that file. Any other replaces /etc/gale-lb/lb.toml on the first machine, from the
-block's first table to the end of the file.
+A place is a key of PLACES, such as "each replica", "a client" or "10.0.0.2".
+A block that begins with "# FILE, on PLACE" is that file. Other toml blocks change /etc/gale-lb/lb.toml on the first machine. One that
+begins with "# lb.toml: add this" is appended. Any other replaces the file from the block's first table to the end.
 An sh block runs on the first machine, unless it begins with "# on PLACE". That line can end with ", while 10.0.0.N is off" or with
 ", after Ctrl-C". A command that ends with "# keeps running" runs until such a block, and must then stop with 0.
 A command that ends with "# → words" is repeated until it prints them. All others must succeed at once.
@@ -13,7 +13,7 @@ import pathlib
 import re
 import signal
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from lab import ROOT, Stuck, wait
 
@@ -22,9 +22,13 @@ FIRST_STEPS = ("README.md", TUTORIAL)
 REPLICAS = (1, 2, 3)
 NODES = (11, 12)
 CLIENT = 0
+MONITOR = 5
 FILE = "/etc/gale-lb/lb.toml"
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-PLACES = {"each replica": REPLICAS, "each node": NODES, "a client": (CLIENT,), **{f"10.0.0.{n}": (n,) for n in REPLICAS}}
+PLACES = {
+    "each replica": REPLICAS, "each node": NODES, "a client": (CLIENT,), "the new machine": (3,), "10.0.0.10": (MONITOR,),
+    **{f"10.0.0.{n}": (n,) for n in REPLICAS},
+}
 
 
 class Reader:
@@ -53,9 +57,21 @@ class Reader:
             raise Stuck(f"{page} has blocks of sh and toml, no others, and an expected output")
         if heading and not (blocks := BLOCK.findall(text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0])):
             raise Stuck(f"{page} has a section {heading} with blocks")
+        self.follow_blocks(page, blocks)
+
+    def follow_recipe(self, name: str, heading: str, languages: Collection[str] = ("sh", "toml", "yaml")) -> None:
+        """Follows a page of docs/operations from a heading to the next one."""
+        page = f"docs/operations/{name}"
+        section = (ROOT / page).read_text().partition(f"## {heading}\n")[2].partition("\n##")[0]
+        blocks = [(language, block) for language, block in BLOCK.findall(section) if language in languages]
+        if not blocks:
+            raise Stuck(f"{page} has a section {heading} with blocks")
+        self.follow_blocks(page, blocks)
+
+    def follow_blocks(self, page: str, blocks: list[tuple[str, str]]) -> None:
         for language, block in blocks:
             try:
-                (self.edit if language == "toml" else self.type)(block)
+                (self.type if language == "sh" else self.edit)(block)
             except OSError as error:
                 raise Stuck(f"the commands of {page} succeed: {error}") from error
         if self.running:
@@ -66,12 +82,14 @@ class Reader:
             for machine in PLACES[named[2]]:
                 self.run(machine, f"cat >{named[1]}", self.with_own_values(block))
             return
-        table = block.splitlines(keepends=True)[0]
-        kept = "" if table == "[private_interface]\n" else self.run(1, f"cat {FILE}").partition(table)[0]
+        first = block.splitlines(keepends=True)[0]
+        kept = "" if first == "[private_interface]\n" else self.run(1, f"cat {FILE}")
+        if first != "# lb.toml: add this\n":
+            kept = kept.partition(first)[0]
         self.run(1, f"cat >{FILE}", kept + self.with_own_values(block))
 
     def type(self, block: str) -> None:
-        lines = block.splitlines()
+        lines = block.replace("\\\n", "").splitlines()
         where = lines.pop(0).removeprefix("# on ") if block.startswith("# on ") else "10.0.0.1"
         if where.endswith(", after Ctrl-C"):
             self.interrupt()

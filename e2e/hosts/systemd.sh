@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # systemd.sh - hosts with systemd, ssh and avahi on this one machine, for the tests of what is installed on hosts. Root.
 #
-#   systemd.sh up              make and start all hosts; what an earlier run left is removed first
+#   systemd.sh up [NAME...]    make all hosts, and start them or only these; what an earlier run left is removed first
 #   systemd.sh servers         the same for control and new-1 to new-3 only, with keepalived, Docker and real servers installed
 #   systemd.sh down            end them and remove what they wrote
 #   systemd.sh status          which run
@@ -21,7 +21,7 @@
 #                        +--- eth1 lb-2 eth0 ---+--- eth0 node-2      lb-3 is a spare, control runs ansible
 #                        +--- eth1 lb-3 eth0 ---+--- eth0 control     and is the client.
 #
-# new-1 to new-3 (.1 to .3) have only eth0, and are in no inventory. They are off until a test follows the tutorial on them.
+# new-1 to new-5 (.1 to .5) have only eth0, and are in no inventory. They are off until a test follows the tutorial on them.
 #
 # Each host has its own mount, pid, uts, ipc, cgroup and network namespaces, and its own overlay over one Debian tree, made once
 # by debootstrap (.build/hosts/root, about 45 s). The user vagrant logs in by the key .build/hosts/key and may sudo, as on Vagrant's
@@ -37,11 +37,13 @@ cgroup2=/sys/fs/cgroup
 [[ $(stat -fc %T $cgroup2) == cgroup2fs ]] || cgroup2=$root/.build/hosts/cgroup2
 cgroups=$cgroup2/${prefix%-}
 running=(control lb-0 lb-1 lb-2 lb-3 node-0 node-1 node-2)
-hosts=("${running[@]}" new-1 new-2 new-3)
+hosts=("${running[@]}" new-{1..5})
 packages=systemd,systemd-sysv,dbus,openssh-server,openssh-client,python3,python3-apt,kmod,iproute2,iputils-ping,sudo,udev,netbase
 packages+=,avahi-daemon,libnss-mdns,ca-certificates,libbpf1,libelf1,libssl3,libstdc++6,ethtool,procps,curl,jq,bpftool,init-system-helpers
 # What the tests themselves use: to cut a host off, to keep what passed its interfaces, and to pack the sources.
 packages+=,nftables,tcpdump,git
+# These wait in apt's cache, so that a host can install them without a network.
+cached=(prometheus)
 # A second tree has these too. While the file with_servers exists, the hosts start from that tree.
 servers=(keepalived nginx-light docker.io iptables dnsmasq-base openvpn openssl patroni postgresql etcd-server python3-etcd)
 server_tree=$home/root-servers with_servers=$home/with-servers
@@ -66,7 +68,7 @@ started() { awk '{ print $22 }' "/proc/$1/stat" 2>/dev/null; } # PID : tells it 
 # ---- the tree that all hosts start from -------------------------------------------------------------------------------
 
 make_tree() {
-	[[ -O $tree/.made && $(<"$tree/.made") == "$packages" ]] && return
+	[[ -O $tree/.made && $(<"$tree/.made") == "$packages ${cached[*]}" ]] && return
 	command -v debootstrap >/dev/null || die "debootstrap is missing: apt-get install debootstrap"
 	echo "  debian tree: debootstrap, once"
 	rm -rf "$tree" "$home/root.new"
@@ -76,8 +78,11 @@ make_tree() {
 	cp /etc/resolv.conf "$home/root.new/etc/resolv.conf"
 	DEBIAN_FRONTEND=noninteractive chroot "$home/root.new" apt-get install -y --no-install-recommends ansible-core >>"$home/debootstrap.log" 2>&1 ||
 		die "ansible-core could not be installed: $home/debootstrap.log"
+	rm -f "$home/root.new/var/cache/apt/archives"/*.deb
+	chroot "$home/root.new" apt-get install -y --no-install-recommends --download-only "${cached[@]}" >>"$home/debootstrap.log" 2>&1 ||
+		die "${cached[*]} could not be downloaded: $home/debootstrap.log"
 	prepare_tree "$home/root.new"
-	echo "$packages" >"$home/root.new/.made"
+	echo "$packages ${cached[*]}" >"$home/root.new/.made"
 	mv "$home/root.new" "$tree"
 }
 
@@ -100,7 +105,6 @@ prepare_tree() { # TREE
 		ln -sf /dev/null "$1/etc/systemd/system/$unit"
 	done
 	rm -f "$1/etc/machine-id" "$1/etc/resolv.conf" "$1/etc/hostname"
-	rm -rf "$1/var/cache/apt/archives"/*.deb
 }
 
 make_server_tree() {
@@ -395,8 +399,10 @@ ansible() { # COMMAND ARGUMENTS... : on control
 		'cd /repository && command=$1 && shift && exec "$command" -i ansible/e2e-hosts.ini -i .build/hosts/inventory.ini "$@"' ansible "$@"
 }
 
-up() {
+up() { # [NAME...]
 	local host
+	for host; do is_host "$host"; done
+	(($# == 0)) || running=("$@")
 	((EUID == 0)) || die "needs root"
 	make_tree
 	down
@@ -405,7 +411,7 @@ up() {
 	make_networks "${hosts[@]}"
 	for host in "${running[@]}"; do start "$host"; done
 	for host in "${running[@]}"; do wait_for "$host"; done
-	for host in "${hosts[@]}"; do
+	for host in "${running[@]}"; do
 		[[ $host != node-* ]] || inside "$host" /repository/e2e/hosts/page.sh
 	done
 	echo "  hosts: ${running[*]}"
@@ -446,7 +452,8 @@ status() {
 }
 
 case ${1:-} in
-up | servers | down | status) "$1" ;;
+up) up "${@:2}" ;;
+servers | down | status) "$1" ;;
 start)
 	is_host "${2:-}"
 	start "$2"

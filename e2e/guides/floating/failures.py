@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from clients import Client
 from floating.traffic import ADDRESSES, CLIENT_ADDRESS, NET, SESSIONS, HolderProbe
+from hosts import HostReader
 from lab import Network, wait
 from pages import CLIENT
-from pages_on_hosts import HostReader
 from report import Report
 
 GALE, KEEPALIVED = "GaleLB", "keepalived"
