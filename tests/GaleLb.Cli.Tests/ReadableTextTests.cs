@@ -11,14 +11,20 @@ public sealed class ReadableTextTests
     [InlineData("events", "- 5 node_down Node a is down")]
     [InlineData("events -o wide", "- 5 node_down a Node a is down", "- 6 leader_elected An empty entry")]
     public async Task Events_OnATerminal_ShowsSentencesAndRoutineOnlyIfWide(string command, params string[] lines) =>
-        (await GalectlRun.WithAnswerAsync(command, "GET events?after=0", Events)).Lines.Should().Equal(lines);
+        (await OnATerminalAsync(command, "events?after=0", Events)).Lines.Should().Equal(lines);
 
     [Fact]
-    public async Task Events_InAPipe_KeepsItsColumns()
+    public async Task Events_OfOneKind_IncludeRoutine() =>
+        (await OnATerminalAsync("events --kind leader_elected", "events?after=0&kind=leader_elected", Events)).Lines
+            .Should().Contain("- 6 leader_elected An empty entry");
+
+    [Fact]
+    public async Task Events_InAPipe_KeepsItsRowsAndColumns()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/events?after=0", Events);
 
-        (await GalectlRun.OfAsync("--api", replica.Url, "events")).Lines.Should().Equal("- 5 node_down a Node a is down");
+        (await GalectlRun.OfAsync("--api", replica.Url, "events")).Lines
+            .Should().Equal("- 5 node_down a Node a is down", "- 6 leader_elected An empty entry");
     }
 
     [Theory]
@@ -27,10 +33,18 @@ public sealed class ReadableTextTests
     [InlineData("nodes a", "nodes/a?open=true", """{"state":"down","reason":"timeout","drained":true}""", "reason timeout, drained")]
     [InlineData(
         "nodes", "nodes?open=true", """{"nodes":[{"id":"a","state":"down","defined":true,"last_heartbeat_ms_ago":7}]}""",
-        "a - red(down) 0 0 - -")]
+        "a - down 0 0 - -")]
     [InlineData(
         "services show s", "services/s/nodes", """{"nodes":[{"id":"a","state":"down","defined":true,"reason":"off","drained":true}]}""",
-        "a - red(down) 0 0.00 % - - off; it stays drained")]
+        "a - down 0 0.00 % - - off; it stays drained")]
     public async Task Command_OnATerminal_ShowsUnitsAndDrainsAndOnlyRealHeartbeats(string command, string path, string body, string line) =>
-        (await GalectlRun.WithAnswerAsync(command, $"GET {path}", body)).Lines.Should().Contain(line);
+        (await OnATerminalAsync(command, path, body)).Lines.Should().Contain(line);
+
+    private static async Task<GalectlRun> OnATerminalAsync(string command, string path, string body)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"GET /api/v1/{path}", body);
+        using StringWriter output = new(), error = new();
+        GalectlEnvironment withoutColours = GalectlRun.EnvironmentOf(new Dictionary<string, string>(), false, output, error);
+        return await GalectlRun.OfAsync(withoutColours with { Columns = 200 }, ["--api", replica.Url, .. command.Split(' ')]);
+    }
 }

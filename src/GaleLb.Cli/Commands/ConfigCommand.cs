@@ -18,7 +18,7 @@ internal static class ConfigCommand
     {
         Command command = globals.Show(
             "config", "Show or change the cluster's settings, and show which replicas' files match them", CliJson.Default.ConfigDocument,
-            (config, call) => Write(config, call, globals.Environment.IsTerminal));
+            Write);
         command.Subcommands.Add(Export(globals));
         command.Subcommands.Add(Stage(globals));
         command.Subcommands.Add(Unstage(globals));
@@ -85,7 +85,7 @@ internal static class ConfigCommand
         return content;
     }
 
-    private static void Write(ConfigDocument config, ApiCall call, bool isTerminal)
+    private static void Write(ConfigDocument config, ApiCall call)
     {
         TextTable settings = new("KEY", "VALUE", "STAGED");
         Dictionary<string, string?> staged = config.Staged?.Differences.ToDictionary(d => d.Key, d => d.Staged, StringComparer.Ordinal)
@@ -94,7 +94,7 @@ internal static class ConfigCommand
         {
             string next = staged.TryGetValue(key, out string? value) ? value ?? "(removed)" : "";
             string present = config.Settings.GetValueOrDefault(key, "");
-            if (isTerminal)
+            if (call.IsBrief)
             {
                 (present, next) = (SettingText.Of(key, present), SettingText.Of(key, next));
             }

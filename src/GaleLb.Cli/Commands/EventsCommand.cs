@@ -29,12 +29,12 @@ internal static class EventsCommand
         Command command = new("events", "Show events: index, time, subject, cause") { after, follow, kind, node };
         globals.Handle(command, async (call, parsed, cancellation) =>
         {
-            bool isTerminal = globals.Environment.IsTerminal;
+            bool isComplete = !call.IsBrief || parsed.GetValue(kind) is not null;
             ulong index = parsed.GetValue(after);
             (string, string?)[] filter = [("kind", parsed.GetValue(kind)), ("node", parsed.GetValue(node))];
             if (!parsed.GetValue(follow))
             {
-                Show(await call.Api.GetAsync("events" + QueryText.Of([("after", $"{index}"), .. filter]), cancellation), call, isTerminal);
+                Show(await call.Api.GetAsync("events" + QueryText.Of([("after", $"{index}"), .. filter]), cancellation), call, isComplete);
                 return;
             }
 
@@ -44,7 +44,7 @@ internal static class EventsCommand
             try
             {
                 await follower.FollowAsync(
-                    "events" + QueryText.Of([("watch", "true"), .. filter]), index, received => ShowNow(received, call, isTerminal),
+                    "events" + QueryText.Of([("watch", "true"), .. filter]), index, received => ShowNow(received, call, isComplete),
                     cancellation);
             }
             catch (OperationCanceledException)
@@ -55,20 +55,20 @@ internal static class EventsCommand
         return command;
     }
 
-    private static void ShowNow(ServerEvent received, ApiCall call, bool isTerminal)
+    private static void ShowNow(ServerEvent received, ApiCall call, bool isComplete)
     {
-        Show(Encoding.UTF8.GetBytes(received.Data), call, isTerminal);
+        Show(Encoding.UTF8.GetBytes(received.Data), call, isComplete);
         call.Output.Flush();
     }
 
-    private static void Show(byte[] body, ApiCall call, bool isTerminal)
+    private static void Show(byte[] body, ApiCall call, bool isComplete)
     {
         EventsDocument document = ApiClient.Parse(body, CliJson.Default.EventsDocument);
         if (!call.IsJson)
         {
-            foreach (EventDocument e in document.Events.Where(one => call.IsWide || !one.Routine))
+            foreach (EventDocument e in document.Events.Where(one => isComplete || !one.Routine))
             {
-                Write(e, call, isTerminal);
+                Write(e, call);
             }
 
             return;
@@ -81,14 +81,14 @@ internal static class EventsCommand
         }
     }
 
-    private static void Write(EventDocument e, ApiCall call, bool isTerminal)
+    private static void Write(EventDocument e, ApiCall call)
     {
         TextOutput output = call.Output;
         output.Write($"{Quantity.Time(e.Time)}  {e.Index,8}  ", Tone.Faint);
         output.Write($"{e.Kind,-24} ");
         // The sentence names the subject. A replica of release 0.3.0 sends none.
         bool hasSentence = e.Text.Length > 0;
-        if (!isTerminal || call.IsWide || !hasSentence)
+        if (!call.IsBrief || !hasSentence)
         {
             output.Write($"{e.Subject,-20} ");
         }
