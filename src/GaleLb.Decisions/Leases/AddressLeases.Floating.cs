@@ -57,7 +57,7 @@ public sealed partial class AddressLeases
         IpKey[] assigned = [.. floating.Addresses.Select(IpKey.Of).Where(state.Addresses.ContainsKey)];
         AddressAssignment? oldest = assigned.Select(key => state.Addresses[key]).Where(a => !a.Holder.IsNone).MinBy(a => a.Epoch.Value);
         MemberId[] present = [.. _asked.Keys.Where(member => CanHold(member, isSource: false, now))];
-        MemberId to = BestOf(present, floating, oldest);
+        MemberId to = BestOf(present, floating, oldest, isNew: assigned.Length == 0);
         bool isTogether = assigned.All(key => state.Addresses[key].Holder == to || IsFree(key, now));
         bool awaitsPreferred = assigned.Length == 0 && !to.IsNone && present.Any(member => IsAwaited(member, to, floating));
         return _choices[floating.Name] = new(to, isTogether && !awaitsPreferred);
@@ -71,7 +71,8 @@ public sealed partial class AddressLeases
         return isReporting && offer.Position < OfferOf(chosen, floating).Position;
     }
 
-    private MemberId BestOf(MemberId[] present, FloatingDefinition floating, AddressAssignment? assigned)
+    /// <param name="isNew">The section has never had a holder, so the preferred replica need not wait for rise.</param>
+    private MemberId BestOf(MemberId[] present, FloatingDefinition floating, AddressAssignment? assigned, bool isNew)
     {
         (MemberId holder, MemberId next) = (assigned?.Holder ?? MemberId.None, assigned?.Next ?? MemberId.None);
         bool failsBack = floating.Failback && _canWrite && assigned?.Reason != AssignmentReason.Moved;
@@ -89,7 +90,7 @@ public sealed partial class AddressLeases
             return offered switch
             {
                 Suitability.Unknown when member == holder => Suitability.Passes,
-                Suitability.Retries when member == holder || member == next => Suitability.Passes,
+                Suitability.Retries when isNew || member == holder || member == next => Suitability.Passes,
                 _ => offered,
             };
         }

@@ -17,6 +17,7 @@ internal sealed class FloatingHolder(IPAddress own, IStateSource store, Func<Tim
     private ImmutableArray<FloatingDefinition> _defined = [];
     private FloatingSection[] _sections = [];
     private Dictionary<string, string> _failures = [];
+    private string[] _unreleased = [];
     private volatile ImmutableSortedDictionary<string, FloatingOffer> _offers = FloatingOffer.None;
 
     /// <summary>The last result of <see cref="Offer"/>.</summary>
@@ -55,6 +56,8 @@ internal sealed class FloatingHolder(IPAddress own, IStateSource store, Func<Tim
                     (suitability, detail) = (Suitability.Refuses, "the replica stops");
                 else if ((isStopping || !isReady) && suitability != Suitability.Refuses)
                     (suitability, detail) = (Suitability.Yields, "the replica is not ready");
+                else if (suitability == Suitability.Passes && IsReleasingLate(section))
+                    (suitability, detail) = (Suitability.Retries, "on_release still runs");
                 _offers = _offers.SetItem(name, new(suitability, prefer.Contains(own) ? prefer.IndexOf(own) : prefer.Length, detail));
             }
 
@@ -150,7 +153,7 @@ internal sealed class FloatingHolder(IPAddress own, IStateSource store, Func<Tim
     {
         lock (_gate)
         {
-            _failures = status.Failures;
+            (_failures, _unreleased) = (status.Failures, status.Unreleased);
             string[] busy = [.. sent.Select(hold => hold.Name), .. status.Unreleased];
             foreach (FloatingSection section in _sections)
             {
@@ -192,6 +195,11 @@ internal sealed class FloatingHolder(IPAddress own, IStateSource store, Func<Tim
         if (section.Definition.HasPrograms && _failures.GetValueOrDefault(name) is { } ofProgram)
             yield return new(FindingCode.FloatingProgramFailed, ofProgram) { Subject = name };
     }
+
+    /// <summary>Whether the address has left before on_release has ended. It must not fail back to a server that is stopping.</summary>
+    private bool IsReleasingLate(FloatingSection section) =>
+        section is { Tenure: null, Definition: { HasPrograms: true, WaitsAfterFailure: false } }
+        && _unreleased.Contains(section.Definition.Name);
 
     private FloatingSection? Find(string name) => Array.Find(Sections(), section => section.Definition.Name == name);
 

@@ -105,6 +105,25 @@ public sealed class FloatingHolderTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Offer_WhileOnReleaseRunsWithoutTheAddress_DrawsNothingBack()
+    {
+        Define(Front with { WaitsAfterFailure = false });
+        await HoldsAfterAsync(CheckOutcome.Passed);
+        Holder.Follow(Holder.ListHolds()!, new(["front"], []));
+        Offered().Should().Be(Suitability.Passes);
+        await HoldsAfterAsync(CheckOutcome.Failed);
+        Offered().Should().Be(Suitability.Refuses);
+
+        Holder.Record(Holder.PlanCheck("front")!, new(CheckOutcome.Passed, ""));
+
+        Offered().Should().Be(Suitability.Retries);
+        Holder.Follow([], new([], []));
+        Offered().Should().Be(Suitability.Passes);
+
+        Suitability Offered() => Holder.Offer(isReady: true, isStopping: false)["front"].Suitability;
+    }
+
+    [Fact]
     public async Task Recall_IsPlanned_WaitsAlthoughOnReleaseStopsTheServer()
     {
         Define(Front with { WaitsAfterFailure = false });

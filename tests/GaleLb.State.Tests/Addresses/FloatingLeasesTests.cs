@@ -67,6 +67,15 @@ public sealed class FloatingLeasesTests
     }
 
     [Fact]
+    public void PreferredReplica_ThatWaitsForRise_GetsOnlyANewSection()
+    {
+        Run(Passes, Passes, Retries).Should().Be(3);
+        Run(Refuses, Refuses, Refuses).Should().Be(0);
+
+        Run(Passes, Passes, Retries).Should().Be(2);
+    }
+
+    [Fact]
     public void NoReplicaPasses_TheLogNamesNoHolderUnlessItIsOnlySilent()
     {
         Run(Refuses, Refuses, Passes);
