@@ -175,9 +175,106 @@ tests:
       - { series: 'galelb_raft_leader_contact{instance="b"}', values: 0x20 }
       - { series: 'galelb_health_findings{instance="a",severity="risk",code="source_blocked"}', values: 1x20 }
       - { series: 'galelb_findings{instance="a",code="source_blocked"}', values: 1x20 }
+      - { series: 'galelb_node_findings{instance="b",severity="outage",code="node_silent",node="n"}', values: 1x10 stale }
       - { series: 'galelb_health_findings{instance="b",severity="outage",code="address_unserved"}', values: 1x20 }
     promql_expr_test:
       - { expr: 'ALERTS{severity="critical"}', eval_time: 9m, exp_samples: [] }
       - expr: count by (code) (ALERTS{severity="critical",alertstate="firing"})
         eval_time: 19m
         exp_samples: [{ labels: '{code="address_unserved"}', value: 1 }]
+
+  - name: alerts name their node, service or address
+    interval: 61s
+    input_series:
+      - { series: 'galelb_node_findings{instance="a",severity="risk",code="node_failed",node="web-1"}', values: 1x5 }
+      - { series: 'galelb_node_findings{instance="a",severity="outage",code="node_silent",service="web",node="web-2"}', values: 2x5 }
+      - { series: 'galelb_health_findings{instance="a",severity="risk",code="node_failed"}', values: 1x5 }
+      - { series: 'galelb_health_findings{instance="a",severity="outage",code="node_silent",service="web",replica="a"}', values: 1x5 }
+      - { series: 'galelb_health_findings{instance="a",severity="outage",code="node_silent",service="web",replica="b"}', values: 1x5 }
+      - { series: 'galelb_health_findings{instance="a",severity="outage",code="address_unserved",subject="192.0.2.9"}', values: 1x5 }
+    alert_rule_test:
+      - alertname: GaleLbRisk
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, code: node_failed, node: web-1 }
+            exp_annotations:
+              summary: "GaleLB needs attention: node_failed, node web-1"
+              description: galectl health names the cause and the remedy.
+      - alertname: GaleLbFinding
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: critical, code: node_silent, service: web, node: web-2 }
+            exp_annotations:
+              summary: "Clients of web fail: node_silent, node web-2"
+              description: galectl health names the cause and the remedy.
+          - exp_labels: { severity: critical, code: address_unserved, subject: 192.0.2.9 }
+            exp_annotations:
+              summary: "Clients fail: address_unserved, 192.0.2.9"
+              description: galectl health names the cause and the remedy.
+
+  - name: nodes beyond the limit of series share an alert
+    interval: 61s
+    input_series:
+      - { series: 'galelb_node_findings{instance="a",severity="risk",code="node_failed",node="web-1"}', values: 1x5 }
+      - { series: 'galelb_node_findings{instance="a",severity="outage",code="node_silent",service="web",node="web-2"}', values: 2x5 }
+      - { series: 'galelb_health_findings{instance="a",severity="risk",code="node_failed"}', values: 50x5 }
+      - { series: 'galelb_health_findings{instance="a",severity="outage",code="node_silent",service="web",replica="a"}', values: 50x5 }
+    alert_rule_test:
+      - alertname: GaleLbRisk
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, code: node_failed, node: web-1 }
+            exp_annotations:
+              summary: "GaleLB needs attention: node_failed, node web-1"
+              description: galectl health names the cause and the remedy.
+          - exp_labels: { severity: warning, code: node_failed }
+            exp_annotations:
+              summary: "GaleLB needs attention: node_failed"
+              description: galectl health names the cause and the remedy.
+      - alertname: GaleLbFinding
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: critical, code: node_silent, service: web, node: web-2 }
+            exp_annotations:
+              summary: "Clients of web fail: node_silent, node web-2"
+              description: galectl health names the cause and the remedy.
+          - exp_labels: { severity: critical, code: node_silent, service: web }
+            exp_annotations:
+              summary: "Clients of web fail: node_silent"
+              description: galectl health names the cause and the remedy.
+
+  - name: a replica of 0.3.0 raises alerts without a node
+    interval: 61s
+    input_series:
+      - { series: 'galelb_health_findings{instance="a",severity="risk",code="node_failed"}', values: 1x5 }
+      - { series: 'galelb_health_findings{instance="a",severity="outage",code="node_silent",service="web",replica="a"}', values: 1x5 }
+    alert_rule_test:
+      - alertname: GaleLbRisk
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, code: node_failed }
+            exp_annotations:
+              summary: "GaleLB needs attention: node_failed"
+              description: galectl health names the cause and the remedy.
+      - alertname: GaleLbFinding
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: critical, code: node_silent, service: web }
+            exp_annotations:
+              summary: "Clients of web fail: node_silent"
+              description: galectl health names the cause and the remedy.
+
+  - name: a preferred replica fails its checks
+    interval: 61s
+    input_series:
+      - { series: 'galelb_floating_preferred_failing{instance="a",floating="front",address="192.0.2.9",replica="10.0.0.1"}', values: 1x5 }
+      - { series: 'galelb_floating_preferred_failing{instance="b",floating="front",address="192.0.2.9",replica="10.0.0.1"}', values: 1x5 }
+      - { series: 'galelb_floating_preferred_failing{instance="a",floating="front",address="192.0.2.9",replica="10.0.0.2"}', values: 0x5 }
+    alert_rule_test:
+      - alertname: GaleLbPreferredReplicaFails
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, floating: front, address: 192.0.2.9, replica: 10.0.0.1 }
+            exp_annotations:
+              summary: "The preferred replica 10.0.0.1 fails the checks of front (192.0.2.9)"
+              description: Repair its server. galectl addresses shows the holder, and what the check says.

@@ -13,25 +13,45 @@
 groups:
   - name: gale-lb-findings
     rules:
+      # galelb_node_findings names at most 20 nodes, and replicas of 0.3.0 lack it. In the next two rules, the findings that it does not
+      # cover raise an alert without a node.
       - alert: GaleLbFinding
-        # A replica that is cut off from a working cluster does not count. Replicas of 0.2.0 have only the second metric.
+        # A replica that is cut off from a working cluster does not count. Replicas of 0.2.0 have only galelb_findings.
         expr: |
-          max by (code, service) (
-            (galelb_health_findings{severity="outage"}
+          max by (code, service, subject, node) (
+            ((galelb_node_findings{severity="outage"}
+                or (galelb_health_findings{severity="outage"} unless ignoring (replica)
+                  sum without (replica) (galelb_health_findings) == sum without (node) (galelb_node_findings)))
               unless on (instance) (galelb_raft_leader_contact == 0 and on () galelb_raft_is_leader == 1))
             or (galelb_findings unless on (instance) galelb_health_findings)) > 0
         for: 90s
         labels: { severity: critical }
         annotations:
-          summary: "Clients{{ with $labels.service }} of {{ . }}{{ end }} fail: {{ $labels.code }}"
+          summary: >-
+            Clients{{ with $labels.service }} of {{ . }}{{ end }} fail: {{ $labels.code }}
+            {{- with $labels.node }}, node {{ . }}{{ end }}{{ with $labels.subject }}, {{ . }}{{ end }}
           description: "galectl health names the cause and the remedy."
       - alert: GaleLbRisk
-        expr: max by (code, service, subject) (galelb_health_findings{severity="risk"}) > 0
+        expr: |
+          max by (code, service, subject, node) (
+            galelb_node_findings{severity="risk"}
+            or (galelb_health_findings{severity="risk"} unless ignoring (replica)
+              sum without (replica) (galelb_health_findings) == sum without (node) (galelb_node_findings))) > 0
         for: 90s
         labels: { severity: warning }
         annotations:
-          summary: "GaleLB needs attention: {{ $labels.code }} {{ $labels.service }} {{ $labels.subject }}"
+          summary: >-
+            GaleLB needs attention: {{ $labels.code }}{{ with $labels.service }}, service {{ . }}{{ end }}
+            {{- with $labels.node }}, node {{ . }}{{ end }}{{ with $labels.subject }}, {{ . }}{{ end }}
           description: "galectl health names the cause and the remedy."
+      - alert: GaleLbPreferredReplicaFails
+        # If only a primary passes the checks of a section, leave that section out: {floating!="db"}.
+        expr: max by (floating, address, replica) (galelb_floating_preferred_failing) == 1
+        for: 90s
+        labels: { severity: warning }
+        annotations:
+          summary: "The preferred replica {{ $labels.replica }} fails the checks of {{ $labels.floating }} ({{ $labels.address }})"
+          description: "Repair its server. galectl addresses shows the holder, and what the check says."
       - alert: GaleLbAllDown
         expr: max(up{job="gale-lb"}) == 0
         for: 90s

@@ -59,7 +59,10 @@ internal static class Metrics
             parts.Digests.Alarm is null ? 1UL : 0);
         Nodes(text, state.Tally);
         OnBackup(text, state);
-        Findings(text, sources.Findings.View);
+        FindingsView findings = sources.Findings.View;
+        Findings(text, findings);
+        AlertMetrics.WriteNodes(text, findings.Visible);
+        AlertMetrics.WritePreferred(text, findings.Visible, state.Floating);
         Sources(text, [.. sources.NodeSources.Problems]);
         Pools(text, [.. PoolUse.All(state.Pools, sources.Machines.UsersIn(state))]);
         Gauge(text, "galelb_table_applied_index", "The log index of the newest forwarding table.", table.Index.Value);

@@ -48,6 +48,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_nodes_failing gauge", "galelb_nodes_stopped gauge", "galelb_flow_table_slots gauge", "galelb_source_ports gauge node",
         "galelb_source_ports_used gauge node", "galelb_raft_disk_failed gauge", "galelb_services_unreached gauge",
         "galelb_health_findings gauge severity,code,service,subject,replica",
+        "galelb_node_findings gauge severity,code,service,subject,node", "galelb_floating_preferred_failing gauge floating,address,replica",
         "galelb_findings gauge code,service,node,replica", "galelb_handshakes_total counter service,address,node,step",
         "galelb_certificate_expiration_timestamp_seconds gauge", "galelb_certificate_accepted gauge",
         "galelb_build_info gauge version,revision", "process_cpu_seconds_total counter", "process_resident_memory_bytes gauge",
@@ -75,6 +76,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         _api.Replica.Apply(new StageSettings(_api.State.Baseline with
         {
             Sources = [new("db", "/nonexistent", [], 0, 100, [])],
+            Floating = [new("front", [IPAddress.Parse("198.51.100.9")]) { Prefer = [IPAddress.Parse("10.98.2.1")] }],
             Pools = [new("public", [AddressRange.Parse("192.0.2.0/24"), AddressRange.Parse("2001:db8::/32")])],
         }));
         _api.Replica.Apply(new SwitchSettings(_api.State.Staged!.Index)).IsOk.Should().BeTrue();
