@@ -72,4 +72,22 @@ public sealed record TrafficRatesDocument
 
     /// <summary>New connections. Empty for nodes if there are more than 8.</summary>
     public TrafficHistoryDocument History { get; set; } = new();
+
+    /// <summary>Null for nodes, and if no replica has reported totals.</summary>
+    public ServiceTotalsDocument? Totals { get; set; }
+}
+
+/// <summary>The sums of the replicas' last known counters. A restart can lower them. Replicas of 0.3.0 add nothing.</summary>
+public sealed record ServiceTotalsDocument
+{
+    public ulong Connections { get; set; }
+
+    /// <summary>L4 attempts that a replica has refused, as at a limit. Clients that are blocked or not allowed do not count.</summary>
+    public ulong Refused { get; set; }
+
+    /// <summary>Attempts that a node has refused. Replicas see them only with L4.</summary>
+    public ulong Failed { get; set; }
+
+    /// <summary>SYNs that clients have repeated, as when a node does not answer.</summary>
+    public ulong Retries { get; set; }
 }

@@ -29,7 +29,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         Tables = new TableReconciler(context.Store, DataPlane, Sharing.Prepare, time, context.Log<TableReconciler>());
         context.Store.WhenChanged(Tables.Wake);
         Capacity = new CapacityMonitor(DataPlane, Options, Tables, time);
-        Traffic = new TrafficMeter(DataPlane, Capacity, time, context.Log<TrafficMeter>());
+        Traffic = new TrafficMeter(DataPlane, Capacity, context.Facts.Paths, time, context.Log<TrafficMeter>());
         Connections = new LocalConnections(DataPlane, Tables, context.Log<LocalConnections>());
         Readiness = new Readiness(Options.Forwards, context.Facts.CatchUp);
         ConnectionLogOptions records = context.File.Started.ConnectionLog;

@@ -168,6 +168,7 @@ internal sealed class PathWatcher(
                select new PathVerdict(verdicts.Key.Service, verdicts.Key.Node, PathPolicy.Worst(verdicts)),
         ];
         latest.Publish(worst, [.. _traffic.Nodes.Select(node => (node.Key, node.Value.Total))]);
+        latest.PublishTotals(_traffic.Totals);
     }
 
     private Finding[] FindAll(PathRound round, TrafficDiagnosis diagnosis)

@@ -29,6 +29,9 @@ internal sealed class TrafficRecord
 
     public IReadOnlyDictionary<ClientPath, FailingPath> Failing => _failing;
 
+    /// <summary>The handshakes of each service since this process started, also with nodes that have failed since.</summary>
+    public ImmutableDictionary<string, Handshakes> Totals { get; private set; } = ImmutableDictionary<string, Handshakes>.Empty;
+
     /// <summary>The paths on which clients have just tried in vain, however briefly.</summary>
     public IEnumerable<ClientPath> Stumbling => _nodes.Where(node => node.Value.Stumbles).Select(node => node.Key).Concat(FailingAlone);
 
@@ -53,6 +56,7 @@ internal sealed class TrafficRecord
 
     public void Add(ImmutableArray<PathHandshakes> round, ClusterState state, ForwardingTable table, TimeSpan now)
     {
+        AddToTotals(round, state, table);
         Dictionary<ClientPath, (Handshakes Counts, IPAddress? Client)> seen = [];
         Dictionary<ClientPath, ulong?> packets = [];
         foreach ((ServiceRow service, string node, PathHandshakes handshakes) in Name(round, table))
@@ -119,6 +123,15 @@ internal sealed class TrafficRecord
         join service in table.Services on handshakes.Service equals service.Id
         join node in table.Nodes on handshakes.Node equals node.Index
         select (service, node.Name, handshakes);
+
+    private void AddToTotals(ImmutableArray<PathHandshakes> round, ClusterState state, ForwardingTable table)
+    {
+        ImmutableDictionary<string, Handshakes>.Builder totals = Totals.ToBuilder();
+        foreach ((ServiceRow service, _, PathHandshakes handshakes) in Name(round, table))
+            totals[service.Name] = totals.GetValueOrDefault(service.Name).Plus(handshakes.Counts);
+        totals.RemoveRange(Totals.Keys.Where(name => state.FindService(name) is null));
+        Totals = totals.ToImmutable();
+    }
 
     /// <summary>
     /// A flood spreads over all nodes, and a few real clients may not. So a single node counts only while most clients of the others

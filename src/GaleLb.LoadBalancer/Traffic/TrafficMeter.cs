@@ -1,4 +1,6 @@
 using GaleLb.DataPlane;
+using GaleLb.DataPlane.Probes;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Forwarding;
@@ -7,7 +9,8 @@ namespace GaleLb.LoadBalancer.Traffic;
 
 /// <summary>Measures the traffic through this replica every 5 s, and keeps the last hour.</summary>
 /// <param name="capacity">Gets the counters of each measurement too.</param>
-internal sealed class TrafficMeter(ITrafficCounters dataPlane, CapacityMonitor capacity, TimeProvider time, ILogger<TrafficMeter> log)
+internal sealed class TrafficMeter(
+    ITrafficCounters dataPlane, CapacityMonitor capacity, LatestPaths paths, TimeProvider time, ILogger<TrafficMeter> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
     public const int StepsPerMinute = 12;
@@ -21,6 +24,7 @@ internal sealed class TrafficMeter(ITrafficCounters dataPlane, CapacityMonitor c
     private readonly RateHistory _connections = new(), _packets = new(), _bytes = new();
     private readonly RateTable _services = new(ForwardingTable.ServicesMax);
     private readonly RateTable _nodes = new(NodeHistoriesMax);
+    private ServiceTotals[] _totals = [];
     private long _step;
     private long? _measuredAt;
 
@@ -36,6 +40,7 @@ internal sealed class TrafficMeter(ITrafficCounters dataPlane, CapacityMonitor c
                 Services = { _services.ToMessages() },
                 Nodes = { _nodes.ToMessages() },
                 Capacity = capacity.ToMessage(),
+                Totals = { _totals },
             };
         }
     }
@@ -52,6 +57,20 @@ internal sealed class TrafficMeter(ITrafficCounters dataPlane, CapacityMonitor c
         Measure(step);
     }
 
+    private ServiceTotals TotalsOf(IGrouping<string, ServiceCounter> service)
+    {
+        TrafficCounter traffic = service.Select(address => address.Traffic).Aggregate((sum, next) => sum.Plus(next));
+        Handshakes handshakes = paths.Totals.GetValueOrDefault(service.Key);
+        return new ServiceTotals
+        {
+            Name = service.Key,
+            Connections = traffic.Connections,
+            Refused = traffic.Refused,
+            Failed = (ulong)handshakes.Refused,
+            Retries = (ulong)handshakes.Repeated,
+        };
+    }
+
     private void Measure(long step)
     {
         Counters counters = dataPlane.ReadCounters();
@@ -63,6 +82,7 @@ internal sealed class TrafficMeter(ITrafficCounters dataPlane, CapacityMonitor c
                 return; // the wall clock was set
             Amounts total = _services.Measure(counters.Services.Select(service => (service.Name, service.Traffic)), since.TotalSeconds);
             _nodes.Measure(counters.Nodes.Select(node => (node.Name, node.Traffic)), since.TotalSeconds);
+            _totals = [.. counters.Services.GroupBy(service => service.Name, StringComparer.Ordinal).Select(TotalsOf)];
             bool isFirst = _measuredAt is null;
             _measuredAt = Time.GetTimestamp();
             if (isFirst)

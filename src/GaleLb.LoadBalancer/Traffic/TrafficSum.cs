@@ -17,6 +17,8 @@ internal sealed class TrafficSum
         _bytes.Add(traffic.Bytes, missed);
         Add(_services, traffic.Services, missed);
         Add(_nodes, traffic.Nodes, missed);
+        foreach (ServiceTotals totals in traffic.Totals)
+            _services.GetValueOrDefault(totals.Name)?.Add(totals);
     }
 
     public TrafficDocument ToDocument(IReadOnlyList<TrafficReplicaDocument> replicas) => new()
@@ -45,6 +47,16 @@ internal sealed class TrafficSum
     {
         private readonly HistorySum _history = new();
         private Amounts _now;
+        private ServiceTotalsDocument? _totals;
+
+        public void Add(ServiceTotals totals)
+        {
+            _totals ??= new ServiceTotalsDocument();
+            _totals.Connections += totals.Connections;
+            _totals.Refused += totals.Refused;
+            _totals.Failed += totals.Failed;
+            _totals.Retries += totals.Retries;
+        }
 
         public void Add(TrafficRates rates, int missed)
         {
@@ -60,6 +72,7 @@ internal sealed class TrafficSum
             Packets = Rounded(_now.Packets),
             Bytes = Rounded(_now.Bytes),
             History = _history.ToDocument(),
+            Totals = _totals,
         };
     }
 

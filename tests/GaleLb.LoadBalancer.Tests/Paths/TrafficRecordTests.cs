@@ -39,6 +39,8 @@ public sealed class TrafficRecordTests
 
         ProbeOutcome closed = new(FindingCode.PortClosed);
         record.Supports(closed, ClientPath.Probed(side.State, "web", "a").Single(), side.State, now).Should().Be(expected);
+        record.Add([], side.State, side.Tables.View.Table, now + TimeSpan.FromHours(1));
+        record.Totals["web"].Refused.Should().Be((one + two).Count(letter => letter == 'r'), "totals outlast idle paths");
 
         PathHandshakes Count(int address, char clients)
         {

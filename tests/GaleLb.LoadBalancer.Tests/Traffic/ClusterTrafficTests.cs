@@ -48,6 +48,18 @@ public sealed class ClusterTrafficTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Read_AllReplicas_AddsTheirTotals()
+    {
+        ReplicaTraffic each = Traffic(1, 2);
+        each.Totals.Add(new ServiceTotals { Name = "web", Connections = 10, Refused = 1, Failed = 2, Retries = 3 });
+        (_second.Traffic, _third.Traffic) = (each, each);
+
+        TrafficDocument all = await _traffic.ReadAsync(CancellationToken.None);
+
+        all.Services.Single().Totals.Should().Be(new ServiceTotalsDocument { Connections = 20, Refused = 2, Failed = 4, Retries = 6 });
+    }
+
+    [Fact]
     public async Task Read_ReplicaOfAnEarlierRelease_IsNamed()
     {
         _second.Traffic = Traffic(1, 2, 3);

@@ -1,4 +1,5 @@
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.V1;
@@ -10,6 +11,7 @@ namespace GaleLb.LoadBalancer.Tests.Traffic;
 public sealed class TrafficMeterTests : IAsyncDisposable
 {
     private readonly ManualTime _time = new();
+    private readonly LatestPaths _paths = new();
     private readonly ScriptedDataPlane _dataPlane;
     private readonly TrafficMeter _meter;
 
@@ -18,7 +20,7 @@ public sealed class TrafficMeterTests : IAsyncDisposable
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
         _dataPlane = new ScriptedDataPlane(new MemoryDataPlane(options, _time));
         CapacityMonitor capacity = new(_dataPlane, options, Given.EmptyTable, _time);
-        _meter = new TrafficMeter(_dataPlane, capacity, _time, NullLogger<TrafficMeter>.Instance);
+        _meter = new TrafficMeter(_dataPlane, capacity, _paths, _time, NullLogger<TrafficMeter>.Instance);
         _time.Advance(TimeSpan.FromMinutes(1));
     }
 
@@ -26,6 +28,18 @@ public sealed class TrafficMeterTests : IAsyncDisposable
     {
         await _meter.DisposeAsync();
         _dataPlane.Dispose();
+    }
+
+    [Fact]
+    public async Task Measure_ServiceWithTwoAddresses_AddsTheirTotals()
+    {
+        TrafficCounter each = new(50, 0, 0, 0, 0, Refused: 2);
+        _dataPlane.Counted = new Counters([], [], [new(new ServiceId(1), "web", each), new(new ServiceId(2), "web", each)], default);
+        _paths.PublishTotals(_paths.Totals.Add("web", new(Repeated: 7, Refused: 3)));
+
+        await _meter.RunOnceAsync(CancellationToken.None);
+
+        _meter.Read().Totals.Should().Equal(new ServiceTotals { Name = "web", Connections = 100, Refused = 4, Failed = 3, Retries = 7 });
     }
 
     [Fact]
