@@ -48,7 +48,7 @@ public sealed class DashboardPictureTests
         await using var dark = await browser.OpenAsync(dashboard, height: 1200, isDark: true);
         await dark.GoAsync("Events");
         await dark.ClickAsync("node down node-2", "[role=row] a");
-        await dark.PictureAsync(Picture("events"), "of slots", ".inspector");
+        await dark.PictureAsync(Picture("events"), "of new connections", ".inspector");
         light.Errors.Concat(dark.Errors).Should().BeEmpty();
     }
 

@@ -85,7 +85,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await page.ClickAsync("node-1", "[role=row] button");
         await page.ClickAsync("Drain…", "dialog button");
         await page.EnterLocalTokenAsync(1);
-        await page.SeesAsync("slots move", "dialog .preview");
+        await page.SeesAsync("% of new connections move to node-", "dialog .preview");
         (await Cluster.Api(1).NodeAsync("node-1"))!.State.Should().Be("routable");
 
         await page.ClickAsync("Apply", "dialog button");
@@ -107,6 +107,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await held.OpenAsync(6, Cluster.AllReplicas);
         await page.ClickAsync(Cluster.Service, ".service a");
         await page.SeesAsync("open connections: 6", "h2");
+        await page.SeesAsync("Refused clients", ".totals");
         await page.SeesAsync("routable 3", ".filters a");
         await page.TypeAsync("search", "NODE-2");
         await page.SeesAsync("node-2", "tbody tr:only-child");
@@ -143,7 +144,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await page.SeesAsync($"without 10.98.2.{leader}:9090, which does not answer", "h2");
         await page.SeesAsync($"10.98.2.{others[0]}:9090", ".connection");
         await lost.SeesAsync("What you see is its last state.", "[role=alert]");
-        await lost.SeesAsync($"10.98.2.{others[0]}:9090", "[role=alert] a");
+        await lost.SeesAsync($"10.98.2.{others[0]}:9090", "[role=alert]");
         Cluster.StartReplica(leader);
         await lost.SeesAsync($"10.98.2.{leader}:9090 follows", ".connection");
         page.Errors.Concat(lost.Errors).Should().BeEmpty();
@@ -167,6 +168,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
 
         await BrowseOnAsync(Cluster.AllReplicas, async page =>
         {
+            await page.ClickAsync("note", ".notes summary");
             await page.SeesAsync($"node_failed, node {HostileName}", ".findings");
             await page.ClickAsync("degraded", ".states a");
             await page.SeesAsync("blacklisted for ", "td");

@@ -2,6 +2,7 @@
 import { ApiError, read, write } from "./api.js";
 import { h, render } from "./dom.js";
 import { count } from "./format.js";
+import { impactList } from "./parts.js";
 
 /**
  * @typedef {import("gale-api").components["schemas"]} Schemas
@@ -215,18 +216,7 @@ function open(action) {
   function effects(result) {
     return [
       result.services.length === 0 && h("p", null, "No service's new connections move."),
-      h(
-        "ul",
-        null,
-        result.services.map((service) =>
-          h(
-            "li",
-            { key: service.service },
-            h("b", null, service.service),
-            `: ${count(service.moved)} of ${count(service.slots)} slots move. ${service.summary}`,
-          ),
-        ),
-      ),
+      impactList(result.services),
       connections && h("p", null, `Open connections: ${connections}. They ${action.fate}.`),
     ];
   }

@@ -21,6 +21,48 @@ export function withHolder(address) {
   return holder ? `${address} (held by ${holder})` : address;
 }
 
+/** The states of a floating address, the worst first. */
+const tones = { "no holder": "bad", "no answer": "bad", "holder fails": "bad", "standby fails": "warn", held: "good" };
+
+/** One tile for each section of floating addresses. */
+export function floatingSection() {
+  const names = [...new Set(addresses.flatMap(({ floating }) => floating ?? []))].sort(compare);
+  if (names.length === 0) return null;
+  const sections = names.map((name) => addresses.filter(({ floating }) => floating === name));
+  const rank = (/** @type {Address[]} */ section) => Object.keys(tones).indexOf(floatingState(section));
+  return h(
+    "section",
+    { key: "floating", "aria-labelledby": "floating" },
+    h("h2", { id: "floating" }, "Floating addresses"),
+    h("div.states", null, h("div.detailed", null, sections.sort((a, b) => rank(a) - rank(b)).map(floatingTile))),
+  );
+}
+
+/** @param {Address[]} section @returns {keyof typeof tones} */
+function floatingState(section) {
+  if (section.some(({ holder }) => !holder)) return "no holder";
+  const [{ holder, holder_address: holderAddress, checks }] = section;
+  if (member(holder)?.reachable === false) return "no answer";
+  const failing = (checks ?? []).filter(({ result }) => result === "fails");
+  if (failing.some(({ replica }) => replica === holderAddress)) return "holder fails";
+  return failing.length > 0 ? "standby fails" : "held";
+}
+
+/** @param {Address[]} section */
+function floatingTile(section) {
+  const [{ floating, address, holder_address: holder, checks }] = section;
+  const state = floatingState(section);
+  return h(
+    `article.finding.${tones[state]}`,
+    { key: floating },
+    h("strong", null, floating),
+    " ",
+    badge(state, tones[state]),
+    h("small.line", null, address, section.length > 1 && ` and ${section.length - 1} more`, holder && `, held by ${holder}`),
+    checks?.map(({ replica, detail }) => detail && h("p", { key: replica }, `${replica}: ${detail}`)),
+  );
+}
+
 /** Nothing if the cluster assigns no address, as when routers or another program decide. */
 export function addressSection() {
   const assigned = addresses.filter(({ epoch, floating }) => epoch !== null || floating);
@@ -50,15 +92,13 @@ function row(holder, held) {
 }
 
 /** @param {Address} address */
-function line({ address, services, source_of: home, holder, next, floating, checks }) {
-  const failing = (checks ?? []).filter((check) => check.detail);
+function line({ address, services, source_of: home, holder, next, floating }) {
   const names = services.length > 5 ? `${services.length} services` : services.join(", ");
   return h(
     "p",
     { key: address },
     `${address} `,
     h("small", null, home && home !== holder ? `for ${member(home)?.address ?? home}` : (floating ?? names)),
-    failing.map((check) => h("small", { key: check.replica }, ` · ${check.replica}: ${check.detail}`)),
     next && [" ", badge(`moves to ${member(next)?.address ?? next}`, "warn")],
   );
 }

@@ -94,7 +94,7 @@ function connection() {
   );
 }
 
-/** Shows links to the other replicas, because this address may not lead to any of them. */
+/** Names the other replicas without links, because a browser behind a tunnel or a proxy cannot reach their addresses. */
 function lostReplica() {
   const others = (live.cluster?.members ?? []).filter((member) => member.id !== live.status?.replica.id && member.api_address);
   return h(
@@ -102,10 +102,7 @@ function lostReplica() {
     { key: "lost", role: "alert" },
     h("strong", null, `Replica ${live.status?.replica.address} does not answer.`),
     " What you see is its last state. The page tries again every second.",
-    others.length > 0 && [
-      " Other replicas: ",
-      others.map((member) => [h("a", { key: member.id, href: `//${member.api_address}/${location.hash}` }, member.address), " "]),
-    ],
+    others.length > 0 && ` These replicas have a dashboard too: ${others.map((member) => member.address).join(", ")}.`,
   );
 }
 

@@ -3,13 +3,15 @@ import { ApiError, follow, read } from "./api.js";
 import { h } from "./dom.js";
 import { clock, count, words } from "./format.js";
 import { list } from "./list.js";
-import { redraw, sleep } from "./live.js";
+import { live, redraw, sleep } from "./live.js";
+import { firstOf, impactList } from "./parts.js";
 
 /** @typedef {import("gale-api").components["schemas"]} Schemas */
 
 /** @type {Schemas["Event"][]} newest first */
 let events = [];
 let search = "";
+let showsRoutine = false;
 
 /** The number of events that a replica keeps. */
 const eventsMax = 10_000;
@@ -54,14 +56,21 @@ async function open(index, base) {
   redraw();
 }
 
+/** A replica of an earlier release sends no text. @param {Schemas["Event"]} event */
+const textOf = (event) => event.text || event.cause;
+
+/** People know a replica by its address. @param {Schemas["Event"]} event */
+const subjectOf = ({ subject }) => live.cluster?.members.find(({ id }) => id === subject)?.address ?? subject;
+
+/** @param {Schemas["Event"]} one */
+const matches = (one) => !search || `${words(one.kind)} ${one.subject} ${one.origin} ${textOf(one)}`.toLowerCase().includes(search);
+
 /** @param {string} chosen a log index; empty for none */
 export function eventsView(chosen) {
   const index = Number(chosen.replaceAll(",", "")) || 0;
   if (chosen && opened?.index !== index) open(index, Math.max(1, index - 1));
   if (!chosen) opened = null;
-  const found = search
-    ? events.filter((one) => `${words(one.kind)} ${one.subject} ${one.origin} ${one.cause}`.toLowerCase().includes(search))
-    : events;
+  const found = events.filter((one) => (showsRoutine || !one.routine) && matches(one));
   return [
     h(
       "div.filters",
@@ -72,6 +81,12 @@ export function eventsView(chosen) {
         "aria-label": "Search events",
         oninput: (/** @type {any} */ event) => ((search = event.target.value.toLowerCase()), redraw()),
       }),
+      h(
+        "label.check",
+        null,
+        h("input", { type: "checkbox", checked: showsRoutine, onchange: () => ((showsRoutine = !showsRoutine), redraw()) }),
+        "Show routine events",
+      ),
       problem && h("span", { role: "status" }, problem),
     ),
     opened && inspector(opened),
@@ -81,7 +96,7 @@ export function eventsView(chosen) {
       h(
         "div.head",
         { role: "row" },
-        [["Time"], ["Index", "number wide"], ["What"], ["Why", "text wide"], ["By", "widest"]].map(([title, kind]) =>
+        [["Time"], ["Index", "number wide"], ["What"], ["Details", "text wide"], ["By", "widest"]].map(([title, kind]) =>
           h("span", { class: kind, role: "columnheader" }, title),
         ),
       ),
@@ -94,9 +109,9 @@ export function eventsView(chosen) {
           h(
             "span",
             { role: "cell" },
-            h("a", { href: `#events/${event.index}`, title: event.subject }, words(event.kind), " ", h("b", null, event.subject)),
+            h("a", { href: `#events/${event.index}`, title: event.subject }, words(event.kind), " ", h("b", null, subjectOf(event))),
           ),
-          h("span.text.wide", { role: "cell", title: event.cause }, event.cause),
+          h("span.text.wide", { role: "cell", title: textOf(event) }, textOf(event)),
           h("span.widest", { role: "cell", title: event.origin }, event.origin),
         ),
       ),
@@ -125,6 +140,7 @@ function inspector({ index, base, diff, state, problem: failure }) {
       ),
       h("a.button", { href: "#events" }, "Close"),
     ),
+    firstOf(4, events.filter((one) => one.index === index).map((one) => h("p", null, textOf(one)))),
     failure && h("p.finding.warn", null, failure),
     diff && [h("h3", null, compared ? "Changed by this entry" : `Changes from index ${count(base)} to ${count(index)}`), changes(diff)],
     state && [
@@ -184,10 +200,6 @@ function changes(diff) {
         ),
       ),
     ),
-    h(
-      "ul",
-      null,
-      diff.slots.map((one) => h("li", { key: one.service }, one.summary)),
-    ),
+    impactList(diff.slots),
   ];
 }

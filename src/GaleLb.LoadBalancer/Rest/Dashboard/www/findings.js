@@ -22,10 +22,14 @@ export function findingList(findings, omitted = 0) {
     const key = JSON.stringify({ ...finding, replica: null });
     groups.set(key, [...(groups.get(key) ?? []), finding]);
   }
+  const notes = [...groups.values()].filter(([{ severity }]) => severity === "note");
+  const urgent = [...groups.values()].filter(([{ severity }]) => severity !== "note");
+  const folded = notes.length === 1 ? "1 note" : `${count(notes.length)} notes`;
   return h(
     "div.findings",
     { key: "findings" },
-    firstOf(4, [...groups.values()].map(line)),
+    firstOf(4, urgent.map(line)),
+    notes.length > 0 && h("details.notes", { key: "notes" }, h("summary", null, folded), notes.map(line)),
     omitted > 0 && h("p.finding.lead", null, `Further findings that the replicas do not list: ${count(omitted)}.`),
   );
 }

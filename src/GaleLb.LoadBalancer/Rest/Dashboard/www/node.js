@@ -112,7 +112,7 @@ function actions(node, dialog) {
   const button = (/** @type {string} */ text, /** @type {(node: string, weight: number) => void} */ action) =>
     h("button", { key: text, onclick: () => (dialog.close(), action(node.id, node.weight)) }, text);
   return [
-    node.state === "draining" ? button("End drain…", act.undrain) : button("Drain…", act.drain),
+    node.drained || node.state === "draining" ? button("End drain…", act.undrain) : button("Drain…", act.drain),
     button("Weight…", act.weight),
     node.state === "blacklisted" ? button("Lift ban…", act.unban) : button("Ban…", act.ban),
     button("End connections…", (id) => endConnections({ node: id })),

@@ -1,6 +1,6 @@
 /** The first view: what is wrong, the state of all services, the traffic, replicas, addresses and blocks. */
 import { act } from "./actions.js";
-import { addressSection } from "./addresses.js";
+import { addressSection, floatingSection } from "./addresses.js";
 import { h } from "./dom.js";
 import { allFindings, findingList, toneOf } from "./findings.js";
 import { count, duration, percent, sentence } from "./format.js";
@@ -37,6 +37,7 @@ export function overview() {
     status.health && h(`p.finding.${toneOf(status.health.state)}`, { role: "status" }, sentence(status.health.summary)),
     findingList(allFindings(), status.health?.findings_omitted),
     statesSection(),
+    floatingSection(),
     trafficSection(),
     replicas(cluster),
     addressSection(),
@@ -66,12 +67,7 @@ function replicas(cluster) {
           return h(
             "tr",
             { key: member.id },
-            h(
-              "td",
-              null,
-              isThis || !member.api_address ? member.address : h("a", { href: `//${member.api_address}/` }, member.address),
-              isThis && h("small", null, " this one"),
-            ),
+            h("td", { title: `id ${member.id}` }, member.address, isThis && h("small", null, " this one")),
             h(
               "td",
               null,

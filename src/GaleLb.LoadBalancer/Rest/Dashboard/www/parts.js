@@ -1,8 +1,9 @@
 /** Elements that several views use. */
 import { h } from "./dom.js";
-import { count } from "./format.js";
+import { count, percent } from "./format.js";
 
 /** @typedef {import("./dom.js").Content} Content */
+/** @typedef {import("./live.js").Schemas["Impact"]} Impact */
 
 /** @param {string} text @param {string} tone */
 export const badge = (text, tone) => h(`span.badge.${tone}`, null, text);
@@ -43,3 +44,28 @@ export const firstOf = (most, all) => [
   all.slice(0, most),
   all.length > most && h("details", { key: "more" }, h("summary", null, `${count(all.length - most)} more`), all.slice(most)),
 ];
+
+/** Says for each service where a change sends new connections. @param {Impact[]} impacts */
+export const impactList = (impacts) =>
+  h("ul", null, impacts.map((one) => h("li", { key: one.service }, h("b", null, one.service), `: ${impactText(one)}`)));
+
+/** @param {Impact} impact */
+function impactText({ share, moves }) {
+  if (moves.length === 0) return "No new connections move.";
+  if (moves.every(({ to }) => !to)) return "No node is left for new connections.";
+  const targets = gainers(moves);
+  if (targets.length === 0) return `${percent(share)} of new connections move between the nodes.`;
+  const names = targets.length > 4 ? `${count(targets.length)} nodes` : new Intl.ListFormat("en-GB").format(targets);
+  return `${share < 0.001 ? "Less than 0.1 %" : percent(share)} of new connections move to ${names}.`;
+}
+
+/** The nodes whose share grows. A hash also moves a few slots to nodes that lose more than they get. @param {Impact["moves"]} moves */
+function gainers(moves) {
+  /** @type {Map<string, number>} */
+  const gains = new Map();
+  for (const { from, to, slots } of moves) {
+    if (to) gains.set(to, (gains.get(to) ?? 0) + slots);
+    if (from) gains.set(from, (gains.get(from) ?? 0) - slots);
+  }
+  return [...gains].filter(([, gain]) => gain > 0).map(([node]) => node).sort();
+}

@@ -8,6 +8,7 @@ import { nodeLink } from "./node.js";
 import { Pages } from "./pages.js";
 import { badge, missingReplicas, stateLinks, table } from "./parts.js";
 import { readRows, serviceRow } from "./services.js";
+import { totalsSection } from "./traffic.js";
 
 /** @typedef {import("./live.js").Schemas} Schemas */
 
@@ -62,6 +63,7 @@ export function serviceView(name, state) {
     findingList(allFindings().filter((one) => one.service === name)),
     service.warning && h("p.finding.warn", null, sentence(service.warning)),
     service.checking && h("p.finding.warn", null, "The service is new or changed, and waits for the checks of its nodes."),
+    totalsSection(service),
     h(
       "section",
       { key: "nodes", "aria-labelledby": "service-nodes" },

@@ -2,7 +2,7 @@
 import { ApiError, read } from "./api.js";
 import { areas } from "./chart.js";
 import { h } from "./dom.js";
-import { rate } from "./format.js";
+import { count, rate } from "./format.js";
 import { compare, live, readLocal, redraw } from "./live.js";
 import { missingReplicas } from "./parts.js";
 
@@ -119,3 +119,25 @@ export function trafficSection() {
 function tile(history, symbol, text) {
   return h("figure.tile", null, h("figcaption", null, h("b", null, rate(history.recent.at(-1), symbol)), ` ${text}`), chart(history, text));
 }
+
+/** What all replicas have counted for a service. @param {Schemas["Service"]} service */
+export function totalsSection({ name, forwarding, protocol }) {
+  const totals = traffic?.services.find((one) => one.name === name)?.totals;
+  if (!totals) return null;
+  return h(
+    "section",
+    { key: "totals", "aria-labelledby": "totals" },
+    h("h2", { id: "totals" }, "Totals", h("small", null, "of all replicas")),
+    h(
+      "div.tiles.totals",
+      null,
+      total(totals.connections, "Connections", "sent to a node"),
+      forwarding === "l4" && total(totals.failed, "Failures", "refused by a node"),
+      protocol === "tcp" && total(totals.retries, "Retries", "SYNs that clients repeated"),
+      forwarding === "l4" && total(totals.refused, "Refused clients", "at a limit, or without a node"),
+    ),
+  );
+}
+
+/** @param {number} value @param {string} title @param {string} meaning */
+const total = (value, title, meaning) => h("p.tile", { key: title }, title, h("b", null, count(value)), h("small", null, meaning));
