@@ -2,7 +2,7 @@ using System.Net;
 
 namespace GaleLb.Import;
 
-/// <summary>Makes the interfaces on which VRRP moves service addresses the public ones.</summary>
+/// <summary>Makes the interfaces on which VRRP moves service addresses the public ones, and chooses the private one.</summary>
 internal static class ImportedInterfaces
 {
     /// <summary>The limit of net_interface_public.</summary>
@@ -31,6 +31,18 @@ internal static class ImportedInterfaces
                     + $"this one, add a permanent route like ip route add {moving.Subnet?.ToString() ?? "SUBNET"} dev {name}");
             }
         }
+    }
+
+    /// <summary>With services or pools, the private interface must lead to the nodes, which that of VRRP need not do.</summary>
+    public static string ChoosePrivate(string firstPublic, ImportedSetup setup)
+    {
+        if (setup.PrivateInterface is not (string name, SourceLine at) || name == firstPublic)
+            return firstPublic;
+        if (setup.Services.Count + setup.Pools.Count == 0)
+            return name;
+        setup.ToDo(at, $"interface {name}: net_interface_private is {firstPublic}; check that it leads to the servers, and write the "
+            + "replicas' addresses on it into the quorum");
+        return firstPublic;
     }
 
     public static bool IsName(string name) =>

@@ -142,7 +142,7 @@ internal sealed class ImportedSetup
     public List<string> PublicInterfaces { get; } = [];
 
     /// <summary>The interface on which the load balancers talk to each other; null if no file names one.</summary>
-    public string? PrivateInterface { get; set; }
+    public (string Name, SourceLine At)? PrivateInterface { get; set; }
 
     /// <summary>The addresses of the load balancers; empty if no file lists them.</summary>
     public List<IPAddress> Replicas { get; } = [];

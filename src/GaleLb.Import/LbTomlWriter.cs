@@ -170,9 +170,9 @@ internal static class LbTomlWriter
         }
 
         string moved = hasFloating ? "the addresses that move" : "the addresses of the services";
-        string link = TomlLine.Text(setup.PublicInterfaces.FirstOrDefault("eth0"));
-        string privateLink = setup.PrivateInterface is { } name ? TomlLine.Text(name) : link;
-        string links = setup.PublicInterfaces.Count > 1 ? TomlLine.List(setup.PublicInterfaces) : link;
+        string link = setup.PublicInterfaces.FirstOrDefault("eth0");
+        string privateLink = TomlLine.Text(ImportedInterfaces.ChoosePrivate(link, setup));
+        string links = setup.PublicInterfaces.Count > 1 ? TomlLine.List(setup.PublicInterfaces) : TomlLine.Text(link);
         string failover = hasFloating || !settings.Pools.IsEmpty || settings.Services.Any(service => !service.Addresses.IsEmpty)
             ? $"# The replicas answer for {moved}. No machine may have them as its own.\nfailover = \"arp\"\n" : "";
         string allowed = settings.Sources.IsEmpty && !settings.Nodes.IsEmpty

@@ -130,6 +130,17 @@ internal sealed class KeepalivedChecks(Statement real, Statement inherited, Impo
         int retries = (given ?? Find(check, "retry"))?.Parse(ImportText.Number, setup) ?? (check.Keyword == "DNS_CHECK" ? 3 : 1);
         if (retries > 0)
             interval = TimeSpan.FromTicks(Math.Min(interval.Ticks, Math.Max(pause.Ticks, timeout.Ticks)));
-        return kind.Timed(interval, timeout, rise: 1, fall: Math.Min(retries, int.MaxValue - 1) + 1, check.At, setup);
+        ServiceCheck timed = kind.Timed(interval, timeout, rise: 1, fall: Math.Min(retries, int.MaxValue - 1) + 1, check.At, setup);
+        if (retries > 0 && (long)pause.TotalMilliseconds > timed.IntervalMs)
+            NoteShorterRetries((Find(check, "delay_before_retry") ?? check).At, retries * pause.TotalMilliseconds, timed);
+        return timed;
+    }
+
+    private void NoteShorterRetries(SourceLine at, double toleratedMs, ServiceCheck check)
+    {
+        long fall = (long)Math.Ceiling(toleratedMs / check.IntervalMs) + 1;
+        string remedy = fall <= ServiceCheck.CountMax ? $"set fall = {fall}" : "raise interval and fall";
+        setup.Note(at, $"delay_before_retry: a server is removed {KeepalivedTimes.Format((check.Fall - 1) * check.IntervalMs)} after its "
+            + $"first failed check instead of {KeepalivedTimes.Format(toleratedMs)}; {remedy} in check to wait as long");
     }
 }

@@ -33,7 +33,7 @@ internal sealed class KeepalivedFloating(Statement root, ImportedSetup setup)
             MovingAddress[] all = [.. same.SelectMany(instance => moving[instance])];
             MovingAddress[] free = [.. all.Where(one => !served.Contains(one.Address) && CanFloat(one))];
             foreach (Statement block in free.Length > 0 ? group.Blocks : group.Instances)
-                block.Account(free.Length > 0 ? KeepalivedVocabulary.Floating : KeepalivedVocabulary.Instance, setup);
+                Account(block, floats: free.Length > 0);
             if (free.Length > 0)
                 Add(group, free);
             else if (group.Head.Keyword == "vrrp_sync_group")
@@ -72,6 +72,19 @@ internal sealed class KeepalivedFloating(Statement root, ImportedSetup setup)
     /// <summary>The files of several machines use the same names.</summary>
     private static Statement? Nearest(IEnumerable<Statement> blocks, Statement user) =>
         blocks.MaxBy(block => block.At.File.AsSpan().CommonPrefixLength(user.At.File));
+
+    private void Account(Statement block, bool floats)
+    {
+        block.Account(floats ? KeepalivedVocabulary.Floating : KeepalivedVocabulary.Instance, setup);
+        if (block.Find("strict_mode") is { Words: not [_, "false" or "off" or "no"] } strict)
+            setup.Note(strict.At, $"strict_mode: {KeepalivedVocabulary.NoStrictMode}");
+        if (block.Find("accept", "no_accept") is not { Keyword: "no_accept" } refusal)
+            return;
+        if (floats)
+            setup.Block(refusal.At, "no_accept: the holder accepts packets to a floating address; drop them in its firewall");
+        else
+            setup.Note(refusal.At, "no_accept: GaleLB has no such setting, so the services accept packets that keepalived may drop");
+    }
 
     private bool CanFloat(MovingAddress moving)
     {
@@ -145,30 +158,31 @@ internal sealed class KeepalivedFloating(Statement root, ImportedSetup setup)
             bool allowsWeight = block == group.Head || group.Head.Find("sync_group_tracking_weight", "global_tracking") is not null;
             foreach (Statement list in block.All("track_script").Concat(block.All("track_process")))
                 Track(list, checks, allowsWeight);
-            if (block.Find("accept", "no_accept") is { Keyword: "no_accept" } refusal)
-                setup.Block(refusal.At, "no_accept: the holder accepts packets to a floating address; drop them in its firewall");
         }
 
+        checks.NoteMergedTimes();
+        (string[] onHold, string[] onRelease) = _programs.ReadNotify(group.Blocks, priority);
         if (section.Failback)
         {
+            // With on_hold, the section may need start_time, with which rise does not count.
             foreach (Statement delay in group.Instances.SelectMany(instance => instance.All("preempt_delay")))
-                KeepalivedTimes.NotePreemptDelay(delay, checks.Section.HealthCheck, setup);
+                KeepalivedTimes.NotePreemptDelay(delay, onHold.Length == 0 ? checks.Section.HealthCheck : null, setup);
         }
 
-        (string[] onHold, string[] onRelease) = _programs.ReadNotify(group.Blocks, priority);
         if (checks.Section.HealthCheck is null)
             setup.Note(group.Head.At, $"{group.Head.Name}: it tracks no script or process, so the address stays when a server fails");
         else if (onHold.Length > 0)
             setup.ToDo(group.Head.At, "if on_hold starts the checked server, add start_time; otherwise no replica passes without it");
         if (checks.Section.HealthCheck is not null && setup.Services.Count > 0)
             setup.ToDo(group.Head.At, "if the floating section checks the balancer that GaleLB replaces, remove that check");
-        if (checks.Section.HealthCheck is not null && onRelease.Length > 0)
+        bool leavesAtOnce = checks.Section.HealthCheck is not null && onRelease.Length > 0;
+        if (leavesAtOnce)
             setup.Note(group.Head.At, "wait_after_failure: the address leaves a failed server at once; set true for a shared disk");
         (string Key, string[] Words)[] programs = [("exec", checks.Exec), ("on_hold", onHold), ("on_release", onRelease)];
         foreach ((_, string[] words) in programs)
             _programs.NoteFormat(words);
         var keys = programs.Where(one => one.Words.Length > 0).Select(one => new Setting(one.Key, TomlLine.List(one.Words)));
-        FileEntry entry = SettingsEntries.Of(checks.Section with { WaitsAfterFailure = onRelease.Length == 0 });
+        FileEntry entry = SettingsEntries.Of(checks.Section with { WaitsAfterFailure = !leavesAtOnce });
         return entry with { Keys = [.. entry.Keys, .. keys] };
     }
 

@@ -41,8 +41,8 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
             setup.Replicas.AddRange(machines
                 .Select(text => ImportText.TryAddress(text, out IPAddress? address) ? address : null).OfType<IPAddress>().Distinct());
             bool isOfQuorum = setup.Replicas.Count > 0 || setup.PrivateInterface is null;
-            if (isOfQuorum && instance.Value("interface") is { } name && ImportedInterfaces.IsName(name))
-                setup.PrivateInterface = name;
+            if (isOfQuorum && instance.Find("interface") is { Words: [_, string name, ..] } line && ImportedInterfaces.IsName(name))
+                setup.PrivateInterface = (name, line.At);
         }
 
         foreach (Statement moving in instance.All("virtual_ipaddress").Concat(instance.All("virtual_ipaddress_excluded"))

@@ -29,7 +29,7 @@ internal static class KeepalivedTimes
         return time;
     }
 
-    /// <param name="check">Null if the section has none.</param>
+    /// <param name="check">Null if the section has none, or if its rise may not count.</param>
     public static void NotePreemptDelay(Statement line, ServiceCheck? check, ImportedSetup setup)
     {
         TimeSpan? delay = ImportText.Seconds(line.Words.ElementAtOrDefault(1));
@@ -40,7 +40,10 @@ internal static class KeepalivedTimes
         {
             long rise = present + (long)Math.Ceiling(time.TotalMilliseconds / interval);
             if (rise <= ServiceCheck.CountMax)
-                advice = $"set rise = {rise} in check, with which a repaired server also waits for a free address";
+            {
+                advice += $". Or set rise = {rise} in check, but then a brief failure of the only working server "
+                    + $"can cost {Format(rise * interval)} of outage";
+            }
         }
 
         setup.Note(line.At, $"preempt_delay: the address returns without this delay; {advice}");
@@ -70,5 +73,5 @@ internal static class KeepalivedTimes
         return null;
     }
 
-    private static string Format(double milliseconds) => string.Create(CultureInfo.InvariantCulture, $"{milliseconds / 1000:0.###}s");
+    public static string Format(double milliseconds) => string.Create(CultureInfo.InvariantCulture, $"{milliseconds / 1000:0.###}s");
 }

@@ -13,6 +13,7 @@ internal sealed class KeepalivedTracking(FloatingDefinition section, KeepalivedP
 
     private readonly List<string[]> _exec = [];
     private readonly HashSet<Statement> _seen = [];
+    private readonly List<(Statement Tracked, ServiceCheck Own)> _times = [];
 
     public FloatingDefinition Section { get; private set; } = section;
 
@@ -54,6 +55,21 @@ internal sealed class KeepalivedTracking(FloatingDefinition section, KeepalivedP
         _exec.Add(isReversed ? ["/bin/sh", "-c", $"! {KeepalivedPrograms.Quote(program)}"] : program);
     }
 
+    /// <summary>Names each check whose times differ from the common ones. All checks must have been added.</summary>
+    public void NoteMergedTimes()
+    {
+        if (Section.HealthCheck is not { } merged)
+            return;
+        foreach ((Statement tracked, ServiceCheck own) in _times.Where(one => one.Own != merged))
+        {
+            long beforeMs = own.IntervalMs * own.Fall, afterMs = merged.IntervalMs * merged.Fall;
+            string text = $"{tracked.Name}: all checks get the shortest interval, and the highest timeout, rise and fall";
+            if (afterMs != beforeMs)
+                text += $", so this one fails after {KeepalivedTimes.Format(afterMs)} instead of {KeepalivedTimes.Format(beforeMs)}";
+            setup.Note(tracked.At, text);
+        }
+    }
+
     private string[] Pgrep(string[] command, Statement tracked)
     {
         if (tracked.Find("quorum") is { Words: not [_, "1"] } quorum)
@@ -88,8 +104,7 @@ internal sealed class KeepalivedTracking(FloatingDefinition section, KeepalivedP
         TimeSpan interval = Time("interval") ?? TimeSpan.FromSeconds(1), timeout = Time("timeout") ?? interval;
         ServiceCheck own = ServiceCheck.Default.Timed(interval, timeout, Count("rise"), Count("fall"), tracked.At, setup);
         ServiceCheck earlier = Section.HealthCheck ?? own;
-        if (earlier != own)
-            setup.Note(tracked.At, $"{tracked.Name}: all checks get the shortest interval, and the highest timeout, rise and fall");
+        _times.Add((tracked, own));
         Section = Section with
         {
             HealthCheck = own with

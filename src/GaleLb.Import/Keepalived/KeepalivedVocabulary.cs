@@ -5,13 +5,13 @@ internal static class KeepalivedVocabulary
 {
     public const string NoGroups = "GaleLB moves each address by itself, so the addresses of this group can be on different replicas";
     public const string OneProcess = "GaleLB only checks that one such process exists; count them in exec";
+    public const string NoStrictMode = "GaleLB has no strict mode, so the holder accepts packets to the address that keepalived may drop";
 
     private const string NoScripts = "GaleLB runs no script for this; follow galectl events";
     private const string NoTracking =
         "GaleLB moves an address when its replica fails or reaches no node, and for nothing else; see galectl addresses move";
 
     private const string Announcements = "GaleLB announces an address five times after a move, and then every 10 s";
-    private const string NoStrictMode = "GaleLB has no strict mode, so the holder accepts packets to the address that keepalived may drop";
 
     /// <summary>What a virtual server hands down to its real servers, and these to their checks.</summary>
     private const string OfChecks = "alpha connect_timeout delay_before_retry delay_loop retry nb_get_retry virtualhost warmup";
@@ -29,7 +29,8 @@ internal static class KeepalivedVocabulary
         .Blocking("~* $*", "this is not expanded, so what it stands for is missing; write it out and import again");
 
     public static readonly Vocabulary Global = new Vocabulary()
-        .Noted("vrrp_garp_master_*", Announcements)
+        .Noted("vrrp_garp_* vrrp_gna_interval", Announcements)
+        .Noted("vrrp_rt_priority", "GaleLB has no such setting; on a machine that stalls under load, raise failover_time")
         .Noted("vrrp_strict", NoStrictMode)
         .Noted("vrrp_startup_delay", "a replica can take addresses as soon as it reaches the others and passes its checks")
         .Noted("enable_snmp* enable_traps enable_dbus", "GaleLB has neither SNMP nor D-Bus; use its metrics or its REST API")
@@ -45,19 +46,19 @@ internal static class KeepalivedVocabulary
         .Noted("startup_script* shutdown_script* notify_fifo* lvs_notify_fifo* vrrp_notify_fifo vrrp_notify_fifo_script", NoScripts);
 
     public static readonly Vocabulary Instance = new Vocabulary()
-        .Noted("garp_master_*", Announcements)
+        .Noted("garp_*", Announcements)
         .Noted("dont_track_primary", "GaleLB moves an address when the link of its interface is lost")
         .Harmless("""
-            accept advert_int authentication check_unicast_src debug down_timer_adverts garp_* higher_prio_send_advert
+            accept advert_int authentication check_unicast_src debug down_timer_adverts higher_prio_send_advert
             interface kernel_rx_buf_size linkbeat_use_polling lower_prio_no_advert mcast_* native_ipv6 no_accept nopreempt
             old_unicast_checksum preempt preempt_delay priority promote_secondaries skip_check_adv_addr smtp_alert state strict_mode
-            unicast_* use_vmac_addr version virtual_ipaddress virtual_ipaddress_excluded virtual_router_id vmac_xmit_base
+            unicast_* version virtual_ipaddress virtual_ipaddress_excluded virtual_router_id vmac_xmit_base
             auth_hmac no_virtual_ipaddress owner_ignore_adverts thread_timer_expired timer_expired_backup v3_checksum_as_v2
             """)
         .Noted("notify*", NoScripts)
         .Noted("track_*", NoTracking)
         .Noted("lvs_sync_daemon_interface", "open connections survive a failover only if each entry of the quorum has source_addresses")
-        .Noted("use_vmac use_ipvlan", "the MAC address changes in a failover, so neighbours must accept its announcement")
+        .Noted("use_vmac use_vmac_addr use_ipvlan", "the MAC address changes in a failover, so neighbours must accept its announcement")
         .Noted("virtual_routes virtual_rules vrf", "GaleLB sets no routes; set them on all replicas");
 
     /// <summary>For an instance or a sync group with floating addresses.</summary>
@@ -68,7 +69,6 @@ internal static class KeepalivedVocabulary
             """)
         .Noted("track_interface", "GaleLB follows only the link of the address; check other links in exec")
         .Noted("track_file track_bfd track_src_ip", "this does not move a floating address; check it in exec")
-        .Noted("strict_mode", NoStrictMode)
         .Noted(
             "virtual_routes virtual_rules",
             "GaleLB sets none; make them permanent in each machine's network configuration (docs/reference/addresses.md#routes)");

@@ -57,7 +57,7 @@ public sealed class KeepalivedFloatingTests
 
     [Theory]
     [InlineData("nopreempt", "failback = false")]
-    [InlineData("notify_backup /b", "wait_after_failure = false")]
+    [InlineData("notify_backup /b\ntrack_script { s } }\nvrrp_script s { script /c", "wait_after_failure = false")]
     [InlineData(Unicast + "priority 90", """prefer = ["10.0.0.2", "10.0.0.1"]""")]
     [InlineData("priority 120\nunicast_peer { 10.0.0.2\n10.0.0.3 }", """prefer = ["192.0.2.1", "10.0.0.2", "10.0.0.3"]""")]
     [InlineData("notify '/n a'", """on_release = ["/n", "a", "INSTANCE", "front", "BACKUP", "100"]""")]
@@ -72,7 +72,7 @@ public sealed class KeepalivedFloatingTests
     [Theory]
     [InlineData("state MASTER\nnopreempt", "nopreempt: keepalived ignores")]
     [InlineData("preempt_delay 9", "preempt_delay: *failback = false")]
-    [InlineData("preempt_delay 9\ntrack_script { s }", "preempt_delay: *rise = 10 ")]
+    [InlineData("preempt_delay 9\ntrack_script { s }", "preempt_delay: *set failback = false*rise = 10 *10s of outage")]
     [InlineData("preempt_delay 300\ntrack_script { s }", "preempt_delay: *failback = false")]
     [InlineData("notify_backup /b\ntrack_script { s }", "wait_after_failure: *shared disk")]
     [InlineData("dont_track_primary", "dont_track_primary: *link")]
@@ -83,6 +83,15 @@ public sealed class KeepalivedFloatingTests
     [InlineData("track_script { t } }\nvrrp_script t { script /t\ninit_fail", "init_fail: after a start")]
     [InlineData("track_interface { eth1 }", "track_interface: *exec")]
     [InlineData("track_file { f }", "track_file: *exec")]
+    [InlineData("strict_mode", "strict_mode: *accepts")]
+    [InlineData("garp_extra_if all 5", "garp_extra_if: *every 10 s")]
+    [InlineData("}\nglobal_defs { vrrp_garp_extra_if 5", "vrrp_garp_extra_if: *every 10 s")]
+    [InlineData("}\nglobal_defs { vrrp_garp_interval 1", "vrrp_garp_interval: *every 10 s")]
+    [InlineData("}\nglobal_defs { vrrp_rt_priority 50", "vrrp_rt_priority: *failover_time")]
+    [InlineData(
+        "track_script { t }\ntrack_process { p } }\nvrrp_track_process p { process a }\nvrrp_script t { script /t\ninterval 10\nfall 3",
+        "t: all checks *fails after 3s instead of 30s")]
+    [InlineData("use_vmac_addr", "use_vmac_addr: the MAC")]
     [InlineData("use_vmac", "use_vmac: ")]
     [InlineData("virtual_routes { default via 10.0.0.9 }", "virtual_routes: *permanent")]
     [InlineData("virtual_ipaddress { 10.0.0.51 dev eth0 label eth0:a }", "label eth0:a: ")]
@@ -99,6 +108,17 @@ public sealed class KeepalivedFloatingTests
     [InlineData("magic", "must be resolved: magic")]
     public async Task Import_Difference_IsNoted(string lines, string note) =>
         (await ImportAsync(Script("script /c") + Instance(Unicast + lines))).Notes.Should().ContainMatch($"*: {note}*");
+
+    [Theory]
+    [InlineData("strict_mode off", "strict_mode")]
+    [InlineData("notify_backup /b", "wait_after_failure")]
+    [InlineData("preempt_delay 9\nnotify_master /m\ntrack_script { s }", "set rise")]
+    public async Task Import_SettingWithoutEffect_IsNotMentioned(string lines, string absent)
+    {
+        ImportedFiles files = await ImportAsync(Script("script /c") + Instance(lines));
+
+        (files.Run.Output + files.Run.Error).Should().NotContain(absent);
+    }
 
     [Theory]
     [InlineData("mcast_src_ip 10.0.0.1", "mcast_src_ip 10.0.0.2", "10.0.0")]
@@ -173,6 +193,12 @@ public sealed class KeepalivedFloatingTests
     [InlineData("#!/bin/sh\npidof a || systemctl stop keepalived", "script FILE", "line 2 of ", "#!")]
     [InlineData("/etc/init.d/keepalived stop", "script '/bin/sh FILE'", "line 1 of ", "#!")]
     [InlineData("#!/bin/sh\n# pkill keepalived\n/etc/keepalived/vpn stop", "script FILE", "only by root", "stops keepalived")]
+    [InlineData("#!/bin/sh\r\n", "script FILE", "carriage return", "interpreter")]
+    [InlineData("#!/usr/bin/env sh\r\n", "script FILE", "carriage return", "interpreter")]
+    [InlineData("#!/missing/sh -e\n", "script FILE", "/missing/sh, which was not found on this machine", "first line")]
+    [InlineData("#!\n", "script FILE", "no full path", "not found")]
+    [InlineData("#! /bin/sh\t-e\n", "script FILE", "only by root", "interpreter")]
+    [InlineData("#!/bin/sh\n# a\r\n", "script FILE", "only by root", "carriage return")]
     [InlineData("", "script FILE.missing", "a script must begin with", "does not begin with")]
     [InlineData("", "script FILE.missing", "if it stops keepalived", "line 1 of ")]
     public async Task Import_ScriptFile_GetsOnlyTheNotesThatApply(string content, string lines, string expected, string absent)

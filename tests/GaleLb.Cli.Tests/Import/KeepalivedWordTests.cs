@@ -161,6 +161,18 @@ public sealed class KeepalivedWordTests
             CheckHas = ["host = \"b.example\""],
         },
         new() { Server = ["HTTP_GET { nb_get_retry 5 }"], CheckHas = ["fall = 6"] },
+        new()
+        {
+            Service = ["delay_loop 6"],
+            Server = ["TCP_CHECK {", "retry 3", "delay_before_retry 20", "}"],
+            Notes = ["8: delay_before_retry: *18s *instead of 60s; set fall = 11 "],
+        },
+        new()
+        {
+            Service = ["delay_loop 1"],
+            Server = ["TCP_CHECK { delay_before_retry 200 }"],
+            Notes = ["6: delay_before_retry: *raise interval and fall"],
+        },
         new() { Server = ["TCP_CHECK { retry 0 }"], CheckHas = ["interval = \"1m\"", "fall = 1"] },
         new() { Server = ["TCP_CHECK { delay_before_retry 9 }"], CheckHas = ["interval = \"9s\""] },
         new()
@@ -179,6 +191,18 @@ public sealed class KeepalivedWordTests
             Lines = ["interface eth0:1", "virtual_ipaddress {", "203.0.113.10", "}"],
             Notes = [Pair, "9: must be resolved: interface eth0:1"],
         },
+        new()
+        {
+            Lines = ["interface eth0", "virtual_ipaddress { 203.0.113.10 dev eth1 }"],
+            Writes = ["net_interface_private = \"eth1\""],
+            Notes = [Pair, "9: to do: interface eth0: net_interface_private is eth1"],
+        },
+        new()
+        {
+            Lines = ["no_accept", "strict_mode on", "virtual_ipaddress { 203.0.113.10 }"],
+            Notes = ["9: no_accept", "10: strict_mode", Pair],
+        },
+        new() { Lines = ["no_accept", "accept", "strict_mode off", "virtual_ipaddress { 203.0.113.10 }"], Notes = [Pair] },
         // With NAT, keepalived also moves the address of the servers' gateway.
         new()
         {
@@ -187,7 +211,7 @@ public sealed class KeepalivedWordTests
             Notes =
             [
                 "8: advert_int", "8: *tracks no", "11: 10.0.0.254: no service", "8: to do: 192.0.2.1", "8: to do: prefer", Pair,
-                "11: to do: *eth1",
+                "9: to do: interface eth1", "11: to do: *eth1",
             ],
         },
         new() { Lines = ["virtual_ipaddress { lb.example }"], Notes = [Pair, "9: must be resolved: lb.example is not an IP address"] },
