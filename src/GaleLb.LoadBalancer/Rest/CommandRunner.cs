@@ -112,7 +112,7 @@ internal sealed class CommandRunner(
     /// </summary>
     public async Task<IResult> RespondAsync(
         CommandAnswer answer, string outcome, RequestOptions options, CancellationToken aborted, ChangesDocument? changes = null,
-        ChangedServices? changed = null, LogIndex? forcedAt = null)
+        ChangedServices? changed = null, LogIndex? forcedAt = null, bool addsService = false)
     {
         LogIndex last = forcedAt ?? answer.Index;
         AppliedReport? report = options.Wait is { } limit
@@ -122,7 +122,7 @@ internal sealed class CommandRunner(
         string detail = forcedAt is null ? answer.Message : "";
         if (report is not null && FindWaiting(states.State, last) is { } waiting)
         {
-            string service = changes is null ? "the service" : $"service {waiting.Name}";
+            string service = changes is null || addsService ? "the service" : $"service {waiting.Name}";
             detail = $"{service} still waits for the checks of its nodes";
         }
         return Results.Json(
@@ -208,7 +208,7 @@ internal sealed class CommandRunner(
         if (addsService)
             changes = WithNotes(changes, endingsReport.DescribeNewServices(answer));
         if (!mayChangeChecks)
-            return await RespondAsync(answer, "committed", options, aborted, changes);
+            return await RespondAsync(answer, "committed", options, aborted, changes, addsService: addsService);
 
         ChangedServices changed = pending.Of(envelope.Command, answer.Index);
         string[] forcing = options.Overrides.HasFlag(Overrides.SkipChecks) ? pending.DescribeForcing(changed) : [];
