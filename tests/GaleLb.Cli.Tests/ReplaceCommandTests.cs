@@ -83,6 +83,23 @@ public sealed class ReplaceCommandTests
         replica.Received.Should().ContainSingle();
     }
 
+    [Theory]
+    [InlineData("10.0.0.2", "needs no replacement")]
+    [InlineData("10.0.0.2:9090 --force", "needs no replacement")]
+    [InlineData("10.0.0.2 10.0.0.2:9090 --force", "needs no replacement")]
+    [InlineData("10.0.0.1 --force", "unless the member is already replaced")]
+    [InlineData("10.0.0.3 --force", "galectl cluster add")]
+    public async Task Replace_RepeatedByAddress_RemovesNobody(string arguments, string error)
+    {
+        await using ReplicaDouble replica = await StartAsync("refused", "10.0.0.2:9090");
+
+        GalectlRun run = await GalectlRun.OfAsync(["--api", replica.Url, "cluster", "replace", .. arguments.Split(' ')]);
+
+        run.ExitCode.Should().Be(1);
+        run.Error.Should().Contain(error).And.NotContain("--force");
+        replica.Received.Should().ContainSingle();
+    }
+
     [Fact]
     public async Task Replace_OfNoMember_SaysHowToAdmit()
     {

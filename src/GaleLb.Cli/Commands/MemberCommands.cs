@@ -77,12 +77,9 @@ internal static class MemberCommands
                 throw new ApiException($"the address {wanted} belongs to member {other.Id}; nothing was removed");
             }
 
-            if (wanted == member.Address && !write.IsForced(parsed)
-                && !cluster.Waiting.Concat(cluster.Refused).Any(s => s.Address == wanted && s.Id != gone))
+            if (wanted == member.Address)
             {
-                throw new ApiException(
-                    $"no empty replica waits at {wanted}: start one there with an empty data_directory, or remove {gone} anyway with "
-                    + "--force");
+                RequireSuccessor(cluster, member, IsId(name), write.IsForced(parsed));
             }
 
             // Members ignore replicas at addresses that are not configured. So let the leader check whether a replica waits there.
@@ -117,9 +114,24 @@ internal static class MemberCommands
         return command;
     }
 
+    /// <summary>In a repeated command, an address names the new member. So --force skips this check only for an id.</summary>
+    private static void RequireSuccessor(ClusterDocument cluster, MemberDocument member, bool isById, bool isForced)
+    {
+        if (isById && isForced)
+            return;
+        if (!isById && member.Reachable)
+            throw new ApiException($"the member at {member.Address} responds, so it needs no replacement; nothing was removed");
+        if (cluster.Waiting.Concat(cluster.Refused).Any(other => other.Address == member.Address && other.Id != member.Id))
+            return;
+        string advice = isById ? $", or remove {member.Id} anyway with --force" : ", unless the member is already replaced";
+        throw new ApiException($"no empty replica waits at {member.Address}: start one there with an empty data_directory{advice}");
+    }
+
+    private static bool IsId(string name) => name.All(char.IsAsciiHexDigit);
+
     private static MemberDocument FindMember(ClusterDocument cluster, string name)
     {
-        string kind = name.All(char.IsAsciiHexDigit) ? "id" : "address";
+        string kind = IsId(name) ? "id" : "address";
         return ReplicaNames.Find(cluster.Members, name, member => (member.Id, member.Address), detail => new ApiException(detail))
             ?? throw new ApiException($"no member has the {kind} {name}; to add a waiting replica: galectl cluster add ADDRESS");
     }
