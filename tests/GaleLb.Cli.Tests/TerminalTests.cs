@@ -75,6 +75,37 @@ public sealed class TerminalTests
     public async Task Replicas_WithOtherAnswers_AreNamedAsFarAsKnown(string command, string usual, string other, string expected) =>
         (await RunAsync(command, 80, body => body.Replace(usual, other, StringComparison.Ordinal))).Output.Should().Contain(expected);
 
+    [Theory]
+    [InlineData("galectl backup lost.backup --directory /var/lib/gale-lb/former && galectl restore lost.backup --force --dry-run")]
+    [InlineData("sudo galectl tokens local")]
+    [InlineData("systemctl reload gale-lb")]
+    [InlineData("ip route add 10.0.0.0/24 dev eth0")]
+    [InlineData("/var/lib/gale-lb/" + One)]
+    [InlineData("former-" + One)]
+    [InlineData(One + ".backup")]
+    public async Task Health_WithACommandOrPath_ShowsItUnchangedInOneLine(string text)
+    {
+        string message = $"Use {text}. {Sentence}";
+
+        GalectlRun run = await RunAsync("health", 30, body => body.Replace("To put it back:", message, StringComparison.Ordinal));
+
+        run.Output.Should().Contain(text).And.NotContain(Sentence);
+    }
+
+    [Theory]
+    [InlineData(80, "10.0.0.2")]
+    [InlineData(null, Two)]
+    public async Task Cluster_WithASuccessor_AdvisesTheAddressOnlyOnATerminal(int? columns, string name)
+    {
+        const string refused = $$"""
+            "refused":[{"id":"d4","reason":"it belongs to member {{Two}}; run: galectl cluster replace {{Two}}"}],"members":
+            """;
+
+        GalectlRun run = await RunAsync("cluster", columns, body => body.Replace("\"members\":", refused, StringComparison.Ordinal));
+
+        run.Output.Should().Contain($"belongs to member {Two}").And.Contain($"galectl cluster replace {name}\n");
+    }
+
     private static async Task<GalectlRun> RunAsync(string command, int? columns, Func<string, string>? change = null)
     {
         const string transferred = $$"""{"index":9,"outcome":"transferred","detail":"{{Two}} at 10.0.0.2:9090 follows {{One}}"}""";

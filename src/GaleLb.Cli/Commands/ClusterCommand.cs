@@ -67,17 +67,18 @@ internal static class ClusterCommand
             WriteDifferences(output, $"{m.Address} has different settings:", m.Differences);
         }
 
+        ReplicaLabels labels = new(call.IsBrief ? cluster.Members : []);
         string? advice = cluster.NoQuorum ?? cluster.NoLeader;
         foreach (string obstacle in cluster.Members.Select(m => m.Obstacle).OfType<string>())
         {
             if (advice?.Contains(obstacle, StringComparison.Ordinal) != true)
             {
-                output.WriteWrapped(obstacle, Tone.Bad);
+                output.WriteWrapped(labels.Apply(obstacle), Tone.Bad);
             }
         }
 
-        WriteNonMembers(output, "waiting", cluster.Waiting);
-        WriteNonMembers(output, "refused", cluster.Refused);
+        WriteNonMembers(output, "waiting", cluster.Waiting, labels);
+        WriteNonMembers(output, "refused", cluster.Refused, labels);
         if (cluster.Founding is { } bootstrap)
         {
             output.WriteWrapped($"founding: {bootstrap}", Tone.Attention);
@@ -90,7 +91,7 @@ internal static class ClusterCommand
 
         if (advice is not null)
         {
-            output.WriteWrapped(advice, Tone.Bad);
+            output.WriteWrapped(labels.Apply(advice), Tone.Bad);
         }
 
         if (!cluster.DigestsAgree)
@@ -99,11 +100,11 @@ internal static class ClusterCommand
         }
     }
 
-    private static void WriteNonMembers(TextOutput output, string what, IReadOnlyList<NonMemberDocument> replicas)
+    private static void WriteNonMembers(TextOutput output, string what, IReadOnlyList<NonMemberDocument> replicas, ReplicaLabels labels)
     {
         foreach (NonMemberDocument s in replicas)
         {
-            output.WriteWrapped($"{what}: {s.Address} ({s.Id}): {s.Reason}", Tone.Attention);
+            output.WriteWrapped($"{what}: {s.Address} ({s.Id}): {labels.Apply(s.Reason)}", Tone.Attention);
             WriteDifferences(output, null, s.Differences);
         }
     }

@@ -45,6 +45,7 @@ internal sealed partial class ReplicaLabels(IReadOnlyList<MemberDocument> member
     private static string IpOf(MemberDocument member) =>
         IPEndPoint.TryParse(member.Address, out IPEndPoint? at) ? at.Address.ToString() : member.Address;
 
-    [GeneratedRegex(@"\b[0-9a-f]{16}\b", RegexOptions.None, Timeout.Infinite)]
+    /// <summary>Skips ids within paths or names, and those that tell two replicas at one address apart.</summary>
+    [GeneratedRegex(@"(?<![^\s(]|\bid |belongs to member )[0-9a-f]{16}(?=[.,;:)]*(?:\s|$))", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex Ids();
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using GaleLb.Platform;
 
 namespace GaleLb.Cli.Output;
@@ -7,7 +8,7 @@ namespace GaleLb.Cli.Output;
 /// Writes text, with colors only on a terminal. Names and messages of users and nodes are converted by
 /// <see cref="PrintableText"/>, so that they can neither control the terminal nor look like output of galectl.
 /// </summary>
-internal sealed class TextOutput(TextWriter writer, bool hasColours)
+internal sealed partial class TextOutput(TextWriter writer, bool hasColours)
 {
     /// <summary>The width of the terminal; null if the output is none.</summary>
     public int? Columns { get; init; }
@@ -50,7 +51,7 @@ internal sealed class TextOutput(TextWriter writer, bool hasColours)
         WriteLines(Wrap(PrintableText.Of(text), indent), indent, tone);
     }
 
-    /// <summary>Replaces blanks with line breaks, so that an indented text fits the terminal. Words stay whole.</summary>
+    /// <summary>Replaces blanks with line breaks, so that an indented text fits the terminal. Words and commands stay whole.</summary>
     public string Wrap(string text, int indent) => Columns is { } columns
         ? string.Join('\n', text.Split('\n').SelectMany(line => Break(line, Math.Max(1, columns - indent))))
         : text;
@@ -113,13 +114,21 @@ internal sealed class TextOutput(TextWriter writer, bool hasColours)
         yield return line;
     }
 
-    /// <summary>A suggested command begins a line, so that it can be copied in one piece.</summary>
+    /// <summary>Never breaks a suggested command, even one that is too long, so that it can be copied in one piece.</summary>
     private static int FindBreak(string line, int width)
     {
         int colon = line.IndexOf(": galectl ", StringComparison.Ordinal);
         if (colon >= 0 && colon < width)
             return colon + 1;
-        int blank = line.LastIndexOf(' ', width);
-        return blank > 0 ? blank : line.IndexOf(' ', width);
+        string joined = SuggestedCommands().Replace(line, command => command.Value.Replace(' ', '_'));
+        int blank = joined.LastIndexOf(' ', width);
+        return blank > 0 ? blank : joined.IndexOf(' ', width);
     }
+
+    /// <summary>Matches a program and its arguments, up to a punctuation mark or a word that continues the sentence.</summary>
+    [GeneratedRegex(
+        @"\b(?:sudo|galectl|systemctl|journalctl|coredumpctl|sysctl|ethtool|ip|gale-lb(?= --))"
+        + @"(?:(?<![.,;:)]) (?!\(|(?:and|or|if|on|to|has|says|shows|names|makes|does|applies) )\S+)+",
+        RegexOptions.None, Timeout.Infinite)]
+    private static partial Regex SuggestedCommands();
 }
