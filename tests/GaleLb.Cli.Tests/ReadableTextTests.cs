@@ -4,7 +4,7 @@ public sealed class ReadableTextTests
 {
     private const string Events = """
         {"events":[{"index":5,"kind":"node_down","subject":"a","cause":"why","text":"Node a is down"},
-                   {"index":6,"kind":"leader_elected","text":"An empty entry","routine":true}]}
+                   {"index":6,"kind":"leader_elected","cause":"term 2","text":"An empty entry","routine":true}]}
         """;
 
     [Theory]
@@ -24,8 +24,19 @@ public sealed class ReadableTextTests
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/events?after=0", Events);
 
         (await GalectlRun.OfAsync("--api", replica.Url, "events")).Lines
-            .Should().Equal("- 5 node_down a Node a is down", "- 6 leader_elected An empty entry");
+            .Should().Equal("- 5 node_down a why", "- 6 leader_elected term 2");
     }
+
+    [Theory]
+    [InlineData("nodes a", "nodes/a?open=true", """{"defined":true}""", "heartbeat none heard")]
+    [InlineData(
+        "nodes", "nodes?open=true", """{"nodes":[{"id":"a","state":"down","defined":true,"drained":true,"last_heartbeat_ms_ago":7}]}""",
+        "a - down 0 0 7ms -")]
+    [InlineData(
+        "services show s", "services/s/nodes", """{"nodes":[{"id":"a","state":"down","defined":true,"reason":"off","drained":true}]}""",
+        "a - down 0 0.00 % - - off")]
+    public async Task Nodes_InAPipe_KeepTheirReleasedValues(string command, string path, string body, string line) =>
+        (await GalectlRun.WithAnswerAsync(command, $"GET {path}", body)).Lines.Should().Contain(line);
 
     [Theory]
     [InlineData("config", "config", """{"settings":{"services.a.persistence":"600000"}}""", "services.a.persistence 10m")]

@@ -16,7 +16,7 @@ internal sealed class ApiCall(ApiClient api, Display display)
     public bool IsJson => Format == OutputFormat.Json;
 
     /// <summary>Whether a terminal shows the default format. That omits ids and digests, which programs may read from a pipe.</summary>
-    public bool IsBrief => Format == OutputFormat.Table && Output.Columns is not null;
+    public bool IsBrief => Format == OutputFormat.Table && Output.IsTerminal;
 
     /// <summary>Requests a document and prints it: as JSON, or formatted by <paramref name="view"/>.</summary>
     public Task ShowAsync<T>(string path, JsonTypeInfo<T> type, Action<T> view, CancellationToken cancellation)

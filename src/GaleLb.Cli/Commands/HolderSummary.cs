@@ -11,7 +11,7 @@ internal static class HolderSummary
 
     public static async Task<Cell[]> ReadAsync(ApiCall call, StatusDocument status, CancellationToken cancellation)
     {
-        if (call.Output.Columns is null)
+        if (!call.Output.IsTerminal)
             return [];
         try
         {

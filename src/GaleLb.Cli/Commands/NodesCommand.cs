@@ -65,8 +65,8 @@ internal static class NodesCommand
             foreach (NodeDocument n in nodes)
             {
                 table.Add(
-                    [n.Id, Address(n), State(n), Weight(n), Fails(n), Heartbeat(n), .. hasLimits ? [Limit(n)]
-                        : Array.Empty<Cell>(), Open(n), Reason(n)]);
+                    [n.Id, Address(n), State(n), Weight(n), Fails(n), Heartbeat(n, call.Output), .. hasLimits ? [Limit(n)]
+                        : Array.Empty<Cell>(), Open(n), Reason(n, call.Output)]);
             }
 
             table.Write(call.Output);
@@ -82,9 +82,9 @@ internal static class NodesCommand
         {
             wide.Add(
             [
-                n.Id, Address(n), State(n), Weight(n), $"{n.LoadShare} %", $"{n.Passes}", Fails(n), Heartbeat(n),
+                n.Id, Address(n), State(n), Weight(n), $"{n.LoadShare} %", $"{n.Passes}", Fails(n), Heartbeat(n, call.Output),
                 Quantity.OrDash(n.Replica), NextHop(n), Services(n), .. hasLimits ? [Limit(n)] : Array.Empty<Cell>(), Open(n),
-                $"{n.Connections}", $"{n.Packets}", Quantity.Bytes(n.Bytes), $"{n.Index}", Reason(n),
+                $"{n.Connections}", $"{n.Packets}", Quantity.Bytes(n.Bytes), $"{n.Index}", Reason(n, call.Output),
             ]);
         }
 
@@ -95,10 +95,10 @@ internal static class NodesCommand
     {
         (string Name, Cell Value)[] lines =
         [
-            ("node", n.Id), ("address", Address(n)), ("state", State(n)), ("reason", Reason(n)), ("weight", Weight(n)),
+            ("node", n.Id), ("address", Address(n)), ("state", State(n)), ("reason", Reason(n, output)), ("weight", Weight(n)),
             ("load share", n.LoadShare < 100 ? $"{n.LoadShare} %" : ""),
             ("passes", $"{n.Passes}"), ("fails", Fails(n)),
-            ("heartbeat", LastHeard(n)),
+            ("heartbeat", LastHeard(n, output)),
             ("replica", Quantity.OrDash(n.Replica)), ("next hop", NextHop(n)), ("services", Services(n)), ("limit", Limit(n)),
             ("connections", Open(n)), ("total", $"{n.Connections}"), ("packets", $"{n.Packets}"), ("bytes", Quantity.Bytes(n.Bytes)),
             ("changed at", $"{n.Index}"),
@@ -143,13 +143,13 @@ internal static class NodesCommand
 
     private static Cell Fails(NodeDocument n) => new($"{n.Fails}", n.Fails > 0 ? Tone.Attention : Tone.Plain);
 
-    /// <summary>A static node sends no heartbeats. Its field has the age of the last check, even of a failed one.</summary>
-    internal static Cell Heartbeat(NodeDocument n) =>
-        n is { Defined: false, LastHeartbeatMsAgo: { } ms } ? Quantity.Milliseconds(ms) : new Cell("-", Tone.Faint);
+    /// <summary>A static node sends no heartbeats. Its field has the age of the last check, which only a pipe gets.</summary>
+    internal static Cell Heartbeat(NodeDocument n, TextOutput output) =>
+        n.LastHeartbeatMsAgo is { } ms && !(n.Defined && output.IsTerminal) ? Quantity.Milliseconds(ms) : new Cell("-", Tone.Faint);
 
-    private static string LastHeard(NodeDocument n) => n switch
+    private static string LastHeard(NodeDocument n, TextOutput output) => n switch
     {
-        { Defined: true } => "-",
+        { Defined: true } when output.IsTerminal => "-",
         { LastHeartbeatMsAgo: { } ms } => $"{Quantity.Milliseconds(ms)} ago",
         _ => "none heard",
     };
@@ -164,13 +164,13 @@ internal static class NodesCommand
 
     private static string Services(NodeDocument n) => n.Services.Count == 0 ? "all" : string.Join(",", n.Services);
 
-    private static string Reason(NodeDocument n)
+    private static string Reason(NodeDocument n, TextOutput output)
     {
         string left = n.BlacklistedMsLeft is { } ms ? $"for another {Quantity.Milliseconds(ms)}" : "";
         string failing = n.NotServing.Count > 0 ? $"does not serve {string.Join(" and ", n.NotServing)}" : "";
         string second = n.SecondNotServing is [_, ..] names ? $"does not serve {string.Join(" and ", names)} at {n.SecondAddress}" : "";
         string draining = n.DrainRequests.Count > 0 ? $"asks to drain {string.Join(" and ", n.DrainRequests)}" : "";
-        string drained = n is { Drained: true, State: not "draining", Reason: not "drained" } ? "drained" : "";
+        string drained = output.IsTerminal && n is { Drained: true, State: not "draining", Reason: not "drained" } ? "drained" : "";
         string[] parts = [n.Reason ?? "", left, drained, failing, second, draining, n.CheckFailure ?? "", n.Warning ?? ""];
         return string.Join(", ", parts.Where(t => t.Length > 0));
     }

@@ -13,6 +13,9 @@ internal sealed partial class TextOutput(TextWriter writer, bool hasColours)
     /// <summary>The width of the terminal; null if the output is none.</summary>
     public int? Columns { get; init; }
 
+    /// <summary>Whether people read the output. Programs may depend on the columns of any other.</summary>
+    public bool IsTerminal => Columns is not null;
+
     /// <summary>Writes a part of a line.</summary>
     public void Write(string text, Tone tone = Tone.Plain)
     {
