@@ -154,7 +154,7 @@ internal sealed class ClusterApi(
             return misplaced;
         // When a request is repeated, its address belongs to nobody, or already to the successor of the removed member.
         Member[] removed = membership.FindRemoved(RequestOptions.Read(request).IdempotencyKey) is { } earlier ? [earlier] : [];
-        return (FindMember(removed, id, "id")?.Id ?? FindId(id, "id")) is { } member
+        return (ReadId(id) ?? FindMemberOfPath(removed, id)?.Id ?? FindMemberOfPath(states.Members.Members, id)?.Id) is { } member
             ? await RunAsync(request, "committed", options => new MembersRequest
             {
                 Expel = new ExpelMember { MemberId = member.Value, Force = options.Force },
@@ -165,19 +165,25 @@ internal sealed class ClusterApi(
     private async Task<IResult> TransferAsync(HttpRequest request)
     {
         TransferRequest body = await RequestBody.ReadAsync(request, RestJson.Default.TransferRequest, whenEmpty: new TransferRequest(null));
-        MemberId? named = body.To is null ? MemberId.None : FindId(body.To, "to");
+        MemberId? named = body.To is null ? MemberId.None : ReadId(body.To) ?? FindMember(states.Members.Members, body.To, "to")?.Id;
         return named is { } to
             ? await RunAsync(request, "transferred", _ => new MembersRequest { HandOver = new HandOver { To = to.Value } })
             : Problem.Invalid("to", $"a member's id or address, or no value to let the leader choose, expected; not \"{body.To}\"");
     }
 
     /// <summary>Passes an id on as it is, because the leader may know members that this replica does not know yet.</summary>
-    private MemberId? FindId(string name, string field) =>
-        MemberId.TryParse(name, out MemberId id) ? id : FindMember(parts.Replica.Status.Membership.Members, name, field)?.Id;
+    private static MemberId? ReadId(string name) => MemberId.TryParse(name, out MemberId id) ? id : null;
 
     /// <exception cref="Problem">Several members have this name.</exception>
     internal static Member? FindMember(IEnumerable<Member> members, string name, string field) =>
-        ReplicaNames.Find(members, name, member => (member.Id.ToString(), member.Address), detail => Problem.Invalid(field, detail));
+        FindMember(members, name, detail => Problem.Invalid(field, detail));
+
+    /// <exception cref="Problem">Several members have this name, so the path leads to none.</exception>
+    internal static Member? FindMemberOfPath(IEnumerable<Member> members, string name) =>
+        FindMember(members, name, detail => new Problem(StatusCodes.Status404NotFound, "Not found", detail));
+
+    private static Member? FindMember(IEnumerable<Member> members, string name, Func<string, Exception> refuse) =>
+        ReplicaNames.Find(members, name, member => (member.Id.ToString(), member.Address), refuse);
 
     /// <summary>Reads the options of a request about members, and refuses conditions.</summary>
     internal static RequestOptions ReadOptions(HttpRequest request)

@@ -34,7 +34,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, L
         // The guard must know of a drain that another replica has just answered.
         await runner.CatchUpAsync(request);
         await runner.RequireVersionAsync(StateVersions.MemberDrains, request);
-        if (ClusterApi.FindMember(parts.Replica.Status.Membership.Members, id, "id") is not { Vacant: false } member)
+        if (ClusterApi.FindMemberOfPath(parts.Replica.Status.Membership.Members, id) is not { Vacant: false } member)
             return Problem.NotFound("member", id);
         if (isDrained && options.Wait is { } whole)
             options = options with { Wait = whole - await WaitForSuccessorAsync(request, member, options, whole / 2) };

@@ -177,7 +177,7 @@ public sealed class MemberApiTests : IAsyncLifetime
         _api.Replica.Membership = _api.Replica.Membership.With(new Member(Three, "10.98.2.34:9091", MemberRole.Voter));
         string both = $"{Two} at 10.98.2.34:9090, {Three} at 10.98.2.34:9091";
 
-        (await _api.SendAsync("DELETE", "cluster/members/10.98.2.34")).Being(422)["detail"].Should().Contain(both);
+        (await _api.SendAsync("DELETE", "cluster/members/10.98.2.34")).Being(404)["detail"].Should().Contain(both);
         (await TransferTo("10.98.2.34")).Being(422)["detail"].Should().Contain(both);
         (await TransferTo("10.98.2.34:9090")).Being(200);
 

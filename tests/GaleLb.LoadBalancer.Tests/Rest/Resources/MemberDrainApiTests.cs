@@ -166,6 +166,14 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Drain_IpOfTwoMembers_IsNotFound()
+    {
+        _api.Replica.Membership = _api.Replica.Membership.With(new Member(Two, "127.0.0.1:9091", MemberRole.Voter));
+
+        (await _api.SendAsync("POST", $"{Own}/drain")).Being(404)["detail"].Should().Contain("names several");
+    }
+
+    [Fact]
     public async Task Drain_WrongRequest_IsRefused()
     {
         _api.Meet(new Rpc.V1.Introduction { MemberId = Two.Value, Address = "127.0.0.2:9090", Witness = true });
