@@ -35,8 +35,12 @@ public sealed class ReadableTextTests
     [InlineData(
         "services show s", "services/s/nodes", """{"nodes":[{"id":"a","state":"down","defined":true,"reason":"off","drained":true}]}""",
         "a - down 0 0.00 % - - off")]
-    public async Task Nodes_InAPipe_KeepTheirReleasedValues(string command, string path, string body, string line) =>
-        (await GalectlRun.WithAnswerAsync(command, $"GET {path}", body)).Lines.Should().Contain(line);
+    public async Task Nodes_InAPipe_KeepTheirReleasedValues(string command, string path, string body, string line)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"GET /api/v1/{path}", body);
+
+        (await GalectlRun.OfAsync(["--api", replica.Url, .. command.Split(' ')])).Lines.Should().Contain(line);
+    }
 
     [Theory]
     [InlineData("config", "config", """{"settings":{"services.a.persistence":"600000"}}""", "services.a.persistence 10m")]
