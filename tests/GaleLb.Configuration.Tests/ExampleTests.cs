@@ -57,6 +57,7 @@ public sealed class ExampleTests
     [InlineData("# lb.toml: add this to the service")]
     [InlineData("# lb.toml: replace these sections\n[security]")]
     [InlineData("# node.toml: add this\n[node]")]
+    [InlineData("# node.toml\n[node]")]
     [InlineData("# shop.toml\n[[services]]\nname = \"shop\"\nport = 80")]
     public void OperatorExample_WithAnUnknownKey_HasAFault(string start) =>
         string.Join('\n', FindFaults($"{start}\nmistyped = 1\n")).Should().Contain("mistyped");
@@ -75,6 +76,7 @@ public sealed class ExampleTests
             "# lb.toml: add this to the service" => Messages(Read(tutorial.Insert(endOfService, example))),
             "# lb.toml: replace these sections" => Messages(Read(example + string.Join('\n', otherSections))),
             "# node.toml: add this" => Messages(ConfigurationFile.ReadNode("node.toml", Encoding.UTF8.GetBytes(NodeFile + example))),
+            "# node.toml" => Messages(ConfigurationFile.ReadNode("node.toml", Encoding.UTF8.GetBytes(example))),
             "# shop.toml" => Messages(
                 ConfigurationFile.ReadSettings("shop.toml", Encoding.UTF8.GetBytes(example), Read(tutorial).Options!, isOfGroup: true)),
             _ => [$"the first line must say where the example belongs, such as '# lb.toml: add this', but is '{lines[0]}'"],
