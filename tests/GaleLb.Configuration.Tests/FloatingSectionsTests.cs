@@ -93,7 +93,7 @@ public sealed class FloatingSectionsTests
         options.Programs.Single().Paths.Should().Equal("/secret/check", "/secret/up", "/secret/down");
         export.Should().NotContain("secret").And.Contain("programs = true");
         Read(export).Options!.Floating.Should().Equal(options.Floating);
-        SettingsDigest.List(options.ToClusterSettings()).Where(setting => setting.Key.StartsWith("floating.front.")).Should().HaveCount(10);
+        SettingsDigest.List(options.ToClusterSettings()).Where(setting => setting.Key.StartsWith("floating.front.")).Should().HaveCount(11);
     }
 
     [Fact]
