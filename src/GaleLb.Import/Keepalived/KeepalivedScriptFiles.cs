@@ -13,7 +13,7 @@ internal static class KeepalivedScriptFiles
         if (ProgramFormat.FindFault(program) is { } fault)
             setup.ToDo(at, fault);
         else if (ReadStart(program) is null)
-            setup.ToDo(at, "a script must begin with a line such as #!/bin/sh; gale-lb --check-config tests that on each replica");
+            setup.ToDo(at, "a script must begin with a line such as #!/bin/sh; test each replica: gale-lb --config FILE --check-config");
     }
 
     public static void NoteStops(string[] command, SourceLine at, ImportedSetup setup)
