@@ -24,18 +24,18 @@ public sealed class ReadableTextTests
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/events?after=0", Events);
 
         (await GalectlRun.OfAsync("--api", replica.Url, "events")).Lines
-            .Should().Equal("- 5 node_down a why", "- 6 leader_elected term 2");
+            .Should().Equal("- 5 node_down a Node a is down", "- 6 leader_elected An empty entry");
     }
 
     [Theory]
     [InlineData("nodes a", "nodes/a?open=true", """{"defined":true}""", "heartbeat none heard")]
     [InlineData(
         "nodes", "nodes?open=true", """{"nodes":[{"id":"a","state":"down","defined":true,"drained":true,"last_heartbeat_ms_ago":7}]}""",
-        "a - down 0 0 7ms -")]
+        "a - down 0 0 7ms - drained")]
     [InlineData(
         "services show s", "services/s/nodes", """{"nodes":[{"id":"a","state":"down","defined":true,"reason":"off","drained":true}]}""",
-        "a - down 0 0.00 % - - off")]
-    public async Task Nodes_InAPipe_KeepTheirReleasedValues(string command, string path, string body, string line)
+        "a - down 0 0.00 % - - off; it stays drained")]
+    public async Task Nodes_InAPipe_KeepTheirReleasedColumns(string command, string path, string body, string line)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"GET /api/v1/{path}", body);
 

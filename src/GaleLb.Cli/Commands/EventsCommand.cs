@@ -87,7 +87,7 @@ internal static class EventsCommand
         output.Write($"{Quantity.Time(e.Time)}  {e.Index,8}  ", Tone.Faint);
         output.Write($"{e.Kind,-24} ");
         // The sentence names the subject. A replica of release 0.3.0 sends none.
-        bool hasSentence = output.IsTerminal && e.Text.Length > 0;
+        bool hasSentence = e.Text.Length > 0;
         if (!call.IsBrief || !hasSentence)
         {
             output.Write($"{e.Subject,-20} ");

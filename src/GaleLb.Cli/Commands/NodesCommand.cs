@@ -66,7 +66,7 @@ internal static class NodesCommand
             {
                 table.Add(
                     [n.Id, Address(n), State(n), Weight(n), Fails(n), Heartbeat(n, call.Output), .. hasLimits ? [Limit(n)]
-                        : Array.Empty<Cell>(), Open(n), Reason(n, call.Output)]);
+                        : Array.Empty<Cell>(), Open(n), Reason(n)]);
             }
 
             table.Write(call.Output);
@@ -84,7 +84,7 @@ internal static class NodesCommand
             [
                 n.Id, Address(n), State(n), Weight(n), $"{n.LoadShare} %", $"{n.Passes}", Fails(n), Heartbeat(n, call.Output),
                 Quantity.OrDash(n.Replica), NextHop(n), Services(n), .. hasLimits ? [Limit(n)] : Array.Empty<Cell>(), Open(n),
-                $"{n.Connections}", $"{n.Packets}", Quantity.Bytes(n.Bytes), $"{n.Index}", Reason(n, call.Output),
+                $"{n.Connections}", $"{n.Packets}", Quantity.Bytes(n.Bytes), $"{n.Index}", Reason(n),
             ]);
         }
 
@@ -95,7 +95,7 @@ internal static class NodesCommand
     {
         (string Name, Cell Value)[] lines =
         [
-            ("node", n.Id), ("address", Address(n)), ("state", State(n)), ("reason", Reason(n, output)), ("weight", Weight(n)),
+            ("node", n.Id), ("address", Address(n)), ("state", State(n)), ("reason", Reason(n)), ("weight", Weight(n)),
             ("load share", n.LoadShare < 100 ? $"{n.LoadShare} %" : ""),
             ("passes", $"{n.Passes}"), ("fails", Fails(n)),
             ("heartbeat", LastHeard(n, output)),
@@ -164,13 +164,13 @@ internal static class NodesCommand
 
     private static string Services(NodeDocument n) => n.Services.Count == 0 ? "all" : string.Join(",", n.Services);
 
-    private static string Reason(NodeDocument n, TextOutput output)
+    private static string Reason(NodeDocument n)
     {
         string left = n.BlacklistedMsLeft is { } ms ? $"for another {Quantity.Milliseconds(ms)}" : "";
         string failing = n.NotServing.Count > 0 ? $"does not serve {string.Join(" and ", n.NotServing)}" : "";
         string second = n.SecondNotServing is [_, ..] names ? $"does not serve {string.Join(" and ", names)} at {n.SecondAddress}" : "";
         string draining = n.DrainRequests.Count > 0 ? $"asks to drain {string.Join(" and ", n.DrainRequests)}" : "";
-        string drained = output.IsTerminal && n is { Drained: true, State: not "draining", Reason: not "drained" } ? "drained" : "";
+        string drained = n is { Drained: true, State: not "draining", Reason: not "drained" } ? "drained" : "";
         string[] parts = [n.Reason ?? "", left, drained, failing, second, draining, n.CheckFailure ?? "", n.Warning ?? ""];
         return string.Join(", ", parts.Where(t => t.Length > 0));
     }

@@ -34,7 +34,7 @@ internal static class ServiceShowCommand
             {
                 table.Add(
                     n.Id, Quantity.OrDash(n.Address), State(n), $"{n.Weight}", Quantity.Share(n.Share),
-                    Open(n.OpenConnections, n.DirectConnections) ?? "-", Checks(n), Reason(n, output));
+                    Open(n.OpenConnections, n.DirectConnections) ?? "-", Checks(n), Reason(n));
             }
 
             table.Write(output);
@@ -64,10 +64,10 @@ internal static class ServiceShowCommand
         _ => null,
     };
 
-    private static string Reason(ServiceNodeDocument n, TextOutput output)
+    private static string Reason(ServiceNodeDocument n)
     {
         string reason = n.DownForMs is { } ms ? $"{n.Reason} (for {Quantity.Milliseconds(ms)})".TrimStart() : n.Reason ?? "";
-        return output.IsTerminal && n is { Drained: true, State: not "draining" } ? $"{reason}; it stays drained" : reason;
+        return n is { Drained: true, State: not "draining" } ? $"{reason}; it stays drained" : reason;
     }
 
     private static Cell State(ServiceNodeDocument n) => new(
