@@ -20,5 +20,7 @@ class HostReader(Reader):
         call(HOSTS, "start", f"new-{machine}")
 
     def admit_root(self, machine: int) -> None:
-        """Lets root use scp between the machines."""
+        """Lets root use scp between the machines. As on real ones, each has its own host key, which the others remember."""
         self.run(machine, "install -D -m 600 -t /root/.ssh /home/vagrant/.ssh/{authorized_keys,id_ed25519}")
+        self.run(machine, "cat >/root/.ssh/config", "StrictHostKeyChecking accept-new\nUserKnownHostsFile ~/.ssh/known_hosts\n")
+        self.run(machine, "cd /etc/ssh; rm ssh_host_*; ssh-keygen -t ed25519 -N '' -f ssh_host_ed25519_key; systemctl restart ssh")
