@@ -53,7 +53,8 @@ class FirstMonth:
     def set_up_prometheus(self) -> None:
         self.reader.follow_recipe("monitoring.md", "Prometheus")
         self.enter(1, "systemctl stop web")
-        self.enter(MONITOR, f"{QUERY} ALERTS | grep GaleLbRisk  # → node_failed")
+        self.expect_alert("GaleLbRisk", code="node_failed", node="demo-1")
+        self.expect_alert("GaleLbPreferredReplicaFails", floating="web", address=FLOATING, replica="10.0.0.1")
         self.expect_servers(FLOATING, 2)
         self.enter(1, "systemctl start web")
         self.expect_services()
@@ -102,10 +103,15 @@ class FirstMonth:
         if set(links) != set(units):
             raise Stuck(f"after {command}, the enabled units are {units}, and not {links}")
 
+    def expect_alert(self, name: str, **labels: str) -> None:
+        """A pending alert counts too; tests/alerts checks when it fires."""
+        selector = ",".join(f'{label}="{value}"' for label, value in labels.items())
+        self.enter(MONITOR, f"{QUERY} 'ALERTS{{{selector}}}'  # → {name}")
+
     def expect_members(self) -> None:
         for n in MEMBERS:
             self.enter(n, "curl -fsS http://127.0.0.1:5555/readyz  # → ready")
-        roles = """jq -c '.members | sort_by(.address) | map(.role)'  # → ["voter","voter","voter","observer"]"""
+        roles = """jq -c '.members | sort_by(.address) | map(.role | sub("leader"; "voter"))'  # → ["voter","voter","voter","observer"]"""
         self.enter(1, f"galectl cluster -o json | {roles}")
 
     def expect_services(self) -> None:
