@@ -173,6 +173,9 @@ public static class StateVersions
     /// <summary>A suspect leaves if the replicas cannot reach it, although they reach a healthy node.</summary>
     public const uint UnreachableSuspects = 10;
 
+    /// <summary>A source address keeps its holder when it passes from a removed replica to a new one.</summary>
+    public const uint InheritedSources = 10;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -217,6 +220,7 @@ public static class StateVersions
         (FirstChoices, "the scheduler first waiting for the first checks of its nodes"),
         (StricterCommandGuards, "guards that protect the last healthy node from drains and from node add"),
         (UnreachableSuspects, "suspect nodes that leave if no replica reaches them"),
+        (InheritedSources, "source addresses that stay in use while their replica is replaced"),
         (QuickReleases, "wait_after_failure = false of floating addresses"),
     ];
 

@@ -52,8 +52,8 @@ internal sealed class SourceAddresses(
         if (_refusedAt is { } refused && time.GetElapsedTime(refused) < RefusalDelay)
             return _areNamed;
         _seen = state;
-        if (!_areNamed && FormerOwner(state) is { } former)
-            _proposing = WriteAsync(new SetSourceAddresses(former, []));
+        if (!_areNamed && FindOrphan(state) is { } orphan)
+            _proposing = WriteAsync(Inherit(orphan, state));
         else if (!_areNamed)
             _proposing = WriteAsync(new SetSourceAddresses(self, own));
         else if (_present.FirstOrDefault(a => a.Holder != self && a.Next != self) is { } taken)
@@ -61,10 +61,15 @@ internal sealed class SourceAddresses(
         return _areNamed;
     }
 
-    /// <summary>The replica that this one replaces, if it had one of the addresses and has left the cluster.</summary>
-    private MemberId? FormerOwner(ClusterState state)
+    /// <summary>Earlier state versions can only release the address. It then has no holder until this replica gets it.</summary>
+    private Command Inherit(AddressAssignment orphan, ClusterState state) => state.StateVersion >= StateVersions.InheritedSources
+        ? new InheritSourceAddress(orphan.Address, orphan.Home, self)
+        : new SetSourceAddresses(orphan.Home, []);
+
+    /// <summary>Finds one of this replica's addresses that still belongs to a replica which has left the cluster.</summary>
+    private AddressAssignment? FindOrphan(ClusterState state)
     {
-        return state.Addresses.Values.FirstOrDefault(a => IsOwnSource(a) && a.Home != self && !isMember(a.Home))?.Home;
+        return state.Addresses.Values.FirstOrDefault(a => IsOwnSource(a) && a.Home != self && !isMember(a.Home));
 
         bool IsOwnSource(AddressAssignment assignment) => assignment.IsSource && _own.Contains(IpKey.Of(assignment.Address));
     }

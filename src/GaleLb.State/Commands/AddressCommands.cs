@@ -29,6 +29,12 @@ public sealed record AssignAddress(IPAddress Address, LogIndex Epoch, MemberId T
 public sealed record MoveAddress(IPAddress Address, MemberId To) : Command(CommandKind.MoveAddress);
 
 /// <summary>
+/// Gives the NAT source address of a removed replica to another one. Its holder continues the connections until that replica is ready.
+/// From state version <see cref="StateVersions.InheritedSources"/> on.
+/// </summary>
+public sealed record InheritSourceAddress(IPAddress Address, MemberId From, MemberId To) : Command(CommandKind.InheritSourceAddress);
+
+/// <summary>
 /// Names the NAT source addresses of a replica, instead of those that it had. They move like service addresses, so that others can continue
 /// its connections. From state version <see cref="StateVersions.AddressFailover"/> on.
 /// </summary>

@@ -66,6 +66,8 @@ public static partial class CommandCodec
         CommandKind.MoveAddress when codec.StateVersion >= StateVersions.AddressFailover => Fields(ref codec, (MoveAddress?)value),
         CommandKind.SetSourceAddresses when codec.StateVersion >= StateVersions.AddressFailover =>
             Fields(ref codec, (SetSourceAddresses?)value),
+        CommandKind.InheritSourceAddress when codec.StateVersion >= StateVersions.InheritedSources =>
+            Fields(ref codec, (InheritSourceAddress?)value),
         CommandKind.SetMemberDrain when codec.StateVersion >= StateVersions.MemberDrains =>
             SetMemberDrain.Fields(ref codec, (SetMemberDrain?)value),
         CommandKind.SetFailoverTime when codec.StateVersion >= StateVersions.FailoverTimes =>
@@ -198,6 +200,9 @@ public static partial class CommandCodec
 
     private static MoveAddress Fields(scoped ref FieldCodec codec, MoveAddress? value) =>
         new(codec.Address(value?.Address), codec.Member(value?.To));
+
+    private static InheritSourceAddress Fields(scoped ref FieldCodec codec, InheritSourceAddress? value) =>
+        new(codec.Address(value?.Address), codec.Member(value?.From), codec.Member(value?.To));
 
     private static SetSourceAddresses Fields(scoped ref FieldCodec codec, SetSourceAddresses? value) => new(
         codec.Member(value?.Home),

@@ -99,6 +99,9 @@ public enum CommandKind : byte
     /// <summary>Requires state version 8.</summary>
     SetWithdrawal = 67,
 
+    /// <summary>Requires state version 10.</summary>
+    InheritSourceAddress = 68,
+
     /// <summary>Requires state version 7.</summary>
     ApplySettings = 70,
 

@@ -27,6 +27,7 @@ internal static class AddressRules
             AssignAddress assign => Assign(t, assign),
             MoveAddress move => Move(t, move),
             SetSourceAddresses set => SetSources(t, set),
+            InheritSourceAddress inherit => Inherit(t, inherit),
             SetFailoverTime set => SetTime(t, set),
             _ => t.Invalid("kind", $"{command.Kind} has no rule"),
         };
@@ -116,6 +117,22 @@ internal static class AddressRules
         else
             return t.Stale($"the failover time last changed at index {times.Since}, not at {command.Completes}");
         t.State = t.State with { FailoverTimes = times };
+        return t.Ok();
+    }
+
+    private static CommandAnswer Inherit(Transition t, InheritSourceAddress command)
+    {
+        IpKey key = IpKey.Of(command.Address);
+        if (command.To.IsNone)
+            return t.Invalid("to", "the id of a replica expected");
+        if (t.State.Addresses.GetValueOrDefault(key) is not { IsSource: true } present)
+            return t.NotFound($"{command.Address} is no source address");
+        // A replica repeats the command if its state is behind.
+        if (present.Home != command.From && present.Home != command.To)
+            return t.Conflict($"{command.Address} is the source address of {present.Home}, so it cannot be that of {command.To}");
+        MemberId next = command.To == present.Holder ? MemberId.None : command.To;
+        AddressAssignment inherited = present with { Home = command.To, Next = next, LastChange = t.Index };
+        t.State = t.State with { Addresses = t.State.Addresses.SetItem(key, inherited) };
         return t.Ok();
     }
 

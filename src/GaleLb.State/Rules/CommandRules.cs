@@ -75,7 +75,8 @@ public static class CommandRules
             ChangeSourceNode change => SourceRules.Apply(transition, change),
             ServiceCommand requested => GroupRules.Follow(transition, requested, () => ServiceRules.Apply(transition, requested)),
             BlockCommand or BlockExpired => BlockRules.Apply(transition, command),
-            AssignAddress or MoveAddress or SetSourceAddresses or SetFailoverTime => AddressRules.Apply(transition, command),
+            AssignAddress or MoveAddress or SetSourceAddresses or InheritSourceAddress or SetFailoverTime =>
+                AddressRules.Apply(transition, command),
             SetMemberDrain drain => MemberDrainRules.Apply(transition, drain),
             SetWithdrawal withdrawal => WithdrawalRules.Apply(transition, withdrawal),
             ChangeClaims claims => PoolRules.Apply(transition, claims),

@@ -3,6 +3,7 @@ using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
+using GaleLb.State.Events;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
@@ -82,6 +83,23 @@ public sealed class SourceAddressesTests : IAsyncDisposable
 
         _side.DataPlane.HeldAddresses.Should().BeEquivalentTo([HolderSide.Vip, Source]);
         _side.Store.State.Addresses[IpKey.Of(Source)].Home.Should().Be(SoleReplica.Id);
+    }
+
+    [Theory]
+    [InlineData(StateVersions.InheritedSources - 1, true)]
+    [InlineData(StateVersions.InheritedSources, false)]
+    public async Task Renew_SurvivorHoldsTheAddressOfAReplicaThatHasLeft_ReleasesItOnlyInEarlierVersions(uint version, bool isReleased)
+    {
+        await using HolderSide side = new(version, onlySources: false, Source);
+        side.Replica.Apply(new SetSourceAddresses(Another, [Source]));
+        LogIndex epoch = side.Store.State.Addresses[IpKey.Of(Source)].Epoch;
+        side.Replica.Apply(new AssignAddress(Source, epoch, new MemberId(0x78), AssignmentReason.HolderLost, side.Replica.Status.Term));
+        side.Gone.Add(Another);
+
+        await side.RenewForAsync(TimeSpan.FromSeconds(2));
+
+        side.DataPlane.HeldAddresses.Should().Contain(Source);
+        side.Store.State.EventsAfter(epoch).Any(e => e.Kind == EventKind.AddressReleased).Should().Be(isReleased);
     }
 
     [Fact]

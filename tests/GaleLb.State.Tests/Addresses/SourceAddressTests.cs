@@ -153,6 +153,56 @@ public sealed class SourceAddressTests
         HolderOf(Source).Should().Be(One);
     }
 
+    [Fact]
+    public void Inherit_NewReplicaFailsAtOnce_LeavesTheAddressWithItsHolderUntilItIsBack()
+    {
+        Set(One, Source, Other);
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+        Run(TimeSpan.FromSeconds(2), Two);
+        LogIndex epoch = _cluster.State.Addresses[IpKey.Of(Source)].Epoch;
+
+        _cluster.Apply(new InheritSourceAddress(Source, One, Three)).IsOk.Should().BeTrue();
+
+        Run(TimeSpan.FromSeconds(2), Two);
+        _cluster.State.Addresses[IpKey.Of(Source)].Epoch.Should().Be(epoch);
+        _replicas[Two].Until(IpKey.Of(Source)).Should().BeGreaterThan(_now);
+        Run(TimeSpan.FromSeconds(1), Two, Three);
+        (HolderOf(Source), HolderOf(Other)).Should().Be((Three, Two));
+    }
+
+    [Fact]
+    public void Inherit_RepeatedAfterTheMove_MovesNothing()
+    {
+        Set(One, Source);
+        _cluster.Apply(new InheritSourceAddress(Source, One, Two));
+        Run(TimeSpan.FromSeconds(2), Two, Three);
+
+        _cluster.Apply(new InheritSourceAddress(Source, One, Two)).IsOk.Should().BeTrue();
+
+        AddressAssignment assigned = _cluster.State.Addresses[IpKey.Of(Source)];
+        (assigned.Home, assigned.Holder, assigned.Next).Should().Be((Two, Two, MemberId.None));
+    }
+
+    [Fact]
+    public void Inherit_WrongAddressOrReplica_IsRefused()
+    {
+        Set(One, Source);
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+
+        _cluster.Apply(new InheritSourceAddress(Source, Two, Three)).Outcome.Should().Be(CommandOutcome.Conflict);
+        _cluster.Apply(new InheritSourceAddress(Source, One, MemberId.None)).Outcome.Should().Be(CommandOutcome.Invalid);
+        _cluster.Apply(new InheritSourceAddress(Vip, MemberId.None, Two)).Outcome.Should().Be(CommandOutcome.NotFound);
+    }
+
+    [Fact]
+    public void Inherit_EarlierStateVersion_IsRefused()
+    {
+        Cluster earlier = Cluster.BootstrappedAt(StateVersions.InheritedSources - 1);
+        earlier.Apply(new SetSourceAddresses(One, [Source]));
+
+        earlier.Apply(new InheritSourceAddress(Source, One, Two)).IsOk.Should().BeFalse();
+    }
+
     private CommandAnswer Set(MemberId home, params IPAddress[] addresses) => _cluster.Apply(new SetSourceAddresses(home, [.. addresses]));
 
     private MemberId HolderOf(IPAddress address) => _cluster.State.Addresses[IpKey.Of(address)].Holder;

@@ -139,6 +139,7 @@ internal static class CommandSamples
         new MoveAddress(V6.Address, new MemberId(0x12)),
         new SetSourceAddresses(new MemberId(0x13), [V4.Address, V6.Address]),
         new SetSourceAddresses(new MemberId(0x13), []),
+        new InheritSourceAddress(V4.Address, new MemberId(0x13), new MemberId(0x14)),
         new SetMemberDrain(new MemberId(0x13), IsDrained: true),
         new SetFailoverTime(FailoverTime.Shortest, new LogIndex(9)),
         new SetWithdrawal(IPAddress.Parse("2001:db8::1"), IsWithdrawn: true),
