@@ -14,6 +14,19 @@ public sealed class ReadableTextTests
         (await OnATerminalAsync(command, "events?after=0", Events)).Lines.Should().Equal(lines);
 
     [Fact]
+    public async Task Events_WithoutATime_AreAlignedOnlyOnATerminal()
+    {
+        const string events = """{"events":[{"index":5,"kind":"k"},{"index":6,"kind":"k","time":"2026-01-02T03:04:05Z"}]}""";
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/events?after=0", events);
+
+        KindColumns(await OnATerminalAsync("events", "events?after=0", events)).Should().Equal(32, 32);
+        KindColumns(await GalectlRun.OfAsync("--api", replica.Url, "events")).Should().Equal(13, 32);
+
+        static IEnumerable<int> KindColumns(GalectlRun run) =>
+            run.Output.TrimEnd().Split('\n').Select(line => line.IndexOf('k', StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Events_OfOneKind_IncludeRoutine() =>
         (await OnATerminalAsync("events --kind leader_elected", "events?after=0&kind=leader_elected", Events)).Lines
             .Should().Contain("- 6 leader_elected An empty entry");

@@ -10,6 +10,8 @@ namespace GaleLb.Cli.Commands;
 /// <summary><c>galectl events [-f]</c>: shows what has changed, who changed it and why.</summary>
 internal static class EventsCommand
 {
+    private const int TimeWidth = 20;
+
     public static Command Create(GlobalOptions globals, Completions completions)
     {
         Option<ulong> after = new("--after")
@@ -84,7 +86,8 @@ internal static class EventsCommand
     private static void Write(EventDocument e, ApiCall call)
     {
         TextOutput output = call.Output;
-        output.Write($"{Quantity.Time(e.Time)}  {e.Index,8}  ", Tone.Faint);
+        string time = Quantity.Time(e.Time).PadRight(output.IsTerminal ? TimeWidth : 0);
+        output.Write($"{time}  {e.Index,8}  ", Tone.Faint);
         output.Write($"{e.Kind,-24} ");
         // The sentence names the subject. A replica of release 0.3.0 sends none.
         bool hasSentence = e.Text.Length > 0;

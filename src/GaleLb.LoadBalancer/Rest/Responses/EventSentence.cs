@@ -7,6 +7,9 @@ namespace GaleLb.LoadBalancer.Rest.Responses;
 /// <summary>Describes a stored event in one sentence, with units for durations and addresses for replicas.</summary>
 internal static class EventSentence
 {
+    private const int ChangesMax = 5;
+    private const int ChangeLengthMax = 100;
+
     /// <summary>Returns the sentence. <paramref name="addressOf"/> finds the address for the id of a replica.</summary>
     public static string Of(StateEvent e, Func<string, string> addressOf)
     {
@@ -14,6 +17,8 @@ internal static class EventSentence
         return e.Kind switch
         {
             EventKind.LeaderElected => $"A leader was elected for {cause}",
+            EventKind.ClusterFounded when cause.Split(' ') is [_, "services"] => MainClause(e.Kind, e.Subject),
+            EventKind.SettingsChanged when IsParticiple(e.Text.Code) => $"{SettingsName(e.Subject)} was {cause}",
             EventKind.MembershipChanged => "The list of replicas changed",
             EventKind.StateVersionRaised => $"The state version was raised {cause}",
             EventKind.NodeBlacklisted => $"Node {e.Subject} is blacklisted {cause}",
@@ -26,12 +31,20 @@ internal static class EventSentence
         };
     }
 
+    private static bool IsParticiple(TextCode cause) =>
+        cause is TextCode.TokenCreated or TextCode.TokenRevoked or TextCode.GroupBound or TextCode.Withdrawn;
+
+    private static string SettingsName(string subject) => subject switch
+    {
+        "baseline" => "The settings",
+        "staged" => "The staged file",
+        "security" => "The security settings",
+        _ => $"The {subject}",
+    };
+
     private static string MainClause(EventKind kind, string subject) => kind switch
     {
-        EventKind.SettingsChanged when subject == "baseline" => "The settings changed",
-        EventKind.SettingsChanged when subject == "staged" => "The staged file changed",
-        EventKind.SettingsChanged when subject == "security" => "The security settings changed",
-        EventKind.SettingsChanged => $"The {subject} changed",
+        EventKind.SettingsChanged => $"{SettingsName(subject)} changed",
         EventKind.ClusterFounded => $"Cluster {subject} was founded",
         EventKind.StateRestored => "A backup was restored",
         EventKind.EntryUnreadable => "An entry of the log cannot be read",
@@ -70,7 +83,7 @@ internal static class EventSentence
     private static StateText Reword(StateText text, Func<string, string> addressOf) => (text.Code, text.Values) switch
     {
         (TextCode.Literal, _) => text,
-        (TextCode.KeyDiffers, [var key, var before, var after]) => Difference(key.ToString(), before, after),
+        (TextCode.Differences, _) => Summarize(text),
         (TextCode.Service, [.., { Code: TextCode.List } options]) =>
             new StateText(text.Code, [.. text.Values.SkipLast(1), new StateText(TextCode.List, [.. options.Values.Select(Option)])]),
 
@@ -87,11 +100,30 @@ internal static class EventSentence
         _ => new StateText(text.Code, [.. text.Values.Select(value => Reword(value, addressOf))]),
     };
 
+    /// <summary>Names the first changes. The keys of an added or removed section count as one.</summary>
+    private static string Summarize(StateText differences)
+    {
+        IEnumerable<KeyChange> keys = differences.Values.Where(one => one.Values.Length == 3)
+            .Select(one => new KeyChange(one.Values[0].ToString(), one.Values[1], one.Values[2]));
+        string[] changes = [.. keys.GroupBy(key => key.Section).SelectMany(section => DescribeSection([.. section]))];
+        return string.Join("; ", changes.Take(ChangesMax)) + (changes.Length > ChangesMax ? "; and more" : "");
+    }
+
+    private static IEnumerable<string> DescribeSection(KeyChange[] keys) => Array.Find(keys, key => key.IsAlwaysStored) switch
+    {
+        { Before.Code: TextCode.Absent } => [$"added {keys[0].Section}"],
+        { After.Code: TextCode.Absent } => [$"removed {keys[0].Section}"],
+        _ => keys.Select(key => Difference(key.Key, key.Before, key.After)),
+    };
+
     private static string Difference(string key, StateText before, StateText after)
     {
         if (after.Code == TextCode.Absent)
             return $"removed {key}";
-        return before.Code == TextCode.Absent ? $"set {key} to {Show(after)}" : $"changed {key} from {Show(before)} to {Show(after)}";
+        string full = before.Code == TextCode.Absent
+            ? $"set {key} to {Show(after)}"
+            : $"changed {key} from {Show(before)} to {Show(after)}";
+        return full.Length > ChangeLengthMax ? $"changed {key}" : full;
 
         string Show(StateText value) => value.ToString() is { Length: > 0 } stored ? SettingText.Of(key, stored) : "default";
     }
@@ -105,4 +137,12 @@ internal static class EventSentence
     }
 
     private static string Duration(StateText ms) => SettingText.Duration(ms.ToString());
+
+    private sealed record KeyChange(string Key, StateText Before, StateText After)
+    {
+        public string Section => string.Join('.', Key.Split('.')[..^1]);
+
+        /// <summary>Services and nodes always have a port in the digest, and pools and floating sections have addresses.</summary>
+        public bool IsAlwaysStored => Key.Split('.')[^1] is "port" or "addresses";
+    }
 }

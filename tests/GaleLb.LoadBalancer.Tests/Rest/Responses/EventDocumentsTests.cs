@@ -18,13 +18,13 @@ public sealed class EventDocumentsTests
         StateText text = new(
             TextCode.Differences, new StateText(TextCode.KeyDiffers, "nodes.a.ip", TextCode.Absent, "10.0.0.1"),
             new StateText(TextCode.KeyDiffers, "services.b.persistence", "600000", "1500"),
-            new StateText(TextCode.KeyDiffers, "services.c.port", "80", TextCode.Absent));
+            new StateText(TextCode.KeyDiffers, "services.c.slow_start", "80", TextCode.Absent));
 
         EventDocument shown = Add(EventKind.SettingsChanged, "baseline", text);
 
         shown.Text.Should().Be(
             "The settings changed: set nodes.a.ip to 10.0.0.1; changed services.b.persistence from 10m to 1s500ms; "
-            + "removed services.c.port");
+            + "removed services.c.slow_start");
         shown.Cause.Should().StartWith("nodes.a.ip: (absent) and 10.0.0.1");
     }
 
@@ -39,6 +39,38 @@ public sealed class EventDocumentsTests
 
         Add(EventKind.ServiceAdded, "web", text).Text.Should().Be($"Service web was added: tcp 10.0.0.50:80 to port 81, l4, {shown}");
     }
+
+    [Fact]
+    public void Of_ManyChangedSettings_NamesSectionsAndOnlyTheFirstChanges()
+    {
+        StateText text = new(
+            TextCode.Differences, new StateText(TextCode.KeyDiffers, "floating.vpn.addresses", "10.0.0.60", TextCode.Absent),
+            new StateText(TextCode.KeyDiffers, "nodes.a.b.ip", TextCode.Absent, "10.0.0.1"),
+            new StateText(TextCode.KeyDiffers, "nodes.a.b.port", TextCode.Absent, "0"),
+            new StateText(TextCode.KeyDiffers, "services.c.nodes", "a", new string('n', 100)),
+            new StateText(TextCode.KeyDiffers, "services.c.port", "80", "81"),
+            new StateText(TextCode.KeyDiffers, "services.d.port", TextCode.Absent, "82"),
+            new StateText(TextCode.KeyDiffers, "services.e.port", TextCode.Absent, "83"));
+
+        Add(EventKind.SettingsChanged, "baseline", text).Text.Should().Be(
+            "The settings changed: removed floating.vpn; added nodes.a.b; changed services.c.nodes; "
+            + "changed services.c.port from 80 to 81; added services.d; and more");
+    }
+
+    [Theory]
+    [InlineData("token a", TextCode.TokenCreated, "The token a was created with the role x")]
+    [InlineData("token a", TextCode.TokenRevoked, "The token a was revoked")]
+    [InlineData("group a", TextCode.GroupBound, "The group a was bound to the controller x")]
+    [InlineData("group a", TextCode.Ordered, "The group a changed")]
+    [InlineData("staged", TextCode.Withdrawn, "The staged file was withdrawn")]
+    public void Of_TokenGroupOrStagedFile_HasOneVerb(string subject, TextCode cause, string shown) =>
+        Add(EventKind.SettingsChanged, subject, new StateText(cause, "x")).Text.Should().Be(shown);
+
+    [Theory]
+    [InlineData("0 services", "Cluster c was founded")]
+    [InlineData("by a recovery", "Cluster c was founded: by a recovery")]
+    public void Of_FoundedCluster_LeavesOutTheNumberOfServices(string cause, string shown) =>
+        Add(EventKind.ClusterFounded, "c", cause).Text.Should().Be(shown);
 
     [Fact]
     public void Of_Ban_HasADurationAndKeepsTheReason() =>
