@@ -94,6 +94,8 @@ internal sealed class PacketApi(
         FlowRow? flow = dataPlane.FindFlow(protocol, source, destination);
         PacketExplanation model = Trace(view.Table, flow, dataPlane.Status.NextHops, source, destination, protocol)
             .WithClient(view.Table, service => dataPlane.FindClient(service, source.Address));
+        if (DescribeFloating(destination.Address) is { } floats)
+            model = model with { Why = model.Why.Insert(0, floats) };
         PacketDecision? decision;
         try
         {
@@ -111,6 +113,18 @@ internal sealed class PacketApi(
             model.AsDecided(decision, view.Table, destination).WithHolder(FindOtherHolder(destination.Address)), capacity.Current,
             view.Table);
         return Answer(view.Table, newest, "kernel", decided, decision with { Reason = lack ?? decision.Reason });
+    }
+
+    private string? DescribeFloating(IPAddress address)
+    {
+        ClusterState state = store.State;
+        if (state.FindFloating(address) is not { } floating)
+            return null;
+        string? holder = state.Addresses.GetValueOrDefault(IpKey.Of(address)) is { } assigned
+            ? states.Members.Find(assigned.Holder)?.Address
+            : null;
+        return $"{address} is the floating address {floating.Name}, which needs no service. "
+            + (holder is null ? "No replica holds it: see galectl addresses." : $"{holder} holds it, so that machine gets its packets.");
     }
 
     private string? FindOtherHolder(IPAddress address) =>

@@ -51,6 +51,20 @@ public sealed class FloatingApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Explain_FloatingAddress_NamesItsHolderIfItHasOne()
+    {
+        (await ExplainAsync()).Should().Match($"192.0.2.9 is the floating address front*{SoleReplica.Address} holds it*");
+
+        AddressAssignment held = _api.Store.State.Addresses.Values.Single();
+        _api.Replica.Apply(new AssignAddress(held.Address, held.Epoch, MemberId.None, default, _api.Replica.Status.Term));
+
+        (await ExplainAsync()).Should().Contain("No replica holds it");
+
+        async Task<string?> ExplainAsync() =>
+            (await _api.GetAsync("explain?src=198.51.100.7:40000&dst=192.0.2.9:80")).Being(200).Json.GetProperty("why")[0].GetString();
+    }
+
+    [Fact]
     public async Task Addresses_ReplicaThatWaitsForRise_PassesAndSaysSo()
     {
         ReplicaFitness rising = Offering(Retries) with { Floating = FloatingOffer.None.Add("front", new(Retries, 0)) };
