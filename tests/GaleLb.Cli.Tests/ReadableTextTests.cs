@@ -68,6 +68,25 @@ public sealed class ReadableTextTests
     public async Task Command_OnATerminal_ShowsUnitsAndDrainsAndOnlyRealHeartbeats(string command, string path, string body, string line) =>
         (await OnATerminalAsync(command, path, body)).Lines.Should().Contain(line);
 
+    [Theory]
+    [InlineData(80, false)]
+    [InlineData(null, true)]
+    public async Task Transfer_Refused_ShowsTheIdOnlyInAPipe(int? columns, bool hasId)
+    {
+        const string id = "e4b294e72bc12d03";
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("GET /api/v1/cluster", $$"""{"members":[{"id":"{{id}}","address":"10.0.0.2:9090"}]}""")
+            .Refuse("POST /api/v1/cluster/transfer-leadership", 409, "Conflict", $"{id} at 10.0.0.2:9090 has no vote", "to");
+        using StringWriter output = new(), error = new();
+        GalectlEnvironment environment = GalectlRun.EnvironmentOf(new Dictionary<string, string>(), false, output, error);
+
+        GalectlRun run = await GalectlRun.OfAsync(environment with { Columns = columns }, "--api", replica.Url, "cluster", "transfer", id);
+
+        run.ExitCode.Should().Be(1);
+        run.Error.Should().Contain("10.0.0.2:9090 has no vote");
+        run.Error.Contains(id, StringComparison.Ordinal).Should().Be(hasId);
+    }
+
     private static async Task<GalectlRun> OnATerminalAsync(string command, string path, string body)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"GET /api/v1/{path}", body);

@@ -91,7 +91,16 @@ internal sealed class GlobalOptions
         command.SetAction(async (parsed, cancellation) =>
         {
             using ApiClient client = Client(parsed, asksOthers);
-            return await run(new ApiCall(client, DisplayOf(parsed)), parsed, cancellation);
+            ApiCall call = new(client, DisplayOf(parsed));
+            try
+            {
+                return await run(call, parsed, cancellation);
+            }
+            catch (ApiException error)
+            {
+                ReplicaLabels labels = await ReplicaLabels.ReadAsync(call, [error.Problem?.Detail], cancellation);
+                throw new ApiException(labels.Apply(error.Message)) { Problem = error.Problem };
+            }
         });
         return command;
     }
