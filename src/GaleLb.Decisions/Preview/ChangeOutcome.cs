@@ -41,7 +41,7 @@ public static class ChangeOutcome
                 yield return $"node {node.Name}: {line}";
         }
 
-        foreach (string line in DescribeWithdrawals(before, after).Concat(NewServices.Describe(before, after)))
+        foreach (string line in DescribeWithdrawals(before, after).Concat(NewServices.Describe(before, after, notesEmpty: isDryRun)))
             yield return line;
         foreach (System.Net.IPAddress gone in ServiceAddresses.Floating(before).Except(ServiceAddresses.Floating(after)))
             yield return $"{gone} floats no more, which ends its open connections";

@@ -11,24 +11,24 @@ public static class NewServices
     private const int ServicesMax = 20;
     private const int NodesMax = 8;
 
-    /// <summary>Returns lines for each service that has nodes, and that an entry has added rather than renamed.</summary>
-    public static IEnumerable<string> Describe(ClusterState before, ClusterState after)
+    /// <summary>Returns lines for each service that an entry has added rather than renamed.</summary>
+    /// <param name="notesEmpty">Whether a service without nodes gets a line too.</param>
+    public static IEnumerable<string> Describe(ClusterState before, ClusterState after, bool notesEmpty = false)
     {
-        string[] added = [.. after.Services.Keys.Where(name => before.FindService(name) is null)];
-        if (added.Length == 0)
-            return [];
-        added = [.. added.Except(Renames.Between(before, after).Services.Values)];
-        List<string> lines = [.. added.Take(ServicesMax).SelectMany(name => DescribeNodes(after.Services[name], after))];
+        string[] added = [.. after.Services.Keys.Except(before.Services.Keys).Except(Renames.Between(before, after).Services.Values)];
+        List<string> lines = [.. added.Take(ServicesMax).SelectMany(name => DescribeNodes(after.Services[name], after, notesEmpty))];
         if (added.Length > ServicesMax)
             lines.Add("galectl services show names the nodes of the other new services");
         return lines;
     }
 
-    private static IEnumerable<string> DescribeNodes(ServiceRecord service, ClusterState state)
+    private static IEnumerable<string> DescribeNodes(ServiceRecord service, ClusterState state, bool notesEmpty)
     {
         NodeRecord[] nodes = [.. state.Nodes.Values.Where(service.Includes)];
         if (nodes.Length > 0)
             yield return $"service {service.Name} gets these nodes: {Names(nodes)}";
+        else if (notesEmpty)
+            yield return $"service {service.Name} has no node yet; the key services of a node says what it serves";
         NodeRecord[] unlisted = [.. nodes.Where(node => node.Services.IsEmpty)];
         if (unlisted.Length > 0 && service.Definition.Nodes.IsEmpty && state.Services.Count > 1)
             yield return $"nodes without the key services serve every service, also {service.Name}: {Names(unlisted)}";
