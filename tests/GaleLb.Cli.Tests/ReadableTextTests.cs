@@ -87,6 +87,21 @@ public sealed class ReadableTextTests
         run.Error.Contains(id, StringComparison.Ordinal).Should().Be(hasId);
     }
 
+    [Fact]
+    public async Task Status_ManyAddressesWithoutAHolder_AreRedAndCounted()
+    {
+        string addresses = string.Join(',', Enumerable.Range(1, 5).Select(i => $$"""{"address":"10.0.0.{{i}}","floating":"vpn"}"""));
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("GET /api/v1/status", """{"replica":{"id":"a1"},"raft":{"role":"leader","leader_contact":true}}""")
+            .Answer("GET /api/v1/addresses?consistency=local", $$"""{"addresses":[{{addresses}}]}""");
+        using StringWriter output = new(), error = new();
+        GalectlEnvironment withColours = GalectlRun.EnvironmentOf(new Dictionary<string, string>(), true, output, error);
+
+        GalectlRun run = await GalectlRun.OfAsync(withColours with { Columns = 200 }, "--api", replica.Url, "status");
+
+        run.Output.Should().Contain("\e[31mno replica holds 10.0.0.1, 10.0.0.2, 10.0.0.3, 10.0.0.4 and 1 more");
+    }
+
     private static async Task<GalectlRun> OnATerminalAsync(string command, string path, string body)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"GET /api/v1/{path}", body);

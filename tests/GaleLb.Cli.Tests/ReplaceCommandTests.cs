@@ -72,6 +72,17 @@ public sealed class ReplaceCommandTests
     }
 
     [Fact]
+    public async Task Replace_ByTheIdOfAMemberThatStillCountsAsReachable_RemovesAndAdmits()
+    {
+        await using ReplicaDouble replica = (await StartAsync("refused", "10.0.0.2:9090"))
+            .Answer("DELETE /api/v1/cluster/members/b2", Gone).Answer("POST /api/v1/cluster/members", Learns);
+
+        (await GalectlRun.OfAsync("--api", replica.Url, "cluster", "replace", "b2")).ExitCode.Should().Be(0);
+
+        replica.Received.Should().HaveCount(3);
+    }
+
+    [Fact]
     public async Task Replace_WhileNobodyWaitsThere_RemovesNobody()
     {
         await using ReplicaDouble replica = await StartAsync("waiting", "10.0.0.9:9090");

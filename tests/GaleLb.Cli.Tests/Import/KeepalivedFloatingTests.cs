@@ -201,6 +201,8 @@ public sealed class KeepalivedFloatingTests
     [InlineData("#!/bin/sh\n# a\r\n", "script FILE", "only by root", "carriage return")]
     [InlineData("", "script FILE.missing", "a script must begin with", "does not begin with")]
     [InlineData("", "script FILE.missing", "if it stops keepalived", "line 1 of ")]
+    [InlineData("exit 0", "script '/usr/bin/env FILE'", "has not read this program", "line 1 of ")]
+    [InlineData("", "script '/usr/bin/env true'", "only by root", "has not read this program")]
     public async Task Import_ScriptFile_GetsOnlyTheNotesThatApply(string content, string lines, string expected, string absent)
     {
         string directory = Directory.CreateTempSubdirectory("galelb-script-").FullName, path = Path.Combine(directory, "check");
@@ -223,6 +225,11 @@ public sealed class KeepalivedFloatingTests
     public async Task Import_AddressOnAnotherDevice_KeepsTheQuorumOnTheInstancesInterface() =>
         (await ImportAsync("vrrp_instance a {\ninterface ens3\nvirtual_ipaddress { 10.9.0.5 dev ens4 }\n}"))
             .Run.Lines.Should().Contain(["net_interface_private = \"ens3\"", "net_interface_public = \"ens4\""]);
+
+    [Fact]
+    public async Task Import_IntervalAboveADay_MustBeResolved() =>
+        (await ImportAsync(Script("script 'pidof a'\ninterval 86401") + Instance("track_script { s }")))
+            .Run.Error.Should().Contain("must be resolved: interval 86401: ");
 
     private static string Script(string lines) => $"vrrp_script s {{\n{lines}\n}}\n";
 
