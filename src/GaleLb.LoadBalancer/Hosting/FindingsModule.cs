@@ -70,6 +70,7 @@ internal sealed class FindingsModule : IAsyncDisposable
         {
             Compares = compares,
             OtherVerdicts = ReadOtherVerdicts,
+            HeldAddresses = () => plane.DataPlane.HeldAddresses,
             PublicSide = plane.DataPlane.Public is { } observer ? new PublicSide(observer, _context.Failover, _context.Replica.Self) : null,
         };
     }

@@ -40,6 +40,9 @@ internal sealed record PathRecord
     /// <summary>The last outcome that has told something.</summary>
     public ProbeOutcome Outcome { get; private init; } = ProbeOutcome.Unknown;
 
+    /// <summary>When the probes of <see cref="Outcome"/> were sent.</summary>
+    public TimeSpan OutcomeAt { get; private init; }
+
     /// <summary>When outcomes of this kind began, and how many there were.</summary>
     public (TimeSpan At, int Probes) Since { get; private init; }
 
@@ -85,7 +88,7 @@ internal sealed record PathRecord
         bool fails = outcome.Fails;
         bool tells = health != PathHealth.Refuted && (fails || outcome.ReachesNode == true);
         TimeSpan runSince = Run is { } run && run.Fails == fails ? run.Since : now;
-        return (waits ? this : this with { Outcome = outcome, Since = since }) with
+        return (waits ? this : this with { Outcome = outcome, OutcomeAt = now, Since = since }) with
         {
             Health = health,
             ProbedAt = now,

@@ -32,7 +32,7 @@ internal sealed class PathSchedule
     private IEnumerator<string>? _nodes;
     private TimeSpan? _begunAt;
 
-    /// <param name="needed">Paths for which a decision about addresses waits.</param>
+    /// <param name="needed">Paths for which a decision about addresses or an outage waits.</param>
     /// <param name="doubted">Paths that clients, gale-node or other replicas doubt.</param>
     /// <param name="isConfirmed">Whether clients have lately succeeded on a path.</param>
     public List<ClientPath> Next(

@@ -35,6 +35,7 @@ internal sealed class PathWatcher(
     private readonly PathSchedule _schedule = new();
     private readonly PathSamples _samples = new();
     private readonly PathDoubts _doubts = new();
+    private readonly AddressArrivals _arrivals = new();
     private readonly TrafficRecord _traffic = new();
     private readonly TrafficDiagnosis? _diagnosis = observer is null ? null : new(observer, hasSourceNat);
     private readonly ProbeDiagnosis _probes = new(new PathProber(observer, time), hasSourceNat);
@@ -48,6 +49,9 @@ internal sealed class PathWatcher(
 
     /// <summary>Returns the verdicts of the other replicas.</summary>
     public required Func<IEnumerable<PathVerdict>> OtherVerdicts { get; init; }
+
+    /// <summary>Returns the addresses that this replica holds or announces.</summary>
+    public required Func<IEnumerable<IPAddress>> HeldAddresses { get; init; }
 
     public SuspectTraffic Suspects { get; } = new(time);
 
@@ -68,6 +72,8 @@ internal sealed class PathWatcher(
             return;
         ImmutableArray<PathHandshakes> handshakes = observer?.TakeHandshakes() ?? [];
         _table.Follow(state);
+        if (Compares)
+            _arrivals.Follow(HeldAddresses(), now);
         _traffic.Add(handshakes, state, view.Table, now);
         Suspects.Add(handshakes, state, view.Table);
         foreach (ClientPath path in _table.Unusual.Keys.Where(path => _traffic.SucceededAt(path, state) == now).ToArray())
@@ -76,8 +82,8 @@ internal sealed class PathWatcher(
         {
             Faults = [.. readFaults().Where(fault => ClientPath.Probed(state, fault.Service, fault.Node).Any())],
         };
-        List<ClientPath> due =
-            _schedule.Next(state, _table, PathDoubts.FindNeeded(round), _doubts.Find(round, OtherVerdicts()), round.IsConfirmed, now);
+        IEnumerable<ClientPath> needed = PathDoubts.FindNeeded(round).Concat(_arrivals.FindUnprobed(round));
+        List<ClientPath> due = _schedule.Next(state, _table, needed, _doubts.Find(round, OtherVerdicts()), round.IsConfirmed, now);
         Task asking = PublicSide?.FollowAsync(round, view.Table, handshakes) ?? Task.CompletedTask;
         Task both = Task.WhenAll(ProbeAsync(due, round, view.Table), asking);
         // An error on one side must not hide the results of the other.
@@ -171,6 +177,13 @@ internal sealed class PathWatcher(
         latest.PublishTotals(_traffic.Totals);
     }
 
+    private Finding DescribeBroken(ClientPath path, PathRound round)
+    {
+        FailingPath? clients = _traffic.FindFailing(path, round.State);
+        Finding finding = PathPolicy.Describe(path, _table[path].Outcome, clients);
+        return clients is not null || _arrivals.IsCurrent(path, round) ? finding : finding with { Severity = Severity.Risk };
+    }
+
     private Finding[] FindAll(PathRound round, TrafficDiagnosis diagnosis)
     {
         ClusterState state = round.State;
@@ -181,7 +194,7 @@ internal sealed class PathWatcher(
             .Select(path => diagnosis.Describe(path.Key, path.Value, state.Services[path.Key.Service].Forwarded)).OfType<Finding>();
         return
         [
-            .. broken.Select(p => PathPolicy.Describe(p.Key, p.Value.Outcome, _traffic.FindFailing(p.Key, state))),
+            .. broken.Select(path => DescribeBroken(path.Key, round)),
             .. diagnosis.FindUnsentDatagrams(_traffic.Addresses), .. diagnosis.FindUnsentSegments(_traffic, round.Now),
             .. unexplained.Take(PathSchedule.UrgentMax),
             .. from fault in round.Faults

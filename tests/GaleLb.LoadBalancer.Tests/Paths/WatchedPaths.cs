@@ -73,6 +73,7 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
             Compares = failover != AddressFailover.None,
             PublicSide = new PublicSide(this, failover, new MemberId(1)),
             OtherVerdicts = () => _otherVerdicts,
+            HeldAddresses = () => HeldAddresses,
         };
     }
 
