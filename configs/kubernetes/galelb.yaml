@@ -234,6 +234,8 @@ spec:
               cpu: 500m
               memory: 256Mi
           env:
+            - {name: GALE_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: GALE_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: GALECTL_API, value: "http://127.0.0.1:7561"}
             - {name: GALECTL_TOKEN_FILE, value: /run/credentials/api-tokens}
           ports:

@@ -79,6 +79,7 @@ public sealed class TerminalTests
     [InlineData("galectl backup lost.backup --directory /var/lib/gale-lb/former && galectl restore lost.backup --force --dry-run")]
     [InlineData("sudo galectl tokens local")]
     [InlineData("systemctl reload gale-lb")]
+    [InlineData("kubectl -n kube-system logs galelb-x7k2p --previous")]
     [InlineData("ip route add 10.0.0.0/24 dev eth0")]
     [InlineData("/var/lib/gale-lb/" + One)]
     [InlineData("former-" + One)]

@@ -81,7 +81,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "gale-lb on {{ $labels.instance }} restarts repeatedly"
-          description: "Its log says why: journalctl -u gale-lb"
+          description: "Its log says why."
       - alert: GaleLbFileDescriptors
         expr: process_open_fds{job="gale-lb"} / process_max_fds{job="gale-lb"} > 0.8
         labels: { severity: warning }

@@ -4,6 +4,7 @@ using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
 using GaleLb.Configuration;
+using GaleLb.Platform;
 using GaleLb.State.Commands;
 using Command = System.CommandLine.Command;
 
@@ -170,8 +171,8 @@ internal sealed class WriteOptions
         {
             call.Output.WriteLine($"needs a restart: {string.Join(", ", report.NeedsRestart)}", Tone.Attention);
             call.Output.WriteLine(
-                "the answering replica runs with other values; unless these are meant for another replica, edit its file, then: "
-                + "systemctl restart gale-lb");
+                "the answering replica runs with other values; unless these are meant for another replica, "
+                + ReplicaAdvice.Here.EditAndRestart);
         }
 
         foreach (RejectionDocument rejection in report?.Rejected ?? [])

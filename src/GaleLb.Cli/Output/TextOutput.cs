@@ -130,7 +130,7 @@ internal sealed partial class TextOutput(TextWriter writer, bool hasColours)
 
     /// <summary>Matches a program and its arguments, up to a punctuation mark or a word that continues the sentence.</summary>
     [GeneratedRegex(
-        @"\b(?:sudo|galectl|systemctl|journalctl|coredumpctl|sysctl|ethtool|ip|gale-lb(?= --))"
+        @"\b(?:sudo|galectl|kubectl|systemctl|journalctl|coredumpctl|sysctl|ethtool|ip|gale-lb(?= --))"
         + @"(?:(?<![.,;:)]) (?!\(|(?:and|or|if|on|to|has|says|shows|names|makes|does|applies) )\S+)+",
         RegexOptions.None, Timeout.Infinite)]
     private static partial Regex SuggestedCommands();

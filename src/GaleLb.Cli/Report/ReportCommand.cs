@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using GaleLb.Cli.Commands;
 using GaleLb.Cli.Output;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli.Report;
 
@@ -74,7 +75,7 @@ internal static class ReportCommand
 
         call.Output.WriteLine($"wrote {path}, from {collector.Answered} {(collector.Answered == 1 ? "replica" : "replicas")}");
         call.Output.WriteLine("It has addresses and names of replicas, nodes and clients: read it before you publish it.", Tone.Faint);
-        call.Output.WriteLine("Add the log of each replica: journalctl -u gale-lb --since -1h", Tone.Faint);
+        call.Output.WriteLine($"Add the log of each replica: {ReplicaAdvice.Here.LogOfLastHour}", Tone.Faint);
         call.Output.WriteLine("Read the logs too: they quote what health checks send and what servers answer.", Tone.Faint);
     }
 }

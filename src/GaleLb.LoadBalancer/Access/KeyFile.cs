@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform;
 using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Security;
@@ -71,7 +72,7 @@ internal sealed class KeyFile(string path, TimeProvider time)
                 return Finding.Each(FindingCode.CertificateFault, removal);
             string change = $"{file} now has the cluster key {next}, but this replica runs with {Key.Id} until a restart";
             return nextFormer == Key.Id
-                ? Finding.Each(FindingCode.FileNotApplied, $"{change} (systemctl restart gale-lb); a reload does not change the key")
+                ? Finding.Each(FindingCode.FileNotApplied, $"{change} ({ReplicaAdvice.Here.Restart}); a reload does not change the key")
                 : Finding.Each(FindingCode.CertificateFault, $"{change}; first put that key back, or name it in former_cluster_key");
         }
         catch (InvalidDataException error)

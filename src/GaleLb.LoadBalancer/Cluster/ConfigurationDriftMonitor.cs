@@ -4,6 +4,7 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Settings;
 
@@ -80,7 +81,8 @@ internal sealed class ConfigurationDriftMonitor(
         return $"this replica's configuration file differs from the cluster's in {Differences(agreed, heard)}; it accepts no new "
             + "connections. Restart it with the cluster's settings (on another replica: galectl config export --local). To keep this "
             + "file, run galectl apply FILE or galectl config stage FILE on a replica that has a leader. If none has, start a majority "
-            + "of the replicas with this file, then: systemctl reload gale-lb (this removes the services and nodes that the file lacks)";
+            + $"of the replicas with this file, then: {ReplicaAdvice.Here.Reload} "
+            + "(this removes the services and nodes that the file lacks)";
     }
 
     /// <summary>

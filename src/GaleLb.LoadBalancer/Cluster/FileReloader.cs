@@ -33,9 +33,8 @@ internal sealed class FileReloader(
     private const int AttemptsMax = 10;
     private const int KeysShownMax = 12;
     private const int RemovalsShownMax = 5;
-    private const string Update =
-        "To update the file: copy the edited one here, or save the output of galectl config export; then systemctl reload gale-lb";
 
+    private static readonly string Update = $"To update the file: {ReplicaAdvice.Here.UpdateFile}";
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
 
@@ -254,7 +253,7 @@ internal sealed class FileReloader(
         }
         if (OwnSections.Differences(running.Started, onDisk.Options) is { IsEmpty: false } own)
         {
-            string message = $"{onDisk.Path} has changes that need a restart (systemctl restart gale-lb): {List(own)}";
+            string message = $"{onDisk.Path} has changes that need a restart ({ReplicaAdvice.Here.Restart}): {List(own)}";
             found.Add(new(FindingCode.FileNotApplied, message)
             {
                 // The log has the members, so a list that follows an added replica can wait.
@@ -302,7 +301,7 @@ internal sealed class FileReloader(
         bool canApply = state.StateVersion >= StateVersions.AppliedFiles;
         if (keys[true].Any())
         {
-            string apply = canApply ? "systemctl reload gale-lb" : $"galectl config stage {onDisk.Path}";
+            string apply = canApply ? ReplicaAdvice.Here.Reload : $"galectl config stage {onDisk.Path}";
             if (Finding.Some(file.FindRemovals(), RemovalsShownMax) is [_, ..] removed)
                 apply += $" (this removes {removed} from the whole cluster)";
             string former =

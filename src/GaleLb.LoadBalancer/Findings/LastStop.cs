@@ -1,5 +1,6 @@
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Findings;
 
@@ -20,8 +21,8 @@ internal sealed class LastStop(string directory, TimeProvider time, ILogger log)
         if (File.Exists(_path))
         {
             string cause = File.ReadAllText(_path) == boot
-                ? "it has failed, crashed or was killed. See journalctl -u gale-lb, and coredumpctl info gale-lb"
-                : "the machine has booted since, as after a power cut. See journalctl --boot -1";
+                ? $"it has failed, crashed or was killed. See {ReplicaAdvice.Here.LogOfCrash}"
+                : $"the machine has booted since, as after a power cut. See {ReplicaAdvice.Here.LogOfLastBoot}";
             _message = $"The process before the start at {time.GetUtcNow():u} did not stop in order: {cause}";
         }
         File.WriteAllText(_path, boot);

@@ -2,6 +2,7 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
@@ -34,7 +35,10 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
         if (_forwarding is not { } status || !parts.Options.Forwards)
             yield break;
         if (!status.Attached)
-            yield return new(FindingCode.NotForwarding, "The packet programs are not attached. The log says why: journalctl -u gale-lb");
+        {
+            string message = $"The packet programs are not attached. The log says why: {ReplicaAdvice.Here.Log}";
+            yield return new(FindingCode.NotForwarding, message);
+        }
         ClusterState state = parts.Store.State;
         IEnumerable<string> withoutNextHop = status.NextHops.Where(hop => !hop.Resolved).Select(hop => hop.Name);
         IEnumerable<string> unresolved = withoutNextHop.Where(name => state.FindNode(name)?.Phase == NodePhase.Routable).Distinct();

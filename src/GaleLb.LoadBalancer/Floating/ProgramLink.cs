@@ -73,7 +73,7 @@ internal sealed class ProgramLink(FloatingHolder holder, string directory, TimeP
             OperationCanceledException => "timeout",
             _ => error.Message,
         };
-        return $"gale-lb --run-programs does not answer at {ProgramConnection.SocketIn(directory)} ({reason}); see systemctl status "
-            + "gale-lb-programs.socket gale-lb-programs.service";
+        return $"gale-lb --run-programs does not answer at {ProgramConnection.SocketIn(directory)} ({reason}); "
+            + ReplicaAdvice.Here.MissingRunner;
     }
 }

@@ -1,3 +1,4 @@
+using GaleLb.Platform;
 using static GaleLb.LoadBalancer.Problems.FindingScope;
 using static GaleLb.LoadBalancer.Problems.Severity;
 
@@ -50,7 +51,8 @@ internal static class FindingCode
     public static readonly string FloatingUnchecked = Define(
         "floating_unchecked", Risk, Replica, "the checks of a floating address cannot run, or have not passed since a change", seconds: 5);
     public static readonly string FloatingProgramFailed = Define(
-        "floating_program_failed", Risk, Replica, "the last `on_hold` or `on_release` has failed", "See journalctl -u gale-lb-programs");
+        "floating_program_failed", Risk, Replica, "the last `on_hold` or `on_release` has failed",
+        $"See {ReplicaAdvice.Here.LogOfPrograms}");
     public static readonly string FloatingConfigured = Define(
         "floating_configured", Risk, Replica, "another program has put a floating address on a replica's interface",
         "Stop keepalived, or take the address out of the machine's network configuration");

@@ -139,6 +139,8 @@ spec:
           {{- include "galelb.withPacketRights" . | nindent 10 }}
           resources: {{- toYaml .Values.resources.lb | nindent 12 }}
           env:
+            - {name: GALE_POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: GALE_POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: GALECTL_API, value: "http://127.0.0.1:{{ $ports.api_port }}"}
             {{- if $hasToken }}
             - {name: GALECTL_TOKEN_FILE, value: /run/credentials/api-tokens}
