@@ -7,6 +7,7 @@ import clients
 import network
 from checks import becomes, expect, stays
 from rest import Json
+from services import LOCAL, Service
 from suite import Run, case
 
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
@@ -35,8 +36,8 @@ def cordoned(run: Run, worker: int) -> contextlib.AbstractContextManager[None]:
     return changed(run, worker, {"spec": {"unschedulable": True}}, {"spec": {"unschedulable": None}})
 
 
-def not_ready(run: Run, worker: int) -> contextlib.AbstractContextManager[None]:
-    change, undo = ({"status": {"conditions": [{"type": "Ready", "status": status}]}} for status in ("False", "True"))
+def not_ready(run: Run, worker: int, ready: str = "False") -> contextlib.AbstractContextManager[None]:
+    change, undo = ({"status": {"conditions": [{"type": "Ready", "status": status}]}} for status in (ready, "True"))
     return changed(run, worker, change, undo, "/status")
 
 
@@ -51,14 +52,20 @@ def being_deleted(run: Run, worker: int) -> Iterator[None]:
         run.prod.worker(worker).restart_proxy()  # it ends when its Node is deleted
 
 
+def reason_of(run: Run, service: Service, worker: int) -> str:
+    nodes = run.gale.get(f"services/{service.prefix}80-tcp/nodes")["nodes"]
+    return "".join(node.get("reason") or "" for node in nodes if node["id"] == f"prod.ipv4.worker-{worker}")
+
+
 @case(22)
 def excluded_nodes(run: Run) -> None:
-    """Excluded and cordoned nodes, and those that will be deleted, keep only their open connections. NotReady nodes stay."""
+    """Excluded and cordoned nodes, and those that will be deleted, keep only their open connections. Those with Ready=False stay."""
     service = run.service("web")
     address = service.wait_until_served()
     service.wait_for_workers(1, 2, 3, 4)
     with clients.Connections(address) as held, labelled(run, 1, "false"), cordoned(run, 2), not_ready(run, 3), labelled(run, 4, ""):
         service.wait_for_workers(1, 3)
+        becomes("the reason of the cordoned node", lambda: reason_of(run, service, 2), "it is cordoned in Kubernetes")
         stays("the failures of open connections", lambda: held.failures, [], seconds=2)
     service.wait_for_workers(1, 2, 3, 4)
     with run.controllers.configured(ignore_exclude_label=False), contextlib.ExitStack() as stack:
@@ -69,6 +76,31 @@ def excluded_nodes(run: Run) -> None:
             states = {node["id"]: node["state"] for node in run.gale.get(f"services/{service.prefix}80-tcp/nodes")["nodes"]}
             expect("the states of the excluded nodes", [states.get(f"prod.ipv4.worker-{n}") for n in (2, 3, 4)], ["draining"] * 3)
         expect("the failures of open connections", held.failures, [])
+    service.wait_for_workers(1, 2, 3, 4)
+
+
+@case(22)
+def silent_nodes(run: Run) -> None:
+    """Health names nodes with Ready=Unknown. With Cluster, they keep only their open connections, unless they are half of all."""
+    def named() -> list[int]:
+        findings = run.gale.api().get("/api/v1/status")["health"]["findings"]
+        message = "".join(finding["message"] for finding in findings if finding["code"] == "kubelet_silent")
+        return [n for n in (1, 2, 3, 4) if f"worker-{n}" in message]
+
+    service, local = run.service("web"), run.service("local", LOCAL, pods=[run.pod(n) for n in (1, 2, 3)])
+    address = service.wait_until_served()
+    local.wait_until_served()
+    service.wait_for_workers(1, 2, 3, 4)
+    with clients.Connections(address) as held, not_ready(run, 1, "Unknown"):
+        service.wait_for_workers(2, 3, 4)
+        local.wait_for_workers(1, 2, 3)
+        becomes("the nodes that health names", named, [1])
+        becomes("the reason of the node", lambda: reason_of(run, service, 1), "Kubernetes does not hear from it (Ready=Unknown)")
+        with not_ready(run, 2, "Unknown"):
+            service.wait_for_workers(1, 2, 3, 4)
+            becomes("the nodes that health names", named, [1, 2])
+    expect("the failures of open connections", held.failures, [])
+    becomes("the nodes that health names at the end", named, [])
     service.wait_for_workers(1, 2, 3, 4)
 
 

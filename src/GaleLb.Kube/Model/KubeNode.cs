@@ -25,14 +25,22 @@ internal sealed record NodeStatus
 {
     public IReadOnlyList<NodeAddress> Addresses { get; set; } = [];
 
-    /// <summary>Only those that report a broken pod network. Health checks decide about everything else.</summary>
+    /// <summary>Only those that report a broken pod network or a silent kubelet. Health checks decide about everything else.</summary>
     public IReadOnlyList<NodeCondition?>? Conditions
     {
         get;
-        set => field = [.. (value ?? []).Where(condition => condition is { Type: "NetworkUnavailable", Status: "True" })];
+        set => field = [.. (value ?? []).Where(condition => condition == NodeCondition.WithoutNetwork || condition == NodeCondition.Silent)];
     } = [];
+
+    public bool Has(NodeCondition condition) => Conditions!.Contains(condition);
 }
 
-internal sealed record NodeCondition(string? Type = null, string? Status = null);
+internal sealed record NodeCondition(string? Type = null, string? Status = null)
+{
+    public static readonly NodeCondition WithoutNetwork = new("NetworkUnavailable", "True");
+
+    /// <summary>The API server does not hear the node. Its kube-proxy can stay healthy with the rules for former pods.</summary>
+    public static readonly NodeCondition Silent = new("Ready", "Unknown");
+}
 
 internal sealed record NodeAddress(string? Type = null, string? Address = null);

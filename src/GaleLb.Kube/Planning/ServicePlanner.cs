@@ -238,13 +238,24 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
             usable);
     }
 
-    /// <summary>Returns the nodes with a worse standing than another one of their family.</summary>
+    /// <summary>Returns the nodes with a worse standing than another one of their family, and silent ones that it can spare.</summary>
     private static IEnumerable<Worker> FindWorse(DesiredService desired, IEnumerable<Worker> nodes) =>
         from family in nodes.GroupBy(worker => worker.Address.AddressFamily)
         let best = family.Min(worker => worker.For(desired))
+        let sparesSilent = !desired.IsLocal && CanSpareSilent([.. family], best)
         from worker in family
-        where worker.For(desired) > best
+        where worker.For(desired) > best || (sparesSilent && worker.IsSilent)
         select worker;
+
+    /// <summary>
+    /// If half of the nodes are silent, the control plane may be at fault. Backup nodes take no load, so half of the nodes in use must
+    /// remain too.
+    /// </summary>
+    private static bool CanSpareSilent(Worker[] nodes, Standing best)
+    {
+        Worker[] inUse = Array.FindAll(nodes, worker => worker.ForCluster == best);
+        return 2 * nodes.Count(worker => worker.IsSilent) < nodes.Length && 2 * inUse.Count(worker => worker.IsSilent) <= inUse.Length;
+    }
 
     /// <summary>
     /// The weight of a node is the number of its ready pods. A node with only terminating pods is a backup node: it keeps its flows, and

@@ -28,6 +28,9 @@ internal sealed record Worker(string Name, string Node, IPAddress Address, bool 
     /// <summary>For those with Local. A cordon does not count, because the pods decide.</summary>
     public Standing ForLocal { get; init; }
 
+    /// <inheritdoc cref="NodeCondition.Silent"/>
+    public bool IsSilent { get; init; }
+
     public Standing For(DesiredService service) => service.IsLocal ? ForLocal : ForCluster;
 
     public NodeRequest Request => new(Name, Address.ToString()) { Weight = IsExcluded ? 0 : null };
@@ -57,6 +60,7 @@ internal sealed class Workers
             {
                 ForCluster = StandingOf(node, options, isLocal: false),
                 ForLocal = StandingOf(node, options, isLocal: true),
+                IsSilent = node.Status.Has(NodeCondition.Silent),
             }));
         IEnumerable<Worker> withKept = ofNodes.Concat(facts.Kept.Nodes).DistinctBy(worker => worker.Address);
         Worker[] all = [.. withKept.OrderBy(worker => worker.Name, StringComparer.Ordinal)];
@@ -71,6 +75,19 @@ internal sealed class Workers
 
     /// <summary>In the order of their names, without those that GaleLB has rejected.</summary>
     public ImmutableArray<Worker> All { get; }
+
+    /// <summary>Returns <see cref="ControllerRequest.Nodes"/>. If there are too many, the silent ones come first.</summary>
+    public static Dictionary<string, string> Report(IEnumerable<KubeNode> nodes, GroupNames names)
+    {
+        IEnumerable<(string Name, string Word)> all =
+            from node in nodes
+            let isSilent = node.Status.Has(NodeCondition.Silent)
+            where isSilent || node.Spec.Unschedulable == true
+            from address in AddressesOf(node)
+            select (names.Of(node.Metadata.Name, address.AddressFamily), isSilent ? ControllerRequest.Silent : ControllerRequest.Cordoned);
+        return all.OrderBy(node => node.Word != ControllerRequest.Silent).ThenBy(node => node.Name, StringComparer.Ordinal)
+            .Take(ControllerRequest.NodesMax).ToDictionary(node => node.Name, node => node.Word);
+    }
 
     /// <summary>Returns the nodes that can get new connections.</summary>
     public IEnumerable<Worker> Usable(AddressFamily family) => _usable[family];
@@ -103,7 +120,7 @@ internal sealed class Workers
         bool ignoresLabel = options.IgnoreExcludeLabel ?? (isLocal && options.LocalIgnoresExcludeLabel);
         return (HasLabel(node) && !ignoresLabel ? Standing.Labelled : Standing.None)
             | (node.Spec.Unschedulable == true && !isLocal ? Standing.Cordoned : Standing.None)
-            | (node.Status.Conditions is { Count: > 0 } ? Standing.WithoutNetwork : Standing.None);
+            | (node.Status.Has(NodeCondition.WithoutNetwork) ? Standing.WithoutNetwork : Standing.None);
     }
 
     private static bool IsBeingDeleted(KubeNode node) =>

@@ -115,9 +115,9 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
     public Task<ControllerDocument> ReadControllerAsync(CancellationToken cancellation) =>
         SendAsync(new(HttpMethod.Get, $"groups/{group}/controller"), BalancerJson.Default.ControllerDocument, cancellation);
 
-    public Task<ControllerDocument> ReportAsync(string? problem, CancellationToken cancellation)
+    public Task<ControllerDocument> ReportAsync(ControllerRequest report, CancellationToken cancellation)
     {
-        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new ControllerRequest(problem), BalancerJson.Default.ControllerRequest);
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(report, BalancerJson.Default.ControllerRequest);
         return SendAsync(Put($"groups/{group}/controller", body), BalancerJson.Default.ControllerDocument, cancellation);
     }
 

@@ -76,7 +76,7 @@ internal sealed class Reconciler
 
     /// <summary>Returns a reporter with the identity of this instance, which also reports that the group is that of another one.</summary>
     /// <param name="problem">Returns why the cluster cannot be followed; null if it can.</param>
-    public Reporter CreateReporter(Func<string?> problem) => new(_client, () => problem() ?? _binding.Refusal, _log, _time);
+    public Reporter CreateReporter(Func<string?> problem) => new(_client, () => problem() ?? _binding.Refusal, ReportNodes, _log, _time);
 
     /// <summary>Returns when it is cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellation)
@@ -134,6 +134,9 @@ internal sealed class Reconciler
             return IdleInterval;
         }
     }
+
+    private Dictionary<string, string>? ReportNodes() =>
+        _mirror.Current is { } cluster ? Workers.Report(cluster.Nodes.Values, new GroupNames(_options.Group)) : null;
 
     private async Task<TimeSpan> ReconcileAsync(CancellationToken cancellation)
     {

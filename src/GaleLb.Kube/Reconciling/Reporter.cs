@@ -7,11 +7,14 @@ namespace GaleLb.Kube.Reconciling;
 
 /// <summary>Tells the replica whether this instance follows its cluster. GaleLB raises a finding if no instance does.</summary>
 /// <param name="problem">Returns why the cluster cannot be followed; null if nothing has failed.</param>
-internal sealed class Reporter(BalancerClient client, Func<string?> problem, LineLog log, TimeProvider time)
+/// <param name="nodes">Returns <see cref="ControllerRequest.Nodes"/>.</param>
+internal sealed class Reporter(
+    BalancerClient client, Func<string?> problem, Func<IReadOnlyDictionary<string, string>?> nodes, LineLog log, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    private bool _isTaken;
+    /// <summary>The last answer, which shows what the replica's release takes; null after a failure.</summary>
+    private ControllerDocument? _answer;
     private string? _logged;
 
     public async Task RunAsync(CancellationToken stop)
@@ -28,17 +31,18 @@ internal sealed class Reporter(BalancerClient client, Func<string?> problem, Lin
         try
         {
             // An earlier release would count a report with a group's token as a refused caller, which raises an alert.
-            if (!_isTaken)
-                await client.ReadControllerAsync(stop);
-            await client.ReportAsync(problem() is { } text ? ShortText.Of(text, ControllerRequest.ProblemLengthMax) : null, stop);
-            (_isTaken, _logged) = (true, null);
+            _answer ??= await client.ReadControllerAsync(stop);
+            string? failure = problem() is { } text ? ShortText.Of(text, ControllerRequest.ProblemLengthMax) : null;
+            bool namesNodes = failure is null && _answer.Nodes is not null;
+            _answer = await client.ReportAsync(new ControllerRequest(failure, namesNodes ? nodes() : null), stop);
+            _logged = null;
         }
         catch (HttpRequestException e)
         {
             // Status 404 is normal: the group does not exist yet, or the replica's release takes no reports.
             if (e.StatusCode != HttpStatusCode.NotFound && e.Message != _logged)
                 log.Warn($"cannot report to the replica: {e.Message}");
-            (_isTaken, _logged) = (false, e.Message);
+            (_answer, _logged) = (null, e.Message);
         }
     }
 }

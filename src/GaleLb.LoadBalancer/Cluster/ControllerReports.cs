@@ -21,13 +21,14 @@ internal sealed class ControllerReports(IStateSource store, PeerNetwork network,
     public bool AreTakenByAll => Others().All(other => other.Controllers is not null);
 
     /// <param name="problem">Null if the instance follows its source.</param>
-    public void Add(GroupRecord group, string? problem)
+    /// <param name="nodes">They count only without a problem, because the instance's knowledge is old otherwise.</param>
+    public void Add(GroupRecord group, string? problem, Dictionary<string, string>? nodes)
     {
         lock (_lock)
         {
             Entry entry = _groups.GetValueOrDefault(group.Name) with { Index = group.LastChange.Value };
             _groups[group.Name] = problem is null
-                ? entry with { FollowedAt = time.GetTimestamp() }
+                ? entry with { FollowedAt = time.GetTimestamp(), Nodes = nodes }
                 : entry with { FailedAt = time.GetTimestamp(), Problem = problem };
         }
     }
@@ -80,6 +81,8 @@ internal sealed class ControllerReports(IStateSource store, PeerNetwork network,
             Problem = reports.Select(report => report.Problem).Max(StringComparer.Ordinal) ?? "",
             GroupIndex = group.LastChange.Value,
         };
+        foreach ((string node, string word) in reports.SelectMany(report => report.Nodes))
+            all.Nodes[node] = word;
         // A group that changes while no instance reports has got another owner.
         bool isReported = all.Follows || all.Problem.Length > 0;
         return isReported || reports.Exists(report => report.GroupIndex >= all.GroupIndex) ? all : null;
@@ -90,11 +93,21 @@ internal sealed class ControllerReports(IStateSource store, PeerNetwork network,
         .. network.Directory.All.Where(network.IsAvailable).Select(peer => peer.Introduction).OfType<Introduction>(),
     ];
 
-    private ControllerReport Describe(Entry entry) =>
-        new() { Follows = IsRecent(entry.FollowedAt), Problem = IsRecent(entry.FailedAt) ? entry.Problem : "", GroupIndex = entry.Index };
+    private ControllerReport Describe(Entry entry)
+    {
+        ControllerReport report = new()
+        {
+            Follows = IsRecent(entry.FollowedAt),
+            Problem = IsRecent(entry.FailedAt) ? entry.Problem : "",
+            GroupIndex = entry.Index,
+        };
+        if (report.Follows && entry.Nodes is { } nodes)
+            report.Nodes.Add(nodes);
+        return report;
+    }
 
     private bool IsRecent(long? timestamp) => timestamp is { } at && time.GetElapsedTime(at) < Lifetime;
 
     /// <summary>Several instances may report to one replica, so a failure does not replace a success.</summary>
-    private readonly record struct Entry(ulong Index, long? FollowedAt, long? FailedAt, string? Problem);
+    private readonly record struct Entry(ulong Index, long? FollowedAt, long? FailedAt, string? Problem, Dictionary<string, string>? Nodes);
 }

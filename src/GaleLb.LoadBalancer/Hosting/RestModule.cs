@@ -80,7 +80,7 @@ internal sealed class RestModule : IAsyncDisposable
             new ClaimApi(states, nodes.Machines, Runner).Map,
             new NodeApi(store, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, Runner, cluster.Traffic, open).Map,
             new ServiceApi(services, selfPorts, nodes.LocalNodes, plane.DataPlane, states, Runner, facts.Findings).Map,
-            new ServiceNodeApi(states, cluster.Connections, open, nodes.Checks, nodes.Heartbeats, facts.Findings).Map,
+            new ServiceNodeApi(states, cluster.Connections, open, nodes.Checks, nodes.Heartbeats, facts.Findings, cluster.Controllers).Map,
             new ServiceStateApi(states, findings.Services, nodes.Heartbeats, facts.Findings).Map,
             new ClusterConnectionApi(states, cluster.Connections).Map,
             new ConnectionLogApi(states, cluster.Survey, plane.Records.Search, slow).Map,

@@ -21,6 +21,9 @@ internal static class FindingCode
     public static readonly string NodeRefused = Define(
         "node_refused", Risk, Replica, "a node [is refused](../operations/nodes.md#refused-nodes), as for a name or address that is taken",
         "Correct the node's configuration, or stop its gale-node");
+    public static readonly string KubeletSilent = Define(
+        "kubelet_silent", Risk, Leader, "a node passes its checks, but [Kubernetes does not hear it](kubernetes.md#nodes)",
+        "Check the kubelet and its connection to the API server", seconds: 5);
     public static readonly string NodeInOtherRole = Define(
         "node_in_other_role", Note, Leader, "a node answers a check with a refusal, as the standby of a database does");
     public static readonly string NodesSuspect = Define(

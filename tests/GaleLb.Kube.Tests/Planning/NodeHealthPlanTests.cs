@@ -90,6 +90,49 @@ public sealed class NodeHealthPlanTests
         (service.Nodes!.Count(node => node.Weight > 0), service.BackupNodes!.Count).Should().Be((4, 64));
     }
 
+    [Theory]
+    [InlineData("Cluster", "Unknown", "w1", "* | w1")]
+    [InlineData("Cluster", "Unknown", "w1 w2", "* | ")]
+    [InlineData("Cluster", "Unknown", "w1 w2 w3 w4", "* | ")]
+    [InlineData("Cluster", "False", "w1", "* | ")]
+    [InlineData("Local", "Unknown", "w1", "w1 w2 w3 | ")]
+    public void Plan_NodesAreNotReady_OnlyASilentMinorityIsTheLastResort(string policy, string ready, string nodes, string expected)
+    {
+        _cluster.Add("web", spec => spec.ExternalTrafficPolicy = policy, "forwarding=l4");
+        _cluster.SetPods("web", "w1", "w2", "w3");
+        Array.ForEach(nodes.Split(' '), node => _cluster.Node(node).Status.Conditions = [new("Ready", ready)]);
+
+        NodesAndBackups().Should().Be(expected);
+    }
+
+    [Theory]
+    [InlineData("w1 w2", "w5", "* | w1 w2 w5")]
+    [InlineData("w1 w2", "w4 w5", "* | w4 w5")]
+    [InlineData("w1", "w2 w3 w4 w5", "* | w2 w3 w4 w5")]
+    public void Plan_SilentAndLabelledNodes_KeepsHalfOfThoseInUse(string silent, string labelled, string expected)
+    {
+        _cluster.AddNode("w5", "10.0.0.5");
+        _cluster.Add("web");
+        Array.ForEach(silent.Split(' '), node => _cluster.Node(node).Status.Conditions = [NodeCondition.Silent]);
+        Array.ForEach(labelled.Split(' '), node => Label(_cluster.Node(node)));
+
+        NodesAndBackups().Should().Be(expected);
+    }
+
+    [Fact]
+    public void Report_TooManyNodes_PrefersTheSilentOnes()
+    {
+        _cluster.Node("w1").Status.Conditions = [NodeCondition.Silent];
+        _cluster.AddNode("a", "10.0.0.5");
+        for (int i = 1; i <= ControllerRequest.NodesMax; i++)
+            _cluster.AddNode($"c{i}", $"10.0.1.{i}").Spec.Unschedulable = true;
+
+        Dictionary<string, string> report = Workers.Report(_cluster.Snapshot.Nodes.Values, new GroupNames("prod"));
+
+        report.Keys.Should().HaveCount(ControllerRequest.NodesMax).And.NotContain("prod.ipv4.a");
+        (report["prod.ipv4.w1"], report["prod.ipv6.w1"], report["prod.ipv4.c1"]).Should().Be(("silent", "silent", "cordoned"));
+    }
+
     private static void Label(KubeNode node) => node.Metadata.Labels = new Dictionary<string, string> { [KnownKeys.ExcludeNode] = "" };
 
     private string NodesAndBackups()

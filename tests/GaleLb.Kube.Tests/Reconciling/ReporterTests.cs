@@ -18,7 +18,8 @@ public sealed class ReporterTests : IDisposable
     {
         ManualTime time = new();
         _http = new HttpClient(_replica) { BaseAddress = new Uri("http://replica.invalid/") };
-        _reporter = new Reporter(new BalancerClient(_http, "prod", time), () => _problem, new LineLog(_log, time), time);
+        Dictionary<string, string> nodes = new() { ["w1"] = "silent" };
+        _reporter = new Reporter(new BalancerClient(_http, "prod", time), () => _problem, () => nodes, new LineLog(_log, time), time);
     }
 
     public void Dispose()
@@ -55,6 +56,17 @@ public sealed class ReporterTests : IDisposable
         _log.ToString().Should().Contain("cannot report", Exactly.Once());
     }
 
+    [Fact]
+    public async Task Round_ReplicaTakesNodes_NamesThemWhileItFollowsTheCluster()
+    {
+        _replica.Answer = """{"nodes":{}}""";
+        await RunAsync(HttpStatusCode.OK);
+        _problem = "cut";
+        await RunAsync(HttpStatusCode.OK);
+
+        _replica.Requests.Should().Equal(Get, Put + """{"nodes":{"w1":"silent"}}""", Put + """{"problem":"cut"}""");
+    }
+
     private async Task RunAsync(params HttpStatusCode[] rounds)
     {
         foreach (HttpStatusCode status in rounds)
@@ -68,12 +80,13 @@ public sealed class ReporterTests : IDisposable
     {
         public List<string> Requests { get; } = [];
         public HttpStatusCode Status { get; set; }
+        public string Answer { get; set; } = "{}";
 
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
             Requests.Add($"{request.Method} {request.RequestUri!.AbsolutePath} {body}");
-            return new HttpResponseMessage(Status) { Content = new StringContent("{}") };
+            return new HttpResponseMessage(Status) { Content = new StringContent(Answer) };
         }
     }
 }

@@ -1,12 +1,15 @@
+using GaleLb.Api;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
+using GaleLb.State;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Findings.Configuration;
 
-/// <summary>Finds groups whose controller has reported before, and of which no instance works now. Not thread-safe.</summary>
+/// <summary>Finds groups whose controller has stopped working, and the nodes that a controller reports as silent. Not thread-safe.</summary>
 /// <param name="withoutLeader">Returns for how long this replica has had no leader.</param>
-internal sealed class ControllerFindings(ControllerReports reports, Func<TimeSpan> withoutLeader)
+internal sealed class ControllerFindings(ControllerReports reports, Func<ClusterState> readState, Func<TimeSpan> withoutLeader)
 {
     public static readonly TimeSpan Delay = FindingCode.KindOf(FindingCode.ControllerSilent).After;
 
@@ -15,7 +18,25 @@ internal sealed class ControllerFindings(ControllerReports reports, Func<TimeSpa
         Dictionary<string, ControllerReport> groups = reports.Survey();
         // A replica that is cut off does not hear of the instances beside the others.
         bool hearsAll = reports.AreTakenByAll && withoutLeader() < Delay / 2;
-        return hearsAll ? groups.Where(g => !g.Value.Follows).Select(g => Describe(g.Key, g.Value.Problem)) : [];
+        IEnumerable<Finding> failed = hearsAll ? groups.Where(g => !g.Value.Follows).Select(g => Describe(g.Key, g.Value.Problem)) : [];
+        return failed.Concat(groups.Select(g => FindSilentNodes(g.Key, g.Value, readState())).OfType<Finding>());
+    }
+
+    /// <summary>Leaves out the nodes that can get no clients. A dead machine is silent too, and has its own finding.</summary>
+    private static Finding? FindSilentNodes(string group, ControllerReport report, ClusterState state)
+    {
+        IEnumerable<NodeRecord> silent = report.Nodes.Where(node => node.Value == ControllerRequest.Silent)
+            .Select(node => state.FindNode(node.Key)).OfType<NodeRecord>();
+        NodeRecord[] usable = [.. silent.Where(node => state.ServicesOf(node).Any(service => service.CanServe(node)))];
+        if (usable.Length == 0)
+            return null;
+        string names = Finding.Some(usable.Select(node => node.Name).Order(StringComparer.Ordinal));
+        bool getsClients = usable.Any(node => state.ServicesOf(node).Any(service => service.HasInRing(node)));
+        string effect = getsClients ? "still go there, and may be sent to former pods" : "go there only as a last resort";
+        return new Finding(FindingCode.KubeletSilent, $"Kubernetes does not hear from {names} (Ready=Unknown). New clients {effect}.")
+        {
+            Subject = group,
+        };
     }
 
     private static Finding Describe(string group, string problem)

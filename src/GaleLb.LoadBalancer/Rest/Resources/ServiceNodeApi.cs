@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Api;
+using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Nodes.Checks;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
@@ -21,7 +22,7 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 /// <summary>The nodes of one service, with what all replicas know of them.</summary>
 internal sealed class ServiceNodeApi(
     StateReader states, ClusterConnections connections, NodeConnections nodeConnections, ClusterChecks checks, LeaderHeartbeats heartbeats,
-    LatestFindings findings)
+    LatestFindings findings, ControllerReports controllers)
 {
     public void Map(ApiRoutes routes) =>
         routes.Map(ApiEndpoints.ServiceNodes, (request, name) => states.ReadAsync(request, () => ListAsync(request, name)));
@@ -52,6 +53,7 @@ internal sealed class ServiceNodeApi(
         ServiceRecord[] otherDirect = [.. state.Services.Values.Where(other => other.Name != name && NodeConnections.IsDirect(other))];
         Dictionary<string, LogTime> failing = page.Any(one => one.State == "failing") ? FailingSince(name, state) : [];
         Dictionary<NodeIndex, int> slots = Slots(service, states.TableOf(state));
+        ControllerReport? report = state.Groups.GetValueOrDefault(service.Definition.Group) is { } group ? controllers.Of(group) : null;
         return Results.Json(
             states.Describe(state, new ServiceNodesDocument
             {
@@ -63,7 +65,7 @@ internal sealed class ServiceNodeApi(
                 OpenConnections = isTracked ? counts.Replicas.Sum(replica => replica.Connections) : null,
                 DirectConnections = Direct(all),
                 Replicas = counts.Replicas,
-                Nodes = [.. page.Select(one => Describe(one, service, slots) with
+                Nodes = [.. page.Select(one => Describe(Explain(one, report), service, slots) with
                 {
                     OpenConnections = isTracked ? counts.Tracked.GetValueOrDefault(one.Name) : null,
                     DirectConnections = Direct([one]),
@@ -97,6 +99,21 @@ internal sealed class ServiceNodeApi(
         // A replica's number is its part of the service's open_connections, which has none of L2 and L3.
         NodeCounts all = await nodeConnections.CountAsync(cancellation);
         return all with { Replicas = [.. all.Replicas.Select(one => one.Missing is null ? one with { Connections = 0 } : one)] };
+    }
+
+    /// <summary>Adds what the controller of the group knows of a node.</summary>
+    private static ServiceNode Explain(ServiceNode one, ControllerReport? report)
+    {
+        const string Silent = "Kubernetes does not hear from it (Ready=Unknown)";
+        if (report is null || !report.Nodes.TryGetValue(one.Name, out string? word))
+            return one;
+        return (one.State, word) switch
+        {
+            ("standby", ControllerRequest.Cordoned) => one with { Reason = "it is cordoned in Kubernetes" },
+            ("standby", ControllerRequest.Silent) => one with { Reason = Silent },
+            ("active", ControllerRequest.Silent) => one with { Reason = one.Reason ?? Silent },
+            _ => one,
+        };
     }
 
     private long? DownFor(ServiceNode one, Dictionary<string, LogTime> failing) => one switch

@@ -22,7 +22,7 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _cluster = await TenantCluster.StartAsync();
-        _findings = new ControllerFindings(Api.Controllers, () => _withoutLeader);
+        _findings = new ControllerFindings(Api.Controllers, () => Api.State, () => _withoutLeader);
         _lasting = new LastingFindings(Api.Time);
         await ChangeGroupAsync(80);
     }
@@ -112,6 +112,47 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
         (await witness.SendAsync("PUT", "groups/shop", """{"services":[{"name":"web","port":80}]}""")).Being(200);
 
         (await witness.SendAsync("PUT", Route, Works)).Being(200)["state"].Should().Be("unknown");
+    }
+
+    [Theory]
+    [InlineData("w-1", "still go there")]
+    [InlineData("w-2", "only as a last resort")]
+    public async Task Read_SilentNode_IsNamedWhileAnyInstanceReportsIt(string node, string effect)
+    {
+        await AddNodesAsync();
+
+        (await RunAsync(7, $$"""{"nodes":{"{{node}}":"silent"} }""")).Should().ContainSingle().Which.Should().ContainAll(node, effect);
+        Api.Controllers.Share().Groups["shop"].Nodes.Keys.Should().Equal(node);
+        (await RunAsync(7)).Should().BeEmpty();
+
+        _ofPeer!.Groups["shop"] = new ControllerReport { Follows = true, Nodes = { [node] = "silent" } };
+        (await RunAsync(7, Fails)).Should().ContainSingle().Which.Should().Contain(node);
+        Api.Controllers.Share().Groups["shop"].Nodes.Keys.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("""{"nodes":{"w-1":"cordoned","w-3":"silent"}}""", 2)]
+    [InlineData("""{"nodes":{"w-1":"other","w-9":"silent"}}""", 0)]
+    [InlineData("""{"nodes":{"w-1":"silent"},"problem":"cut"}""", 0)]
+    public async Task Read_NoUsableNodeIsKnownToBeSilent_FindsNothing(string report, int kept)
+    {
+        await AddNodesAsync();
+
+        (await RunAsync(7, Works, report)).Should().BeEmpty();
+
+        (await _cluster.SendAsync("plain", "GET", Route)).Json.GetProperty("nodes").GetPropertyCount().Should().Be(kept);
+    }
+
+    /// <summary>Adds the regular node w-1, the backup node w-2, and w-3, which has passed no check.</summary>
+    private async Task AddNodesAsync()
+    {
+        string nodes = string.Concat(Enumerable.Range(1, 3).Select(n => TenantCluster.Node($"w-{n}", $"10.98.2.2{n}")));
+        (await _cluster.PutAsync("operator", TenantCluster.Service("web", 80, "backup_nodes = ['w-2']") + nodes)).Should().BeEmpty();
+        string[] names = ["w-1", "w-2"];
+        foreach (string name in names)
+            Api.Replica.Apply(new NodeRoutable(name, Api.State.Nodes[name].LastChange)).IsOk.Should().BeTrue();
+        Api.Replica.Apply(new ServiceChecked(
+            "web", Api.State.Services["web"].CheckChange, [.. names.Select(name => Api.State.Nodes[name].Place!.Index)]));
     }
 
     private async Task ChangeGroupAsync(int port) =>

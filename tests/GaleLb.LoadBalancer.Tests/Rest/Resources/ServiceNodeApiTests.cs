@@ -42,6 +42,10 @@ public sealed class ServiceNodeApiTests : IAsyncLifetime
 
         Column(await _api.GetAsync("services/shop/nodes"), "reason")[^1].Should().Contain("cordoned");
 
+        (await _api.SendAsync("PUT", "groups/prod/controller", """{"nodes":{"w-1":"silent","w-2":"cordoned"}}""")).Being(200);
+        Column(await _api.GetAsync("services/shop/nodes"), "reason").Should()
+            .Equal("Kubernetes does not hear from it (Ready=Unknown)", "it is cordoned in Kubernetes");
+
         _api.Replica.Apply(new DrainNode("w-2", Force: true)).IsOk.Should().BeTrue();
         Column(await _api.GetAsync("services/shop/nodes?state=draining"), "drained").Should().Equal("True");
         (await _api.GetAsync("nodes/w-2")).Json.GetProperty("drained").GetBoolean().Should().BeTrue();
