@@ -164,6 +164,9 @@ public static class StateVersions
     /// <summary>A node that has stopped in order keeps that reason when another one takes its address.</summary>
     public const uint OrderlyReplacements = 10;
 
+    /// <summary>A service keeps its nodes while they are checked after a change of its forwarding and its target.</summary>
+    public const uint ForwardingChanges = 10;
+
     /// <summary>The guards of commands do not count suspects as remaining nodes, and also apply to the definition of one node.</summary>
     public const uint StricterCommandGuards = 10;
 
@@ -218,6 +221,7 @@ public static class StateVersions
         (Findings, "events of findings, and services that bypass nodes which clients cannot reach"),
         (SharedMachines, "defined nodes on the machines of balancers"),
         (FirstChoices, "the scheduler first waiting for the first checks of its nodes"),
+        (ForwardingChanges, "services that keep their nodes when forwarding and target_port change together"),
         (StricterCommandGuards, "guards that protect the last healthy node from drains and from node add"),
         (UnreachableSuspects, "suspect nodes that leave if no replica reaches them"),
         (InheritedSources, "source addresses that stay in use while their replica is replaced"),

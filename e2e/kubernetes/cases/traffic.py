@@ -64,6 +64,21 @@ def other_segment(run: Run) -> None:
     expect("ipMode then", service.ip_modes(), {"VIP"})
 
 
+@case(12)
+def policy_change(run: Run) -> None:
+    """A change between Local and Cluster refuses no new connection. It can end open ones."""
+    service = run.service("web", LOCAL)
+    address = service.wait_until_served()
+    with clients.Requests(address) as stream:
+        for policy, forwarding, workers in (("Cluster", "l4", (1, 2, 3, 4)), ("Local", "l2", (1, 2))) * 3:
+            service.change({"externalTrafficPolicy": policy})
+            becomes(f"the forwarding with {policy}", lambda: service.definitions()["80-tcp"]["forwarding"], forwarding)
+            service.wait_for_workers(*workers)
+            service.wait_until_served()
+    require("requests are answered", stream.answered)
+    expect("the refused connections", [failure for failure in stream.failures if "refused" in failure], [])
+
+
 @case(13)
 def affinity(run: Run) -> None:
     """With ClientIP, one client stays with one pod, and clients use different pods. It can be turned off."""

@@ -33,15 +33,23 @@ internal static class ServiceCheckRules
     }
 
     /// <summary>Returns a changed service that waits for new results.</summary>
-    public static ServiceRecord Restart(Transition t, ServiceRecord before, ServiceRecord after)
+    public static ServiceRecord Restart(Transition t, ServiceRecord before, ServiceRecord after) =>
+        after with { CheckChange = t.Index, Pending = ChoosePending(t, before, after.Definition) };
+
+    private static PendingCheck ChoosePending(Transition t, ServiceRecord before, ServiceDefinition after)
     {
         ServiceDefinition former = before.Forwarded;
+        if (before.Pending is { IsNew: true } || former.Protocol != after.Protocol)
+            return PendingCheck.New;
         PendingCheck kept = new(IsNew: false, former.TargetPort, former.TargetPortSet, former.ProxyProtocol);
-        // If the former target does not fit the new definition, it is another service under the same name.
-        bool keepsModeOrPort = former.Forwarding == after.Definition.Forwarding || former.TargetPort == after.Definition.TargetPort;
-        bool fits = former.Protocol == after.Definition.Protocol && kept.ApplyTo(after.Definition).Check() is null && keepsModeOrPort;
-        kept = HeldChangeRules.WithFormerCheck(t, kept, before, after.Definition);
-        return after with { CheckChange = t.Index, Pending = fits && before.Pending is not { IsNew: true } ? kept : PendingCheck.New };
+        bool keepsModeOrPort = former.Forwarding == after.Forwarding || former.TargetPort == after.TargetPort;
+        if (keepsModeOrPort && kept.ApplyTo(after).Check() is null)
+            return HeldChangeRules.WithFormerCheck(t, kept, before, after);
+        // The former target does not fit. If clients only take another path, the nodes stay and get the new target at once. With the
+        // scheduler first, a standby may listen there.
+        bool isOtherPath = former.Forwarding != after.Forwarding && former.Port == after.Port;
+        bool keepsNodes = isOtherPath && after.Scheduler != Scheduler.First && t.State.StateVersion >= StateVersions.ForwardingChanges;
+        return keepsNodes ? new PendingCheck(IsNew: false, after.TargetPort, after.TargetPortSet, after.ProxyProtocol) : PendingCheck.New;
     }
 
     /// <summary>

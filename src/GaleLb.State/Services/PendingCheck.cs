@@ -5,7 +5,7 @@ namespace GaleLb.State.Services;
 /// that time.
 /// </summary>
 /// <param name="IsNew">Whether the service has no nodes meanwhile. Otherwise it keeps its nodes and its former target port.</param>
-/// <param name="TargetPort">The former target port; 0 for a new service.</param>
+/// <param name="TargetPort">The former target port, or the new one if a changed forwarding needs that; 0 for a new service.</param>
 /// <param name="ProxyProtocol">Whether the servers at that port expect a PROXY protocol header.</param>
 public sealed record PendingCheck(bool IsNew, ushort TargetPort, bool TargetPortSet, bool ProxyProtocol)
 {

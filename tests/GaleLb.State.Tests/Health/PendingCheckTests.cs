@@ -4,6 +4,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
@@ -193,6 +194,33 @@ public sealed class PendingCheckTests
         cluster.Table().Services.Single().Should().Match<ServiceRow>(row => row.TargetPort == 9000 && row.Ring != null);
         cluster.State.Services["web"].LastChange.Should().Be(change, "the definition has the same ETag");
         cluster.State.Events[^1].Cause.Should().Be("1 of 1 nodes pass its check");
+    }
+
+    [Theory]
+    [InlineData(9, "l2", "l4", "8080: n1 n2", "9000: ", "9000: n1")]
+    [InlineData(10, "l2", "l4", "8080: n1 n2", "9000: n1 n2", "9000: n1")]
+    [InlineData(10, "l4", "l2", "9000: n1 n2", "8080: n1 n2", "8080: n1")]
+    [InlineData(10, "header", "l2", "8080: n1 n2", "8080: n1")]
+    [InlineData(10, "l2", "first", "8080: n1 n2", "9000: ", "9000: n1")]
+    [InlineData(10, "l2", "other port", "8080: n1 n2", "9000: ", "9000: n1")]
+    public void Replace_ForwardingTargetAndCheck_KeepsTheNodesMeanwhile(uint version, string former, string next, params string[] expected)
+    {
+        ServiceDefinition web = Cluster.Service("web", 8080, "192.0.2.1");
+        Dictionary<string, ServiceDefinition> kinds = new()
+        {
+            ["l2"] = web with { Forwarding = ForwardingMode.L2 },
+            ["l4"] = web with { TargetPort = 9000 },
+            ["header"] = web with { ProxyProtocol = true },
+            ["first"] = web with { TargetPort = 9000, Scheduler = Scheduler.First },
+            ["other port"] = Cluster.Service("web", 9000, "192.0.2.1"),
+        };
+        CheckedNodes nodes = new(version, nodes: 2) { Finds = (_, _, _) => Finding.Passes };
+        Watch(nodes.Simulation, new ReplaceService(kinds[former]), nodes.Run);
+        nodes.Finds = (_, node, _) => node == "n1" ? Finding.Passes : Finding.Refused;
+
+        ReplaceService change = new(kinds[next] with { HealthCheck = Stricter.HealthCheck });
+
+        Watch(nodes.Simulation, change, nodes.Run).Should().Equal(expected);
     }
 
     [Fact]
