@@ -29,7 +29,7 @@ internal sealed record NodeStatus
     public IReadOnlyList<NodeCondition?>? Conditions
     {
         get;
-        set => field = [.. (value ?? []).Where(condition => condition == NodeCondition.WithoutNetwork || condition == NodeCondition.Silent)];
+        set => field = [.. (value ?? []).Where(one => one == NodeCondition.WithoutNetwork || one == NodeCondition.Silent)];
     } = [];
 
     public bool Has(NodeCondition condition) => Conditions!.Contains(condition);

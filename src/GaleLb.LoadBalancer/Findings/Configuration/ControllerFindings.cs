@@ -7,7 +7,7 @@ using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Findings.Configuration;
 
-/// <summary>Finds groups whose controller has stopped working, and the nodes that a controller reports as silent. Not thread-safe.</summary>
+/// <summary>Finds groups whose controller has stopped working, and nodes that controllers report as silent. Not thread-safe.</summary>
 /// <param name="withoutLeader">Returns for how long this replica has had no leader.</param>
 internal sealed class ControllerFindings(ControllerReports reports, Func<ClusterState> readState, Func<TimeSpan> withoutLeader)
 {
