@@ -27,6 +27,9 @@ public sealed class RoutedAddresses : IDisposable
     private readonly Lock _gate = new();
     private readonly TemporaryAddresses _present;
     private readonly HashSet<IPAddress> _inUse = [];
+
+    /// <summary>Addresses that an earlier process may have left, and that no lease will name.</summary>
+    private readonly HashSet<IPAddress> _abandoned = [];
     private volatile string? _failure;
 
     /// <param name="limit">The time after which the packet programs open no connections without their process; null for never.</param>
@@ -68,6 +71,13 @@ public sealed class RoutedAddresses : IDisposable
 
     internal static bool MayHaveAdded(Netlink.InterfaceAddress address) => address is { Ifindex: Loopback, HasLifetime: true };
 
+    /// <summary>Lets the next <see cref="Apply"/> remove addresses of an earlier process, unless it has leases for them.</summary>
+    internal void Abandon(IEnumerable<IPAddress> addresses)
+    {
+        lock (_gate)
+            _abandoned.UnionWith(addresses);
+    }
+
     internal void Apply(IReadOnlyCollection<ServiceAddressLease> leases)
     {
         lock (_gate)
@@ -75,7 +85,7 @@ public sealed class RoutedAddresses : IDisposable
             TimeSpan now = BootClock.Now;
             HashSet<IPAddress> wanted = [.. leases.Where(l => l.Until > now).Select(l => l.Address)];
             string? problem = null;
-            foreach (IPAddress address in leases.Select(l => l.Address).Union(_inUse).ToArray())
+            foreach (IPAddress address in leases.Select(l => l.Address).Union(_inUse).Union(_abandoned).ToArray())
             {
                 try
                 {
@@ -88,6 +98,7 @@ public sealed class RoutedAddresses : IDisposable
                     {
                         _present.Remove(Loopback, address);
                         _inUse.Remove(address);
+                        _abandoned.Remove(address);
                     }
                 }
                 catch (BpfException e)

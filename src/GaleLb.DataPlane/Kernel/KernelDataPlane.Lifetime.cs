@@ -32,6 +32,7 @@ public sealed partial class KernelDataPlane
         _linkWriter = new LinkWriter(_setup);
         _linkWriter.Write(takeover.WholeNetwork);
         MapImage image = _setup.Maps.ReadImage(_setup.NowMs());
+        _formerAddresses = [.. image.Services.Keys.Select(key => key.Address.ToIPAddress())];
         _attachments = takeover.Attach(config);
 
         // These parts open sockets and maps. A failed start closes them in reverse order.

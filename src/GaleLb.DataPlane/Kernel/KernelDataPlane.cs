@@ -43,6 +43,9 @@ public sealed partial class KernelDataPlane : IDataPlane
     private readonly LocalAddresses _local;
     private readonly LeasedAddresses _leased;
 
+    /// <summary>The service addresses in the last table of the earlier process.</summary>
+    private readonly ImmutableArray<IPAddress> _formerAddresses;
+
     // This machine
     private readonly Attachments _attachments;
     private readonly MachineAttachments _machine;
@@ -108,6 +111,8 @@ public sealed partial class KernelDataPlane : IDataPlane
         lock (_state.Gate)
         {
             _state.ThrowIfDisposed();
+            if (_state.Table is null)
+                _leased.Routed?.Abandon(_formerAddresses.Except(table.Services.Select(row => row.Address).OfType<IPAddress>()));
             return _tables.Apply(table, _local.Binding);
         }
     }
