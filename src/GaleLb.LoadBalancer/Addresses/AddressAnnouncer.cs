@@ -32,7 +32,7 @@ internal sealed class AddressAnnouncer(
     private ImmutableSortedDictionary<string, ServiceRecord>? _services;
     private ImmutableArray<(IPAddress Address, IEnumerable<string> Services)> _addresses = [];
 
-    /// <summary>The addresses that are withdrawn because another replica serves them better.</summary>
+    /// <summary>The addresses that are withdrawn because another replica serves them better, or this one is cut off.</summary>
     private HashSet<IPAddress> _yielded = [];
     private bool _hasBeenReady;
     private volatile bool _isOffered;
@@ -130,12 +130,15 @@ internal sealed class AddressAnnouncer(
         FitnessView fitness = latestFitness.View;
         if (_yielded.Count == 0 && !fitness.Own.IsImpaired)
             return;
-        HashSet<IPAddress> yielded =
-            [.. _addresses.Where(a => fitness.IsReplaced(a.Services, _yielded.Contains(a.Address), a.Address)).Select(a => a.Address)];
+        HashSet<IPAddress> yielded = [.. _addresses.Where(a => Yields(a.Address, a.Services)).Select(a => a.Address)];
+        string reason = fitness.CutOff.IsEmpty ? "another replica serves it better" : "this replica reaches neither a leader nor a node";
         foreach (IPAddress address in yielded.Except(_yielded))
-            Log.LogWarning("Service address {Address} is withdrawn here, because another replica serves it better", address);
+            Log.LogWarning("Service address {Address} is withdrawn here, because {Reason}", address, reason);
         foreach (IPAddress address in _yielded.Except(yielded))
             Log.LogInformation("Service address {Address} is no longer withdrawn in favour of another replica", address);
         _yielded = yielded;
+
+        bool Yields(IPAddress at, IEnumerable<string> services) =>
+            services.All(fitness.CutOff.Contains) || fitness.IsReplaced(services, _yielded.Contains(at), at);
     }
 }

@@ -39,6 +39,9 @@ internal sealed class FitnessMonitor(
 
     /// <summary>The services of which a node has answered a probe of any replica.</summary>
     private readonly HashSet<string> _answered = new(StringComparer.Ordinal);
+
+    /// <summary>The same since this replica last had a leader. A firewall may have begun to drop all probes long before.</summary>
+    private readonly HashSet<string> _answeredLately = new(StringComparer.Ordinal);
     private (bool HasFailed, long Since) _disk;
     private long? _yieldsSince, _aloneSince;
 
@@ -65,6 +68,7 @@ internal sealed class FitnessMonitor(
         FitnessView view = new(now.Self, own, others)
         {
             Unreached = FindUnreached(own, others.Values, state),
+            CutOff = FindCutOff(own, [.. others.Values], now.LeaderContact),
             Drained = state.DrainedMembers,
         };
         bool yieldsAll = YieldsAll(view, state, now.Membership);
@@ -75,7 +79,7 @@ internal sealed class FitnessMonitor(
             ReleasesAddresses = HasSettled(yieldsAll, ref _yieldsSince),
             IsLastResort = HasSettled(view.Drained.Contains(now.Self) && now.LeaderContact && !view.HasRelief, ref _aloneSince),
         };
-        latest.Publish(view with { Unfitness = FindUnfitness(view, wasUnfit: latest.View.Unfitness is not null) });
+        latest.Publish(view with { Unfitness = FindUnfitness(view, state, wasUnfit: latest.View.Unfitness is not null) });
         return ValueTask.CompletedTask;
     }
 
@@ -120,8 +124,10 @@ internal sealed class FitnessMonitor(
     private static bool HasLostPublicSide(ReplicaFitness own, ClusterState state) =>
         own.Addresses.Values.Count(address => address.IsImpaired) is > 0 and var lost && lost >= ServiceAddresses.Of(state).Count;
 
-    private static string? FindUnfitness(FitnessView view, bool wasUnfit)
+    private static string? FindUnfitness(FitnessView view, ClusterState state, bool wasUnfit)
     {
+        if (!view.CutOff.IsEmpty && state.Services.Keys.All(view.CutOff.Contains))
+            return "this replica reaches neither a leader nor a node; check its private network";
         if (view.YieldsAll)
             return "this replica reaches no clients or no node of some services, and another one serves all services at least as well";
         ReplicaFitness own = view.Own;
@@ -142,13 +148,28 @@ internal sealed class FitnessMonitor(
         return latest.View.Own.IsOutdated ? hasFailed || lasted < DiskRecoveryTime || !hasCaughtUp : hasFailed && lasted >= DiskFailureTime;
     }
 
+    private static bool HasPassed(ServiceReach reach) => reach.Answering > 0 && reach.Span != ProbeSpan.Empty;
+
+    private ImmutableHashSet<string> FindCutOff(ReplicaFitness own, ReplicaFitness[] others, bool hasLeader)
+    {
+        if (hasLeader && others.Length > 0)
+            _answeredLately.Clear();
+        _answeredLately.IntersectWith(own.Services.Keys);
+        _answeredLately.UnionWith(own.Services.Keys.Where(service => others.Append(own).Any(one => HasPassed(one.Of(service)))));
+        bool hasLostNodes = _answeredLately.Count > 0 && own.ReachesNothing && paths is { HearsNoNode: true };
+        if (hasLeader || !hasLostNodes)
+            return [];
+        // A service without nodes must not keep an address that it shares.
+        IEnumerable<string> withoutNodes = tables.View.Table.Services.GroupBy(row => row.Name)
+            .Where(rows => rows.All(row => row.Ring is null)).Select(rows => rows.Key);
+        return [.. _answeredLately, .. withoutNodes];
+    }
+
     private ImmutableArray<string> FindUnreached(ReplicaFitness own, IEnumerable<ReplicaFitness> others, ClusterState state)
     {
         _answered.RemoveWhere(service => !own.Services.ContainsKey(service));
         _answered.UnionWith(own.Services.Keys.Where(service => others.Append(own).Any(one => HasPassed(one.Of(service)))));
         return [.. _answered.Where(service => own.Services[service].IsUnreached && IsFault(service)).Order(StringComparer.Ordinal)];
-
-        static bool HasPassed(ServiceReach reach) => reach.Answering > 0 && reach.Span != ProbeSpan.Empty;
 
         // The nodes of a UDP service may drop all TCP, also from one day to the next.
         bool IsFault(string service) => state.FindService(service)?.Definition.Protocol != State.Forwarding.Protocol.Udp

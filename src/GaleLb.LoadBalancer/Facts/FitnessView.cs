@@ -18,6 +18,9 @@ internal sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableD
     /// </summary>
     public ImmutableArray<string> Unreached { get; init; } = [];
 
+    /// <summary>The services that this replica has lost with its private network. No comparison with others is possible then.</summary>
+    public ImmutableHashSet<string> CutOff { get; init; } = [];
+
     /// <summary>Why clients should use another replica for all services; null if they need not.</summary>
     public string? Unfitness { get; init; }
 

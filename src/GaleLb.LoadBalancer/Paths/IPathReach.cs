@@ -10,6 +10,9 @@ internal interface IPathReach
     /// <inheritdoc cref="ReplicaFitness.Addresses"/>
     ImmutableSortedDictionary<IPAddress, AddressAccess>? Access { get; }
 
+    /// <summary>Whether no node at all has lately answered a client or a probe. The reach covers only some nodes.</summary>
+    bool HearsNoNode { get; }
+
     /// <summary>Returns the reach of the services that have nodes; null before the first round with a table in the kernel.</summary>
     ImmutableSortedDictionary<string, ServiceReach>? ReadReach();
 }

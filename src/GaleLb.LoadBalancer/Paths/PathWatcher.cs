@@ -34,6 +34,7 @@ internal sealed class PathWatcher(
     private readonly PathTable _table = new();
     private readonly PathSchedule _schedule = new();
     private readonly PathSamples _samples = new();
+    private readonly NodeAnswers _answers = new();
     private readonly PathDoubts _doubts = new();
     private readonly AddressArrivals _arrivals = new();
     private readonly TrafficRecord _traffic = new();
@@ -59,6 +60,8 @@ internal sealed class PathWatcher(
 
     public ImmutableSortedDictionary<IPAddress, AddressAccess>? Access => PublicSide?.Access;
 
+    public bool HearsNoNode => _answers.AreMissing;
+
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
     public ImmutableSortedDictionary<string, ServiceReach>? ReadReach() => Compares
@@ -75,6 +78,7 @@ internal sealed class PathWatcher(
         if (Compares)
             _arrivals.Follow(HeldAddresses(), now);
         _traffic.Add(handshakes, state, view.Table, now);
+        _answers.AddClients(handshakes, _table.Unusual.Values, now);
         Suspects.Add(handshakes, state, view.Table);
         foreach (ClientPath path in _table.Unusual.Keys.Where(path => _traffic.SucceededAt(path, state) == now).ToArray())
             _table[path] = _table[path].AfterClient(now);
@@ -137,6 +141,7 @@ internal sealed class PathWatcher(
 
             // Passes are quicker than failures. Alone, they could draw an address to a replica that serves only some of its services.
             ProbeOutcome outcome = await probe;
+            _answers.AddProbe(outcome, Now);
             if (!outcome.Fails && sentAt >= oldestOpen)
                 continue;
             _table.Running.Remove(path);

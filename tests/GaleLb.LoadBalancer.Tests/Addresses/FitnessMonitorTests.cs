@@ -24,6 +24,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     private ImmutableArray<AddressConflict> _conflicts = [];
     private ServiceReach _reach = Reached;
     private string? _disk;
+    private bool _hearsNoNode;
     private ulong _otherIndex = 7;
 
     public FitnessMonitorTests()
@@ -31,8 +32,8 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         TableView table = new(new ForwardingTable(new LogIndex(7), [], [], []) { Digest = "7" }, InKernel: true, null);
         _monitor = new FitnessMonitor(
             Given.Status(() => _side.Replica.Status with { DiskFailure = _disk }), Given.State(() => ClusterState.Empty),
-            Given.View(() => table), _side.Network, _side.Plane.DataPlane, Given.Reach(() => Web(_reach)), floating: null, () => true,
-            _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
+            Given.View(() => table), _side.Network, _side.Plane.DataPlane, Given.Reach(() => Web(_reach), () => _hearsNoNode), floating: null,
+            () => true, _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
     }
 
     private string[] Warnings => AddressFindings.Find(_fitness.View, _side.State, _conflicts, configured: null).Texts();
@@ -140,6 +141,28 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         _side.Replica.HasLeaderContact = false;
 
         (await RunAsync(1, Reached)).Own.IsCurrent.Should().BeFalse();
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("it has a leader", false)]
+    [InlineData("a node outside the sample answers", false)]
+    [InlineData("few probes have failed", false)]
+    [InlineData("probes have failed everywhere before", false)]
+    public async Task PrivateNetwork_SeemsLost_IsCutOffOnlyWithAllEvidenceAndUntilALeaderReturns(string doubt, bool isCutOff)
+    {
+        await RunAsync(1, Reached);
+        _reach = doubt == "few probes have failed" ? Recovering : Unreached;
+        await RunAsync(1, doubt == "probes have failed everywhere before" ? Unreached : Reached);
+
+        _side.Replica.HasLeaderContact = doubt == "it has a leader";
+        _hearsNoNode = doubt != "a node outside the sample answers";
+        _side.Time.Advance(TimeSpan.FromSeconds(20));
+        await _monitor.RunOnceAsync(CancellationToken.None);
+        (_fitness.View.CutOff.Contains("web"), _fitness.View.Unfitness is not null).Should().Be((isCutOff, isCutOff));
+
+        _side.Replica.HasLeaderContact = true;
+        (await RunAsync(1, Unreached)).CutOff.Should().BeEmpty();
     }
 
     private static ImmutableSortedDictionary<string, ServiceReach> Web(ServiceReach reach) =>

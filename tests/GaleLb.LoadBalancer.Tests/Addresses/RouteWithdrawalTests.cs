@@ -52,6 +52,17 @@ public sealed class RouteWithdrawalTests : IAsyncDisposable
         (await OfferedAsync(Unreached, other: null)).Should().HaveCount(2);
     }
 
+    [Fact]
+    public async Task Round_CutOff_WithdrawsTheLostServicesUntilAllFailAlike()
+    {
+        _fitness.Publish(FitnessView.Empty with { Own = With(Unreached), CutOff = ["vip"] });
+        await _announcer.RunOnceAsync(CancellationToken.None);
+
+        _side.DataPlane.HeldAddresses.Should().Equal(Second);
+        (await OfferedAsync(Recovering, other: Reached)).Should().Equal(Second);
+        (await OfferedAsync(Unreached, other: Unreached)).Should().HaveCount(2);
+    }
+
     private static ReplicaFitness With(ServiceReach vip) =>
         new(true, true, false, ReplicaFitness.Unknown.Services.Add("vip", vip).Add("second", Reached), default);
 

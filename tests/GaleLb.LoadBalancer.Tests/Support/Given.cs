@@ -47,7 +47,8 @@ internal static class Given
 
     public static IMachineSource Machine(Func<MachineView> read) => new MachineSource(read);
 
-    public static IPathReach Reach(Func<ImmutableSortedDictionary<string, ServiceReach>?> read) => new PathReach(read);
+    public static IPathReach Reach(Func<ImmutableSortedDictionary<string, ServiceReach>?> read, Func<bool>? hearsNoNode = null) =>
+        new PathReach(read, hearsNoNode);
 
     public static IHandshakeEvidence Heard(Func<IEnumerable<Introduction>> read) => new Evidence(read);
 
@@ -86,8 +87,10 @@ internal static class Given
         public bool HasReplicaAddress() => true;
     }
 
-    private sealed class PathReach(Func<ImmutableSortedDictionary<string, ServiceReach>?> read) : IPathReach
+    private sealed class PathReach(Func<ImmutableSortedDictionary<string, ServiceReach>?> read, Func<bool>? hearsNoNode) : IPathReach
     {
+        public bool HearsNoNode => hearsNoNode?.Invoke() ?? false;
+
         public ImmutableSortedDictionary<IPAddress, AddressAccess>? Access => null;
 
         public ImmutableSortedDictionary<string, ServiceReach>? ReadReach() => read();
