@@ -70,7 +70,7 @@ public sealed class RoutedRackTests
         }
     }
 
-    private static async Task StartAsync(BgpSite site, bool inSubnets, string import = "all")
+    internal static async Task StartAsync(BgpSite site, bool inSubnets, string import = "all")
     {
         var file = Block("# /etc/gale-lb/lb.toml") + Block("# In lb.toml: racks");
         for (var n = 1; inSubnets && n <= 3; n++)

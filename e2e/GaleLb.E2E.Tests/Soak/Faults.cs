@@ -20,6 +20,7 @@ internal sealed class Faults(Site site, Oracle oracle, Promises promises, Action
         ServerFault fault => Allows(fault, step.Server),
         ClusterFault.UnplugMajority or ClusterFault.CutOff or ClusterFault.CutInbound or ClusterFault.CutOutbound or ClusterFault.CutLink
             or ClusterFault.CutAll or ClusterFault.RollBackMajority => site.Members.Length > 1,
+        ClusterFault.UnplugPrivate or ClusterFault.DeadPrivatePort => site.SetUp.Failover == Failover.Bgp && site.Members.Length > 1,
         ClusterFault.LostDisk => site.SetUp.HasAutoJoin && site.Members.Length > 1 && site.DrainedReplica == 0,
         ClusterFault.FloatingServerStops => !site.Present.Floating.IsEmpty,
         _ => true,
@@ -102,6 +103,8 @@ internal sealed class Faults(Site site, Oracle oracle, Promises promises, Action
             ClusterFault.Blackout => CutPower(site.Members),
             ClusterFault.Unplug => Unplug([replica]),
             ClusterFault.UnplugMajority => Unplug(others),
+            ClusterFault.UnplugPrivate => LosePrivateNetwork(replica, "down", "up"),
+            ClusterFault.DeadPrivatePort => LosePrivateNetwork(replica, "nomaster", "master br0"),
             ClusterFault.SwitchOff => Unplug(
                 Unplug(site.Members).Damage, [.. site.Members.Select(n => $"lb-{n}"), .. SetUp.Servers.Select(n => $"node-{n}")],
                 Topology.PrivateSwitch),
@@ -131,6 +134,15 @@ internal sealed class Faults(Site site, Oracle oracle, Promises promises, Action
         };
 
         Task StartAsync() => site.StartServerAsync(server);
+    }
+
+    private Fault LosePrivateNetwork(int replica, string begin, string end)
+    {
+        var needsProbes = !site.SetUp.HasSourceAddresses;
+        var damage = Lose(replica) with { IsOffline = true, NeedsProbes = needsProbes, Delay = needsProbes ? 24 : 0 };
+        return new(damage, () => SetPortAsync(begin), () => SetPortAsync(end));
+
+        Task SetPortAsync(string setting) => BgpSite.IpAsync(Topology.PrivateSwitch, $"link set lb-{replica} {setting}");
     }
 
     private Fault StopFloatingServer(int replica) => new(

@@ -52,6 +52,8 @@ internal enum ClusterFault
     Blackout,
     Unplug,
     UnplugMajority,
+    UnplugPrivate,
+    DeadPrivatePort,
     SwitchOff,
     CutOff,
     CutInbound,

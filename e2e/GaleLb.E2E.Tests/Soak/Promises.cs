@@ -17,6 +17,9 @@ internal sealed record Damage(ImmutableArray<int> Replicas, bool HasQuorum)
     /// <summary>The replica whose server for the floating addresses has stopped; 0 for none.</summary>
     public int FloatingServer { get; init; }
 
+    /// <summary>Whether only its probes make the replica withdraw an address.</summary>
+    public bool NeedsProbes { get; init; }
+
     public bool LosesFlows { get; init; }
 
     /// <summary>Whether the replica hands its work over.</summary>
@@ -112,6 +115,11 @@ internal sealed class Promises(Site site, Oracle oracle)
             if (SetUp.Failover == Failover.Bgp || (SetUp.Failover == Failover.Arp && !damage.IsPlanned))
             {
                 oracle.AllowOutage(service, began, damage.Delay + oracle.Takeover);
+            }
+
+            if (damage.NeedsProbes && Services.Any(other => Equals(other.Address, service.Address) && other.Keys["probes"] is not null))
+            {
+                oracle.AllowOutage(service, began, seconds + oracle.Takeover);
             }
 
             if (damage.LosesFlows && (!damage.HasQuorum || damage.Replicas.Contains(service.Entry)))

@@ -1,0 +1,56 @@
+using GaleLb.E2E.Tests.Harness;
+using static GaleLb.E2E.Tests.Harness.BgpPage;
+using static GaleLb.E2E.Tests.Harness.BgpSite;
+
+namespace GaleLb.E2E.Tests.Slips;
+
+/// <summary>Faults of one of three replicas with BGP, whose routing daemon keeps its sessions.</summary>
+[Trait("Category", "Slips")]
+public sealed class RoutedSlipTests
+{
+    /// <summary>Probes must have passed before their failure counts, and no request shows that they have.</summary>
+    private static readonly TimeSpan TurnOfProbes = TimeSpan.FromSeconds(15);
+
+    [RoutingFact]
+    public Task PrivateNetwork_IsLostWithSources_TheOthersServe() => LosePrivateNetworkAsync(hasSources: true);
+
+    [RoutingFact]
+    public Task PrivateNetwork_IsLostWithoutSources_TheOthersServe() => LosePrivateNetworkAsync(hasSources: false);
+
+    private static async Task LosePrivateNetworkAsync(bool hasSources)
+    {
+        await using var site = new BgpSite($"private-{hasSources}", replicas: 3, nodeRack: 4);
+        await StartAsync(site, hasSources);
+        await Task.Delay(TurnOfProbes);
+
+        foreach (var (make, repair) in new[] { ("down", "up"), ("nomaster", "master rack2") })
+        {
+            await IpAsync(Router, $"link set lb-2-eth0 {make}");
+            await WaitForPathsAsync(2, 2);
+            await WaitForAnswersAsync();
+
+            await IpAsync(Router, $"link set lb-2-eth0 {repair}");
+            await WaitForPathsAsync(3, 3);
+            await WaitForAnswersAsync();
+        }
+    }
+
+    private static async Task StartAsync(BgpSite site, bool hasSources)
+    {
+        if (hasSources)
+        {
+            await RoutedRackTests.StartAsync(site, inSubnets: false);
+            return;
+        }
+
+        await site.StartAsync(_ => Block("# /etc/gale-lb/lb.toml") + "[security]\nallowed_nodes = ['10.0.4.0/24', 'fd00:4::/64']\n");
+        for (var replica = 1; replica <= 3; replica++)
+        {
+            await site.StartBirdAsync(replica, Bird());
+        }
+
+        await site.StartRouterAsync();
+        await WaitForPathsAsync(3, 3);
+        await WaitForAnswersAsync();
+    }
+}
