@@ -69,6 +69,9 @@ internal sealed class FlowReceiver(
     /// <summary>Prolongs <see cref="Silence"/>, so that a replica stays ready through a stall that its leases outlast.</summary>
     public required TimeSpan SilenceExtension { get; init; }
 
+    /// <summary>Whether this replica stays ready without a leader while the other machines show that they have none either.</summary>
+    public required bool OutlastsStoppedReplicas { get; init; }
+
     /// <summary>
     /// Whether this replica has had the L4 flows of all others since it started, or was cut off. Before, connections would end if it took
     /// over an address. That others start or fail changes nothing, and with a leader it does not wait for those that send nothing.
@@ -146,13 +149,15 @@ internal sealed class FlowReceiver(
     /// <summary>Returns whether this replica has kept its contact with the quorum since the last call, but for elections.</summary>
     private bool FollowLeader()
     {
-        bool hasLeader = replica.Status.LeaderContact;
+        ReplicaStatus status = replica.Status;
+        bool mayGoOnAlone = OutlastsStoppedReplicas && _hasAll;
+        bool isInTouch = status.LeaderContact || (mayGoOnAlone && network.RulesOutAnotherQuorum(status));
         // A process that was paused may hear its leader again before it looks.
-        TimeSpan gapMax = hasLeader ? Silence + SilenceExtension : ElectionTime;
+        TimeSpan gapMax = isInTouch ? Silence + SilenceExtension : ElectionTime;
         bool isKept = _contact is var (_, last) && time.GetElapsedTime(last) < gapMax;
         if (!isKept)
             _contact = null;
-        if (hasLeader)
+        if (isInTouch)
             _contact = (_contact?.First ?? time.GetTimestamp(), time.GetTimestamp());
         return isKept;
     }

@@ -30,6 +30,9 @@ internal static class UnservedAddresses
             ? "No replica holds the floating address. galectl addresses shows their checks. If a server needs the address to "
                 + "start, set start_time."
             : message;
+        // With BGP, the log assigns only source addresses, and a stopped replica opens no connections without them.
+        if (!view.HasLeader && !state.Addresses.IsEmpty && state.Addresses.Values.All(assigned => assigned.IsSource))
+            message += " Until then, stop the routing daemon wherever gale-lb is stopped, so that no route of last resort leads there.";
         return
         [
             .. Each(ServiceAddresses.Of(state).Values.Except(served.Concat(state.WithdrawnAddresses)), message),

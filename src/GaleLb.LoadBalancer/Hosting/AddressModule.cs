@@ -162,6 +162,9 @@ internal sealed class AddressModule : IAsyncDisposable
             Direct = dataPlane.DirectCopier,
             RoutesChange = dataPlane.ExpectCopies,
             SilenceExtension = _plane.Options.FailoverTime.Extension,
+            // A firewall that rejects looks like a stop. A majority then ends the routes here by claiming the source addresses,
+            // but no claim arrives for those that move by BGP.
+            OutlastsStoppedReplicas = _context.Failover == AddressFailover.Bgp && !_plane.Options.AnnounceSourceAddresses,
         };
     }
 

@@ -22,6 +22,9 @@ internal sealed record PeerRecord(string Address)
     /// <summary>Whether the last introduction that this replica has sent has failed.</summary>
     public bool HasCallFailed { get; init; }
 
+    /// <summary>When the peer's machine last refused a connection, on the monotonic clock; null if it never has.</summary>
+    public long? PortClosedAt { get; init; }
+
     /// <summary>The peer's calls since this replica's have begun to fail; null if there are none.</summary>
     public OneWayCalls? OneWay { get; init; }
 

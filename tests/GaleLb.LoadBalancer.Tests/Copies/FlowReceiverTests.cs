@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
 using GaleLb.LoadBalancer.Copies;
@@ -24,11 +25,13 @@ public sealed class FlowReceiverTests : IAsyncDisposable
     public FlowReceiverTests()
     {
         _table = new Table(_time);
-        _receiver = new FlowReceiver(_table, _side.Network, Given.LeaderContact(() => _hasLeader), _time, new ToldLogger<FlowReceiver>())
+        var status = Given.Status(() => _side.Replica.Status with { LeaderContact = _hasLeader });
+        _receiver = new FlowReceiver(_table, _side.Network, status, _time, new ToldLogger<FlowReceiver>())
         {
             Direct = null,
             RoutesChange = () => { },
             SilenceExtension = TimeSpan.Zero,
+            OutlastsStoppedReplicas = true,
         };
     }
 
@@ -60,6 +63,26 @@ public sealed class FlowReceiverTests : IAsyncDisposable
         other.Pass();
 
         _receiver.HasAll.Should().BeTrue();
+    }
+
+    [Theory]
+    [InlineData(3, SocketError.ConnectionRefused, true)]
+    [InlineData(3, SocketError.HostUnreachable, false)]
+    [InlineData(5, SocketError.ConnectionRefused, false)]
+    public void HasAll_WithoutALeader_StaysOnlyWhileAStoppedReplicaRulesOutAnotherQuorum(int voters, SocketError error, bool stays)
+    {
+        _side.AddMember(Other, "10.98.2.2:9090");
+        for (int n = 3; n <= voters; n++)
+            _side.AddMember(new MemberId((ulong)(0x100 + n)), $"10.98.2.{n}:9090");
+        MeetBalancer(isReachable: true).Pass();
+        Watch(seconds: 1, hasLeader: true).Should().AllBeEquivalentTo(true);
+
+        _side.Network.Lost("10.98.2.2:9090", new Grpc.Core.Status(Grpc.Core.StatusCode.Unavailable, "", new SocketException((int)error)));
+        Watch(seconds: 30, hasLeader: false)[^1].Should().Be(stays);
+
+        // The refusal ages on the clock of the network.
+        _side.Time.Advance(TimeSpan.FromSeconds(5));
+        Watch(seconds: 3, hasLeader: false)[^1].Should().BeFalse();
     }
 
     [Fact]
