@@ -17,6 +17,32 @@ public sealed class RoutedSlipTests
     [RoutingFact]
     public Task PrivateNetwork_IsLostWithoutSources_TheOthersServe() => LosePrivateNetworkAsync(hasSources: false);
 
+    [RoutingFact]
+    public Task DefaultRoute_IsLateWithSources_AllAddressesWait() => StartBeforeTheRouteAsync(hasSources: true);
+
+    [RoutingFact]
+    public Task DefaultRoute_IsLateWithoutSources_OneVersionWaits() => StartBeforeTheRouteAsync(hasSources: false);
+
+    private static async Task StartBeforeTheRouteAsync(bool hasSources)
+    {
+        await using var site = new BgpSite($"late-route-{hasSources}", replicas: 3, nodeRack: 4);
+        await StartAsync(site, hasSources);
+        await WaitForAnswersAsync();
+        await site.Replica(3).TerminateAsync();
+        await WaitForPathsAsync(2, 2);
+
+        await IpAsync(Topology.Replica(3), "-6 route delete default");
+        site.StartReplica(3);
+        await site.WaitForFindingAsync("interface_fault", "no default route");
+        await Eventually.HoldsAsync("/readyz says whether it serves", async () => await site.Api(3).IsReadyAsync() != hasSources);
+        await WaitForPathsAsync(hasSources ? 2 : 3, 2);
+        await WaitForAnswersAsync();
+
+        await IpAsync(Topology.Replica(3), "-6 route add default via 2001:db8::1");
+        await WaitForPathsAsync(3, 3);
+        await WaitForAnswersAsync();
+    }
+
     private static async Task LosePrivateNetworkAsync(bool hasSources)
     {
         await using var site = new BgpSite($"private-{hasSources}", replicas: 3, nodeRack: 4);

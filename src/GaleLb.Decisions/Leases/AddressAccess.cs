@@ -25,6 +25,9 @@ public readonly record struct AddressAccess
     /// <summary>Whether this replica has routes to the clients that others report as <see cref="Unrouted"/>.</summary>
     public bool HasRoutes { get; init; }
 
+    /// <summary>Whether answers have a default route. It is reported only with BGP, for addresses with an L4 service.</summary>
+    public bool HasDefaultRoute { get; init; }
+
     /// <summary>Whether new clients keep arriving here, although another replica holds the address.</summary>
     public bool HasStrays { get; init; }
 

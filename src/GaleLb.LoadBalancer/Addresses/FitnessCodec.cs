@@ -68,6 +68,7 @@ internal static class FitnessCodec
             Unrouted = ByteString.CopyFrom(access.Unrouted?.GetAddressBytes() ?? []),
             Hears = (uint)access.Hears,
             HasRoutes = access.HasRoutes,
+            DefaultRoute = access.HasDefaultRoute,
             Strays = access.HasStrays,
         };
         if (access.HearsOnly is { } heard)
@@ -83,6 +84,7 @@ internal static class FitnessCodec
         Unrouted = Read(access.Unrouted),
         Hears = (Neighbourhood)access.Hears,
         HasRoutes = access.HasRoutes,
+        HasDefaultRoute = access.DefaultRoute,
         HasStrays = access.Strays,
         Idle = access.HasIdleSeconds ? TimeSpan.FromSeconds(access.IdleSeconds) : null,
     };

@@ -45,14 +45,17 @@ internal sealed class FitnessMonitor(
     private (bool HasFailed, long Since) _disk;
     private long? _yieldsSince, _aloneSince;
 
+    /// <summary>Returns the fitness of the replicas that can be reached now. Thread-safe.</summary>
+    public ImmutableDictionary<MemberId, ReplicaFitness> ReadOthers() => network.Directory.All
+        .Where(peer => peer is { Refusal: null, Introduction: not null } && network.IsReachable(peer))
+        .DistinctBy(peer => peer.Id)
+        .ToImmutableDictionary(peer => peer.Id, peer => _read.GetValue(peer.Introduction!, FitnessCodec.Read));
+
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         ReplicaStatus now = replica.Status;
         LogIndex index = tables.View.KernelIndex;
-        ImmutableDictionary<MemberId, ReplicaFitness> others = network.Directory.All
-            .Where(peer => peer is { Refusal: null, Introduction: not null } && network.IsReachable(peer))
-            .DistinctBy(peer => peer.Id)
-            .ToImmutableDictionary(peer => peer.Id, peer => _read.GetValue(peer.Introduction!, FitnessCodec.Read));
+        ImmutableDictionary<MemberId, ReplicaFitness> others = ReadOthers();
         bool hasFailed = now.DiskFailure is not null;
         bool isOutdated = IsOutdated(hasFailed, hasCaughtUp: others.Values.All(other => other.TableIndex <= index));
         ImmutableSortedDictionary<string, ServiceReach>? services = paths is null ? ReplicaFitness.Unknown.Services : paths.ReadReach();
@@ -111,7 +114,7 @@ internal sealed class FitnessMonitor(
         // The leader itself moves the source addresses of a replica that reaches nothing.
         bool hasLostSome = hasYielded ? !own.Services.Keys.All(own.Reaches) : view.Unreached.Any(UsesSources) && !own.ReachesNothing;
         // The answers for open connections come to its source addresses, and cannot leave here.
-        hasLostSome |= HasLostPublicSide(own, state);
+        hasLostSome |= HasLostPublicSide(own, state) || HasLostRoutedClients(view);
         if (!hasLostSome || ServiceAddresses.NeedSourcesAtHome(state) || !state.Addresses.Values.Any(a => a.Home == view.Self))
             return false;
         // An address that is given up has no holder until a quorum has written the next one.
@@ -120,6 +123,10 @@ internal sealed class FitnessMonitor(
 
         bool UsesSources(string service) => state.FindService(service)?.Definition.Forwarding == State.Forwarding.ForwardingMode.L4;
     }
+
+    /// <summary>With BGP, each replica has connections of each L4 address, so the loss of one IP version stalls some.</summary>
+    private static bool HasLostRoutedClients(FitnessView view) => view.Own.Addresses.Any(
+        own => own.Value.IsImpaired && view.Others.Values.Any(other => other.Addresses.GetValueOrDefault(own.Key).HasDefaultRoute));
 
     private static bool HasLostPublicSide(ReplicaFitness own, ClusterState state) =>
         own.Addresses.Values.Count(address => address.IsImpaired) is > 0 and var lost && lost >= ServiceAddresses.Of(state).Count;

@@ -40,6 +40,7 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly AddressHolder? _holder;
     private readonly AddressAnnouncer? _announcer;
     private readonly BgpSessionMonitor? _sessions;
+    private readonly DefaultRouteWait? _routeWait;
     private readonly FitnessMonitor _fitness;
     private readonly WithdrawalLeader _withdrawals;
     private readonly ProgramLink? _programs;
@@ -68,6 +69,8 @@ internal sealed class AddressModule : IAsyncDisposable
             _checker = new FloatingChecker(Floating, store, dataPlane, checks, _programs, own, _time, context.Log<FloatingChecker>());
         }
 
+        if (context.Failover == AddressFailover.Bgp && paths is not null && dataPlane.Public is { } observer)
+            paths = _routeWait = new DefaultRouteWait(paths, observer, store, _time);
         _fitness = new FitnessMonitor(
             replica, store, plane.Tables, network, dataPlane, paths, Floating, TakesClients, fitness, _time, context.Log<FitnessMonitor>());
 
@@ -205,6 +208,7 @@ internal sealed class AddressModule : IAsyncDisposable
         findings.AddWarnings(() => Fitness.IsLastResort ? [new Finding(FindingCode.DrainOverridden, LastResort)] : []);
         findings.AddWarnings(FindAddressFaults);
         findings.Add(() => Idle?.Findings ?? []);
+        findings.Add(() => _routeWait?.Findings ?? []);
         if (Floating is null)
             return;
         findings.Add(Floating.ReadFindings);
@@ -261,6 +265,9 @@ internal sealed class AddressModule : IAsyncDisposable
             return last.IsReady;
         bool isReady = Forwards() && _plane.DataPlane.CanHoldAddresses && Copies is not { HasAll: false };
         isReady = Copies?.IsReadyForDirect(isReady) ?? isReady;
+        // Just after a start, the last round of fitness may have known no other replica.
+        if (isReady && _routeWait is not null)
+            isReady = _routeWait.Admits(() => Fitness with { Others = _fitness.ReadOthers() }, _plane.DataPlane.Copier is not null);
         _ready = new Readout(_time.GetTimestamp(), isReady);
         return isReady;
     }

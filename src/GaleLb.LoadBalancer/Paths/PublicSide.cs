@@ -47,10 +47,15 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
             await AskAsync(round);
         }
 
-        Access = _addresses.Select(a => KeyValuePair.Create(a.Key, Judge(a.Key, a.Value, round))).Where(a => a.Value != default)
-            .ToImmutableSortedDictionary(IpKey.Order);
+        HashSet<IPAddress> routed = failover == AddressFailover.Bgp ? [.. AddressesWithL4(table).Where(HasDefaultRoute)] : [];
+        Access = _addresses
+            .Select(a => KeyValuePair.Create(a.Key, Judge(a.Key, a.Value, round) with { HasDefaultRoute = routed.Contains(a.Key) }))
+            .Where(a => a.Value != default).ToImmutableSortedDictionary(IpKey.Order);
         Findings = [.. _addresses.SelectMany(address => Describe(address.Key, address.Value, round)).Distinct()];
     }
+
+    private static IEnumerable<IPAddress> AddressesWithL4(ForwardingTable table) =>
+        table.Services.Where(row => row.Forwarding == ForwardingMode.L4).Select(row => row.Address).OfType<IPAddress>().Distinct();
 
     private static IEnumerable<AddressAccess> OfOthers(IPAddress address, PathRound round) =>
         round.Others.Select(other => other.Addresses.GetValueOrDefault(address));

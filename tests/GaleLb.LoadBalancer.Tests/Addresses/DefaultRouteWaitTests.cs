@@ -1,0 +1,100 @@
+using GaleLb.Configuration.Options;
+using GaleLb.Decisions.Leases;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.Tests.Paths;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Tests.Addresses;
+
+/// <summary>A replica starts without a default route beside another one.</summary>
+public sealed class DefaultRouteWaitTests : IAsyncDisposable
+{
+    private static readonly MemberId Other = new(0x22);
+
+    private readonly HolderSide _side = new();
+    private readonly WatchedPaths _own = new(failover: AddressFailover.Bgp) { Obstacle = "no route" };
+    private readonly WatchedPaths _other = new(failover: AddressFailover.Bgp);
+    private readonly DefaultRouteWait _wait;
+    private bool _otherServes = true;
+
+    public DefaultRouteWaitTests()
+    {
+        ServiceDefinition web = new("web", [WatchedPaths.Address], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80);
+        _side.Replica.Apply(new AddService(web)).IsOk.Should().BeTrue();
+        _wait = new DefaultRouteWait(_own.Monitor, _own, _side.Store, _side.Time);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _own.DisposeAsync();
+        await _other.DisposeAsync();
+        await _side.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData("the route arrives")]
+    [InlineData("the other loses its route")]
+    [InlineData("the other stops")]
+    [InlineData("the other is drained")]
+    [InlineData("time passes")]
+    public async Task Start_WithSources_WaitsOnlyOnceAndWhileThatHelps(string end)
+    {
+        (await AdmitsAsync(), await AdmitsAsync()).Should().Be((false, false));
+        _wait.Findings.Should().ContainSingle().Which.Message.Should().Contain("no default route for the clients of 203.0.113.10,");
+
+        _own.Obstacle = end == "the route arrives" ? null : "no route";
+        _other.Obstacle = end == "the other loses its route" ? "no route" : null;
+        _otherServes = end != "the other stops";
+        _side.Replica.Apply(new SetMemberDrain(Other, end == "the other is drained"));
+        _side.Time.Advance(TimeSpan.FromMinutes(end == "time passes" ? 10 : 1));
+        (await AdmitsAsync()).Should().BeTrue();
+
+        (_own.Obstacle, _other.Obstacle, _otherServes) = ("no route", null, true);
+        (await AdmitsAsync()).Should().BeTrue();
+        _wait.Findings.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Start_NobodyHasADefaultRoute_DoesNotWait()
+    {
+        _other.Obstacle = "no route";
+
+        (await AdmitsAsync()).Should().BeTrue();
+    }
+
+    [Fact]
+    public async Task Start_WithoutSources_BeginsOnceItIsReplacedForThatAddress()
+    {
+        (await AdmitsAsync(hasSources: false), await AdmitsAsync(hasSources: false)).Should().Be((false, true));
+
+        _wait.Access![WatchedPaths.Address].IsImpaired.Should().BeTrue();
+    }
+
+    [Theory]
+    [InlineData(AddressFailover.Arp, ForwardingMode.L4)]
+    [InlineData(AddressFailover.Bgp, ForwardingMode.L2)]
+    public async Task DefaultRoute_WithoutBgpOrL4_IsNotReported(AddressFailover failover, ForwardingMode mode)
+    {
+        await using WatchedPaths paths = new(mode, failover: failover);
+
+        await paths.RunAsync(2);
+
+        paths.Fitness.Addresses.Should().BeEmpty();
+    }
+
+    private async Task<bool> AdmitsAsync(bool hasSources = true)
+    {
+        await _own.RunAsync(2);
+        ReplicaFitness own = _own.Fitness with { Addresses = _wait.Access! };
+        _other.Hear(own);
+        await _other.RunAsync(2);
+        ReplicaFitness other = _other.Fitness with { TakesAddresses = _otherServes };
+        FitnessView view = new(SoleReplica.Id, own, FitnessView.Empty.Others.Add(Other, other));
+        return _wait.Admits(() => view, hasSources);
+    }
+}
