@@ -32,8 +32,8 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         TableView table = new(new ForwardingTable(new LogIndex(7), [], [], []) { Digest = "7" }, InKernel: true, null);
         _monitor = new FitnessMonitor(
             Given.Status(() => _side.Replica.Status with { DiskFailure = _disk }), Given.State(() => ClusterState.Empty),
-            Given.View(() => table), _side.Network, _side.Plane.DataPlane, Given.Reach(() => Web(_reach), () => _hearsNoNode), floating: null,
-            () => true, _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
+            Given.View(() => table), _side.Network, _side.Plane.DataPlane, Given.Reach(() => Web(_reach), () => _hearsNoNode),
+            floating: null, () => true, _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
     }
 
     private string[] Warnings => AddressFindings.Find(_fitness.View, _side.State, _conflicts, configured: null).Texts();
