@@ -17,7 +17,7 @@ public sealed class UnservedAddressesTests
         await using HolderSide side = new();
         if (hasSources)
             side.Replica.Apply(new SetSourceAddresses(SoleReplica.Id, [IPAddress.Parse("10.98.2.51")]));
-        ReplicaFindings own = new("a", Forwards: true, [], 0, []) { Served = [] };
+        ReplicaFindings own = new("a", Forwards: true, [], 0, []) { Served = new HashSet<IPAddress>() };
         FindingsView view = new([], [own], 3) { HasLeader = hasLeader };
 
         string message = UnservedAddresses.Find(side.Store.State, view, hasLog: true).Single().Message;
