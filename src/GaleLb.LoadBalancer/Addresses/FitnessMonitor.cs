@@ -42,6 +42,9 @@ internal sealed class FitnessMonitor(
 
     /// <summary>The same since this replica last had a leader. A firewall may have begun to drop all probes long before.</summary>
     private readonly HashSet<string> _answeredLately = new(StringComparer.Ordinal);
+
+    /// <summary>Whether a probe of this replica has ever passed. A firewall may admit its clients, but only the probes of others.</summary>
+    private bool _hasPassed;
     private (bool HasFailed, long Since) _disk;
     private long? _yieldsSince, _aloneSince;
 
@@ -71,7 +74,7 @@ internal sealed class FitnessMonitor(
         FitnessView view = new(now.Self, own, others)
         {
             Unreached = FindUnreached(own, others.Values, state),
-            CutOff = FindCutOff(own, [.. others.Values], now.LeaderContact),
+            CutOff = FindCutOff(own, [.. others.Values], now),
             Drained = state.DrainedMembers,
         };
         bool yieldsAll = YieldsAll(view, state, now.Membership);
@@ -157,14 +160,17 @@ internal sealed class FitnessMonitor(
 
     private static bool HasPassed(ServiceReach reach) => reach.Answering > 0 && reach.Span != ProbeSpan.Empty;
 
-    private ImmutableHashSet<string> FindCutOff(ReplicaFitness own, ReplicaFitness[] others, bool hasLeader)
+    private ImmutableHashSet<string> FindCutOff(ReplicaFitness own, ReplicaFitness[] others, ReplicaStatus now)
     {
-        if (hasLeader && others.Length > 0)
+        _hasPassed |= own.Services.Values.Any(HasPassed);
+        if (now.LeaderContact && others.Length > 0)
             _answeredLately.Clear();
         _answeredLately.IntersectWith(own.Services.Keys);
         _answeredLately.UnionWith(own.Services.Keys.Where(service => others.Append(own).Any(one => HasPassed(one.Of(service)))));
         bool hasLostNodes = _answeredLately.Count > 0 && own.ReachesNothing && paths is { HearsNoNode: true };
-        if (hasLeader || !hasLostNodes)
+        // Refusals of stopped replicas come through the private network, and no majority is left to serve instead.
+        bool isInTouch = now.LeaderContact || network.RulesOutAnotherQuorum(now);
+        if (isInTouch || !hasLostNodes || !_hasPassed)
             return [];
         // A service without nodes must not keep an address that it shares.
         IEnumerable<string> withoutNodes = tables.View.Table.Services.GroupBy(row => row.Name)

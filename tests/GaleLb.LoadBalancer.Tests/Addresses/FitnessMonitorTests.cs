@@ -149,8 +149,11 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     [InlineData("a node outside the sample answers", false)]
     [InlineData("few probes have failed", false)]
     [InlineData("probes have failed everywhere before", false)]
+    [InlineData("only probes of others have ever passed", false)]
+    [InlineData("the other replica is stopped", false)]
     public async Task PrivateNetwork_SeemsLost_IsCutOffOnlyWithAllEvidenceAndUntilALeaderReturns(string doubt, bool isCutOff)
     {
+        _reach = doubt == "only probes of others have ever passed" ? Unreached : Reached;
         await RunAsync(1, Reached);
         _reach = doubt == "few probes have failed" ? Recovering : Unreached;
         await RunAsync(1, doubt == "probes have failed everywhere before" ? Unreached : Reached);
@@ -158,6 +161,12 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         _side.Replica.HasLeaderContact = doubt == "it has a leader";
         _hearsNoNode = doubt != "a node outside the sample answers";
         _side.Time.Advance(TimeSpan.FromSeconds(20));
+        if (doubt == "the other replica is stopped")
+        {
+            _side.AddMember(new MemberId(0x22), "127.0.0.2:9090");
+            _side.Directory.Update("127.0.0.2:9090", peer => peer with { PortClosedAt = _side.Time.GetTimestamp() });
+        }
+
         await _monitor.RunOnceAsync(CancellationToken.None);
         (_fitness.View.CutOff.Contains("web"), _fitness.View.Unfitness is not null).Should().Be((isCutOff, isCutOff));
 
