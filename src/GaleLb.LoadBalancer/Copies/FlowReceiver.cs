@@ -70,7 +70,7 @@ internal sealed class FlowReceiver(
     public required TimeSpan SilenceExtension { get; init; }
 
     /// <summary>Whether this replica stays ready without a leader while the other machines show that they have none either.</summary>
-    public required bool OutlastsStoppedReplicas { get; init; }
+    public required Func<bool> OutlastsStoppedReplicas { get; init; }
 
     /// <summary>
     /// Whether this replica has had the L4 flows of all others since it started, or was cut off. Before, connections would end if it took
@@ -150,7 +150,7 @@ internal sealed class FlowReceiver(
     private bool FollowLeader()
     {
         ReplicaStatus status = replica.Status;
-        bool mayGoOnAlone = OutlastsStoppedReplicas && _hasAll;
+        bool mayGoOnAlone = OutlastsStoppedReplicas() && _hasAll;
         bool isInTouch = status.LeaderContact || (mayGoOnAlone && network.RulesOutAnotherQuorum(status));
         // A process that was paused may hear its leader again before it looks.
         TimeSpan gapMax = isInTouch ? Silence + SilenceExtension : ElectionTime;

@@ -47,7 +47,7 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly FloatingChecker? _checker;
     private readonly CopyFlusher _flusher;
     private volatile Readout? _ready;
-    private bool _canRoute;
+    private volatile bool _canRoute;
     private volatile bool _isStopping;
 
     /// <param name="paths">Null if this replica watches no paths.</param>
@@ -166,8 +166,8 @@ internal sealed class AddressModule : IAsyncDisposable
             RoutesChange = dataPlane.ExpectCopies,
             SilenceExtension = _plane.Options.FailoverTime.Extension,
             // A firewall that rejects looks like a stop. A majority then ends the routes here by claiming the source addresses,
-            // but no claim arrives for those that move by BGP.
-            OutlastsStoppedReplicas = _context.Failover == AddressFailover.Bgp && !_plane.Options.AnnounceSourceAddresses,
+            // and this replica needs its copies before it returns. No claim arrives for addresses that move by BGP.
+            OutlastsStoppedReplicas = () => _canRoute && !_plane.Options.AnnounceSourceAddresses,
         };
     }
 

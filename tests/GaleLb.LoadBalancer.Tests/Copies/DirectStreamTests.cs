@@ -134,7 +134,7 @@ public sealed class DirectStreamTests : IAsyncLifetime
             Direct = _there,
             RoutesChange = () => _routeChanges++,
             SilenceExtension = TimeSpan.Zero,
-            OutlastsStoppedReplicas = false,
+            OutlastsStoppedReplicas = () => false,
         };
         _sender = new FlowSender(NoNatFlows.Instance, [], _side.Network, _time, new ToldLogger<FlowSender>())
         {

@@ -21,6 +21,7 @@ public sealed class FlowReceiverTests : IAsyncDisposable
     private readonly Table _table;
     private readonly FlowReceiver _receiver;
     private bool _hasLeader;
+    private bool _hasRoutes = true;
 
     public FlowReceiverTests()
     {
@@ -31,7 +32,7 @@ public sealed class FlowReceiverTests : IAsyncDisposable
             Direct = null,
             RoutesChange = () => { },
             SilenceExtension = TimeSpan.Zero,
-            OutlastsStoppedReplicas = true,
+            OutlastsStoppedReplicas = () => _hasRoutes,
         };
     }
 
@@ -83,6 +84,24 @@ public sealed class FlowReceiverTests : IAsyncDisposable
         // The refusal ages on the clock of the network.
         _side.Time.Advance(TimeSpan.FromSeconds(5));
         Watch(seconds: 3, hasLeader: false)[^1].Should().BeFalse();
+    }
+
+    [Fact]
+    public void HasAll_RoutesEndBehindAFirewallThatRejects_WaitsForCopiesAfterTheRepair()
+    {
+        _side.AddMember(Other, "10.98.2.2:9090");
+        MeetBalancer(isReachable: true).Pass();
+        Watch(seconds: 1, hasLeader: true).Should().AllBeEquivalentTo(true);
+        _side.Directory.Update("10.98.2.2:9090", peer => peer with { PortClosedAt = _side.Time.GetTimestamp() });
+        Watch(seconds: 5, hasLeader: false).Should().AllBeEquivalentTo(true);
+
+        _hasRoutes = false;
+        Watch(seconds: 3, hasLeader: false)[^1].Should().BeFalse();
+
+        Sender other = MeetBalancer(isReachable: true);
+        Watch(seconds: 1, hasLeader: true).Should().AllBeEquivalentTo(false);
+        other.Pass();
+        _receiver.HasAll.Should().BeTrue();
     }
 
     [Fact]

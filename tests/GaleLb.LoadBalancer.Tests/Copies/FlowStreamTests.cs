@@ -325,7 +325,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
             Direct = null,
             RoutesChange = () => { },
             SilenceExtension = TimeSpan.Zero,
-            OutlastsStoppedReplicas = false,
+            OutlastsStoppedReplicas = () => false,
         };
         _sender = new FlowSender(_here, _own, _side.Network, _senderTime, new ToldLogger<FlowSender>())
         {
