@@ -82,7 +82,12 @@ internal sealed class DefaultRouteWait(IPathReach paths, IPublicObserver observe
     {
         ReplicaFitness[] standIns = [.. view.Others.Keys.Select(view.Of).Where(other => CanStandIn(other, view.Own))];
         IEnumerable<IPAddress> candidates = _waiting ?? ServiceAddresses.Of(state).Values;
-        return [.. candidates.Where(address => IsServedElsewhere(address) && !observer.HasRoute(address, ClientOf(address)))];
+        IPAddress[] waiting = [.. candidates.Where(at => IsServedElsewhere(at) && !observer.HasRoute(at, ClientOf(at)))];
+        if (_waiting is not null || waiting.Length == 0)
+            return waiting;
+        // Specific routes through a public gateway may be all that the clients need.
+        IPAddress[] gateways = [.. observer.ReadNeighbours().SelectMany(link => link.Gateways)];
+        return Array.FindAll(waiting, at => !Array.Exists(gateways, gateway => gateway.AddressFamily == at.AddressFamily));
 
         bool IsServedElsewhere(IPAddress address) =>
             Array.Exists(standIns, other => other.Addresses.GetValueOrDefault(address) is { HasDefaultRoute: true, IsImpaired: false });

@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Addresses;
@@ -17,7 +18,7 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
     private static readonly MemberId Other = new(0x22);
 
     private readonly HolderSide _side = new();
-    private readonly WatchedPaths _own = new(failover: AddressFailover.Bgp) { Obstacle = "no route" };
+    private readonly WatchedPaths _own = new(failover: AddressFailover.Bgp) { Obstacle = "no route", Gateways = [] };
     private readonly WatchedPaths _other = new(failover: AddressFailover.Bgp);
     private readonly DefaultRouteWait _wait;
     private bool _otherServes = true;
@@ -65,6 +66,16 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
         _other.Obstacle = "no route";
 
         (await AdmitsAsync()).Should().BeTrue();
+    }
+
+    [Theory]
+    [InlineData("203.0.113.1", true)]
+    [InlineData("2001:db8::1", false)]
+    public async Task Start_WithSpecificRoutes_WaitsOnlyInTheOtherIpVersion(string gateway, bool admits)
+    {
+        _own.Gateways = [IPAddress.Parse(gateway)];
+
+        (await AdmitsAsync()).Should().Be(admits);
     }
 
     [Fact]
