@@ -6,6 +6,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
+using GaleLb.State.Rules;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 
@@ -39,6 +40,9 @@ internal sealed class SoleReplica(StateStore store) : IReplica
 
     /// <summary>Commands that were committed through another replica. The next read barrier applies them.</summary>
     public ConcurrentQueue<CommandEnvelope> NotYetApplied { get; } = [];
+
+    /// <summary>Whether a proposal gets its answer while it is in <see cref="NotYetApplied"/>, as on a follower.</summary>
+    public bool AppliesLate { get; set; }
 
     /// <summary>
     /// Whether a leader confirms that this replica is up to date. If not, waiting for the confirmation ends with a timeout.
@@ -136,7 +140,7 @@ internal sealed class SoleReplica(StateStore store) : IReplica
         (Delays(CommandCodec.Decode(command.Span)) ? ProposalOutcome.Unknown : Refuses) is { } outcome
         ? Task.FromResult(new ProposalResult(outcome, LogIndex.Zero, MemberId.None, default))
         : Role == RaftRole.Leader
-        ? Task.FromResult(new ProposalResult(ProposalOutcome.Committed, store.AppliedIndex, Id, Commit(EntryKind.Command, command)))
+        ? Task.FromResult(new ProposalResult(ProposalOutcome.Committed, store.AppliedIndex, Id, Answer(command)))
         : Task.FromResult(new ProposalResult(ProposalOutcome.NotLeader, LogIndex.Zero, MemberId.None, default));
 
     /// <summary>If set, barriers wait for this, as while a large entry is applied.</summary>
@@ -170,6 +174,16 @@ internal sealed class SoleReplica(StateStore store) : IReplica
         if (isDone)
             _successor = ElectedInstead.IsNone ? to : ElectedInstead;
         return Task.FromResult(isDone);
+    }
+
+    private ReadOnlyMemory<byte> Answer(ReadOnlyMemory<byte> command)
+    {
+        if (!AppliesLate)
+            return Commit(EntryKind.Command, command);
+        CommandEnvelope envelope = CommandCodec.Decode(command.Span);
+        (_, CommandAnswer answer) = CommandRules.Apply(store.State, store.AppliedIndex.Next(), envelope);
+        NotYetApplied.Enqueue(envelope);
+        return CommandAnswerCodec.Encode(answer);
     }
 
     /// <summary>Applies one entry at a time, as a log does.</summary>
