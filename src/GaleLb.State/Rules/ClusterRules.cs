@@ -12,9 +12,6 @@ namespace GaleLb.State.Rules;
 /// <summary>Bootstrap, state versions, and the settings with their baselines.</summary>
 internal static class ClusterRules
 {
-    /// <summary>As many differences as an event stores: together they always exceed the length at which texts are shortened.</summary>
-    private const int DifferencesMax = 40;
-
     public static CommandAnswer ApplyBootstrap(Transition t, Bootstrap command)
     {
         if (t.State.IsBootstrapped)
@@ -275,7 +272,7 @@ internal static class ClusterRules
 
     public static StateText DescribeDifference(ClusterSettings from, ClusterSettings to)
     {
-        StateText[] differences = [.. SettingsDigest.Differences(from, to).Take(DifferencesMax).Select(d =>
+        StateText[] differences = [.. SettingsDigest.Differences(from, to).Take(StateText.DifferencesMax).Select(d =>
             new StateText(TextCode.KeyDiffers, d.Key, d.Ours ?? (StateText)TextCode.Absent, d.Theirs ?? (StateText)TextCode.Absent))];
         return differences.Length == 0 ? TextCode.NoKeyDiffers : new StateText(TextCode.Differences, differences);
     }

@@ -9,6 +9,9 @@ namespace GaleLb.State.Texts;
 /// </summary>
 public sealed class StateText : IEquatable<StateText>
 {
+    /// <summary>As many differences as an event stores: together they always exceed the length at which texts are shortened.</summary>
+    public const int DifferencesMax = 40;
+
     private readonly string _literal = "";
 
     public StateText(TextCode code, params ReadOnlySpan<StateText> values) => (Code, Values) = (code, [.. values]);

@@ -106,7 +106,10 @@ internal static class EventSentence
         IEnumerable<KeyChange> keys = differences.Values.Where(one => one.Values.Length == 3)
             .Select(one => new KeyChange(one.Values[0].ToString(), one.Values[1], one.Values[2]));
         string[] changes = [.. keys.GroupBy(key => key.Section).SelectMany(section => DescribeSection([.. section]))];
-        return string.Join("; ", changes.Take(ChangesMax)) + (changes.Length > ChangesMax ? "; and more" : "");
+        string named = string.Join("; ", changes.Take(ChangesMax));
+        if (changes.Length > ChangesMax)
+            return $"{named}; and more";
+        return differences.Values.Length < StateText.DifferencesMax ? named : $"{named}; and perhaps more";
     }
 
     private static IEnumerable<string> DescribeSection(KeyChange[] keys) => Array.Find(keys, key => key.IsAlwaysStored) switch

@@ -58,6 +58,18 @@ public sealed class EventDocumentsTests
     }
 
     [Theory]
+    [InlineData(StateText.DifferencesMax - 1, "")]
+    [InlineData(StateText.DifferencesMax, "; and perhaps more")]
+    public void Of_FewSectionsWithManyKeys_SaysIfTheEventIsFull(int stored, string end)
+    {
+        IEnumerable<string> keys = Enumerable.Range(1, stored - 1).Select(n => $"services.a.key{n}").Append("services.a.port");
+        StateText[] removed = [.. keys.Select(key => new StateText(TextCode.KeyDiffers, key, "1", TextCode.Absent))];
+
+        Add(EventKind.SettingsChanged, "baseline", new StateText(TextCode.Differences, removed)).Text
+            .Should().Be($"The settings changed: removed services.a{end}");
+    }
+
+    [Theory]
     [InlineData("token a", TextCode.TokenCreated, "The token a was created with the role x")]
     [InlineData("token a", TextCode.TokenRevoked, "The token a was revoked")]
     [InlineData("group a", TextCode.GroupBound, "The group a was bound to the controller x")]
