@@ -12,8 +12,6 @@
 #include "packets/packet.h"
 #include "packets/trace.h"
 
-extern const volatile struct gale_options options;
-
 static __always_inline void fragment_key(const struct packet *packet, struct fragment_key *key)
 {
 	key->source = packet->key.source;
@@ -57,7 +55,7 @@ static __noinline int fragment_remember(struct packet *packet)
 	return bpf_map_update_elem(&fragments, &key, &value, BPF_ANY);
 }
 
-/* Called for each first fragment before its service is known. Ports stored under its id belong to an earlier datagram. */
+/* Called for each first fragment before its service is known. Other ports stored under its id belong to an earlier datagram. */
 static __noinline int fragment_forget(struct packet *packet)
 {
 	struct fragment_key key;
@@ -66,8 +64,8 @@ static __noinline int fragment_forget(struct packet *packet)
 	if (!packet || is_explaining())
 		return 0;
 	fragment_key(packet, &key);
-	/* XDP may have stored the ports of this very fragment, and need them for the next one on another processor now. */
-	value = options.xdp_ahead == GALE_XDP_NONE ? NULL : bpf_map_lookup_elem(&fragments, &key);
+	/* An earlier program on this machine may have stored the ports of this very fragment. The later fragments need them. */
+	value = bpf_map_lookup_elem(&fragments, &key);
 	if (value && value->source_port == packet->key.source_port && value->destination_port == packet->key.destination_port)
 		return 0;
 	return bpf_map_delete_elem(&fragments, &key);

@@ -20,7 +20,7 @@ internal sealed partial class PacketChecker
             return CheckPrivateIcmp(outcome, before, view, after);
         bool known = view.IsTransport && (view.Fragment == FragmentKind.Later ? TryRecall(ref view) : view.TryReadPorts(before, out view));
         if (known && view.Fragment == FragmentKind.First)
-            _fragments.Remove(DatagramOf(view)); // of an older datagram
+            ForgetOtherPorts(view);
         if (!known || (world.SourceNat && FuzzWorld.IsControlPort(view.Protocol, view.Tuple.DestinationPort)))
         {
             CheckNotOurs(outcome, "it is no node's answer");

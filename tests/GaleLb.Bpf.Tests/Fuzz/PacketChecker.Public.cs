@@ -21,7 +21,7 @@ internal sealed partial class PacketChecker
             return CheckPublicIcmp(outcome, before, view, after);
         bool known = view.IsTransport && (view.Fragment == FragmentKind.Later ? TryRecall(ref view) : view.TryReadPorts(before, out view));
         if (known && view.Fragment == FragmentKind.First)
-            _fragments.Remove(DatagramOf(view)); // of an older datagram
+            ForgetOtherPorts(view);
         FuzzService? service = known ? world.Service(view.Tuple.Destination, view.Tuple.DestinationPort, view.Protocol) : null;
         if (service is null || world.IsProtected(view.Protocol, view.Tuple.DestinationPort))
         {
@@ -400,6 +400,13 @@ internal sealed partial class PacketChecker
 
     private void Remember(in FrameView view, uint? newId) =>
         _fragments[DatagramOf(view)] = (view.Tuple.SourcePort, view.Tuple.DestinationPort, newId);
+
+    private void ForgetOtherPorts(in FrameView view)
+    {
+        (ushort source, ushort destination, _) = _fragments.GetValueOrDefault(DatagramOf(view));
+        if (source != view.Tuple.SourcePort || destination != view.Tuple.DestinationPort)
+            _fragments.Remove(DatagramOf(view));
+    }
 
     private bool TryRecall(ref FrameView view)
     {
