@@ -193,6 +193,7 @@ public sealed class KeepalivedFloatingTests
     [InlineData("#!/bin/sh\npidof a || systemctl stop keepalived", "script FILE", "line 2 of ", "#!")]
     [InlineData("/etc/init.d/keepalived stop", "script '/bin/sh FILE'", "line 1 of ", "#!")]
     [InlineData("#!/bin/sh\n# pkill keepalived\n/etc/keepalived/vpn stop", "script FILE", "only by root", "stops keepalived")]
+    [InlineData("#!/bin/\u001bsh\n", "script FILE", "no full path of an interpreter", "needs the interpreter")]
     [InlineData("#!/bin/sh\r\n", "script FILE", "carriage return", "interpreter")]
     [InlineData("#!/usr/bin/env sh\r\n", "script FILE", "carriage return", "interpreter")]
     [InlineData("#!/missing/sh -e\n", "script FILE", "/missing/sh, which was not found on this machine", "first line")]
