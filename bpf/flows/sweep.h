@@ -66,6 +66,22 @@ __attribute__((noinline)) int sweep_keep_client(__u32 slot_number)
 			    CLIENT_UNKNOWN, service->persistence > CLIENT_SWEPT_TICKS ? service->persistence : CLIENT_SWEPT_TICKS);
 }
 
+/* Returns whether the flow's service is gone, or else puts its present id into the args. Not inlined, to save stack in sweep_slot. */
+__attribute__((noinline)) int sweep_lacks_service(__u32 slot_number, __u32 args_index)
+{
+	struct flow_args *args = flow_args(args_index);
+	struct gale_flow_slot *slot = tally_slot(slot_number);
+	struct gale_service *service;
+
+	if (!args || !slot)
+		return 0;
+	service = slot_service(slot, slot_number, args);
+	if (!service)
+		return 1;
+	args->found.service_id = service->service_id;
+	return 0;
+}
+
 /* Checks the flow in a slot. */
 __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 {
@@ -74,7 +90,6 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
 	struct gale_config *settings = config_lookup();
-	struct gale_service *service;
 	struct gale_flow_slot *slot;
 	__u32 now_ms, timeout_ms;
 	int is_half_open, is_idle, has_port, is_removed = 0;
@@ -100,9 +115,7 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	timeout_ms = flow_timeout_ms(settings, &args->found);
 	is_idle = ms_since(slot->last_seen_ms, now_ms) > timeout_ms && state_has_idle_timeout(args->found.state);
 	if (unlikely(is_idle || settings->flags & GALE_CONFIG_REMOVED)) {
-		service = slot_service(slot, slot_number, args);
-		if (service) {
-			args->found.service_id = service->service_id;
+		if (!sweep_lacks_service(slot_number, args_index)) {
 			timeout_ms = flow_timeout_ms(settings, &args->found);
 		} else if (settings->flags & GALE_CONFIG_REMOVED) {
 			is_removed = 1;
