@@ -160,7 +160,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 
         _side.Replica.HasLeaderContact = doubt == "it has a leader";
         _hearsNoNode = doubt != "a node outside the sample answers";
-        _side.Time.Advance(TimeSpan.FromSeconds(20));
+        _side.AdvanceWithoutPeers(TimeSpan.FromSeconds(20));
         if (doubt == "the other replica is stopped")
         {
             _side.AddMember(new MemberId(0x22), "127.0.0.2:9090");

@@ -81,8 +81,7 @@ public sealed class FlowReceiverTests : IAsyncDisposable
         _side.Network.Lost("10.98.2.2:9090", new Grpc.Core.Status(Grpc.Core.StatusCode.Unavailable, "", new SocketException((int)error)));
         Watch(seconds: 30, hasLeader: false)[^1].Should().Be(stays);
 
-        // The refusal ages on the clock of the network.
-        _side.Time.Advance(TimeSpan.FromSeconds(5));
+        _side.AdvanceWithoutPeers(TimeSpan.FromSeconds(5));
         Watch(seconds: 3, hasLeader: false)[^1].Should().BeFalse();
     }
 

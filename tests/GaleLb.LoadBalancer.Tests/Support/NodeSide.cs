@@ -33,7 +33,7 @@ internal sealed class NodeSide : IAsyncDisposable
     /// <summary>Long enough for a very busy machine.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
-    /// <summary>Never advances, so that no call has a deadline, and no introduction is repeated.</summary>
+    /// <summary>Advances only on request, so that no call has a deadline, and no introduction is repeated.</summary>
     private readonly ManualTime _networkTime = new();
 
     public NodeSide(bool founded = true, string checksTimeout = "5s", string services = "", bool isWitness = false)
@@ -149,6 +149,13 @@ internal sealed class NodeSide : IAsyncDisposable
     /// <summary>Stores the data of another replica, as a handshake does.</summary>
     public void Meet(Introduction said) =>
         Directory.Update(said.Address, r => r with { Introduction = said, IntroducedAt = Time.GetTimestamp() });
+
+    /// <summary>Lets time pass in which no peer is heard.</summary>
+    public void AdvanceWithoutPeers(TimeSpan time)
+    {
+        Time.Advance(time);
+        _networkTime.Advance(time);
+    }
 
     /// <summary>Adds a member without opening a link to it.</summary>
     public void AddMember(MemberId id, string address, MemberRole role = MemberRole.Voter, bool isVacant = false) =>
