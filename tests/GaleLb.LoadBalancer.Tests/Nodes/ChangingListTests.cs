@@ -233,7 +233,12 @@ public sealed class ChangingListTests : IAsyncLifetime
         _group.Put(Everywhere(1));
 
         _group.State.Services["s1"].Forwarded.TargetPort.Should().Be(30_001);
-        await _group.RunAsync(0.1, NoHarm);
+        _group.Ring(1).Should().Be("w1");
+        await _group.RunAsync(0.15, () =>
+        {
+            NoHarm();
+            _group.Ring(1).Should().Contain("w1");
+        });
         _group.Ring(1).Should().Be("w1 w2 w3");
     }
 
