@@ -22,6 +22,7 @@ public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(
         ("10.0.0.11", "10.98.2.14"), ("10.0.0.4", "10.0.0.3"), ("10.0.0.", "10.98.2."), ("203.0.113.10", "10.98.1.60"),
         ("/etc/haproxy/", ""), ("/var/lib/gale-lb", "lb-1/data"), ("key create", "key create new.key"), ("key show", "key show new.key"),
         (" --api", " --token-file reader.token --api"), ("galectl report", "galectl report --token-file reader.token"),
+        ("bind prod", "bind shop"),
     ];
 
     /// <summary>These examples create what others name.</summary>
@@ -36,8 +37,11 @@ public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(
     public Task Examples_OnAClusterWithAKey_Succeed() => ObserveAsync(async () =>
     {
         await WriteFilesAsync();
-        using var server = Daemon.Start(
-            Topology.Node(4), PathOf("web-1.log"), Repository.Script("servers/http_node.py"), "web-1", "10.98.2.14", "8080");
+        // Health exits with 0 only with the package's setting, and with servers for the IPv6 addresses.
+        foreach (var replica in Cluster.AllReplicas)
+            await Topology.Replica(replica).SetAsync("net.ipv4.conf.all.arp_announce", "2");
+        using Daemon one = StartServer(1, "fd98:2::11"), two = StartServer(2, "fd98:2::12"), three = StartServer(3, "fd98:2::13");
+        using var added = StartServer(4, "10.98.2.14");
         await Cluster.WaitForServerAsync(4, new IPEndPoint(Topology.NodeAddress(4), Topology.ClientsPort));
         var examples = await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "src/GaleLb.Cli/Commands/examples.txt"));
         string[] first = [.. First.SelectMany(Of)], last = [.. Last.SelectMany(Of)];
@@ -54,6 +58,9 @@ public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(
 
         IEnumerable<string> Of(string command) => examples.Where(line => line.StartsWith($"galectl {command}", StringComparison.Ordinal));
     });
+
+    private Daemon StartServer(int node, string address) =>
+        Daemon.Start(Topology.Node(node), PathOf($"web-{node}.log"), Repository.Script("servers/http_node.py"), "web", address, "8080");
 
     private async Task WriteFilesAsync()
     {
