@@ -33,7 +33,9 @@ public sealed class RoutedSlipTests
 
         await IpAsync(Topology.Replica(3), "-6 route delete default");
         site.StartReplica(3);
-        await site.WaitForFindingAsync("interface_fault", "no default route");
+        await Eventually.HoldsAsync("health names the missing route", async () =>
+            (await site.Api(1).GetAsync("/api/v1/status")).GetProperty("health").GetRawText()
+            .Contains("this replica has no default route", StringComparison.Ordinal));
         await Eventually.HoldsAsync("/readyz says whether it serves", async () => await site.Api(3).IsReadyAsync() != hasSources);
         await WaitForPathsAsync(hasSources ? 2 : 3, 2);
         await WaitForAnswersAsync();
