@@ -1,4 +1,4 @@
-"""How all benchmarks compare contenders. docs/benchmarks.md#method describes it."""
+"""How all benchmarks compare contenders. docs/reference/benchmarks.md#method describes it."""
 
 import argparse
 import dataclasses

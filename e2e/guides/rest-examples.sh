@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# rest-examples.sh PREFIX - runs every ```sh block of docs/rest.md on a cluster in network namespaces with that prefix. Needs root.
-# Ends with 1 at the first command that fails, or that does not come to print the words after its "# →".
+# rest-examples.sh PREFIX - runs every ```sh block of docs/reference/rest.md on a cluster in network namespaces with that prefix.
+# Needs root. Ends with 1 at the first command that fails, or that does not come to print the words after its "# →".
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 prefix=${1:?the prefix of the namespaces} patience=120 directory=$root/.build/rest-examples
@@ -70,12 +70,12 @@ start_cluster() {
 }
 
 # A page that lost its blocks would pass.
-(($(grep -c '^```sh$' "$root/docs/rest.md") >= 5)) || {
+(($(grep -c '^```sh$' "$root/docs/reference/rest.md") >= 5)) || {
 	echo "rest.md has fewer than 5 blocks to run" >&2
 	exit 1
 }
 start_cluster
 # The page's caller is on a replica.
 curl() { on lb-1 curl "$@"; }
-eval "$(blocks "$root/docs/rest.md")"
+eval "$(blocks "$root/docs/reference/rest.md")"
 echo "rest.md: every block ran as the page says"

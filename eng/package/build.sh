@@ -60,6 +60,9 @@ manual() { # TARGET : from standard input, dated
 	mkdir -p "$tree/usr/share/man/$(dirname "$1")"
 	sed "s/^\.Dd .*/.Dd $day/" | gzip -9n >"$tree/usr/share/man/$1.gz"
 }
+manual_of_keys() { # PROGRAM FILE
+	awk -v "program=$1" -v "file=$2" -f "$here/config-man.awk" "$root/docs/reference/configuration.md" | manual "man5/$1.toml.5"
+}
 
 pages() { # NAME : the manual, whose pages messages, help texts and configuration files name
 	local page
@@ -85,7 +88,7 @@ gale_lb() {
 	put 644 "$here/completion/services.bash" usr/share/bash-completion/completions/gale-lb
 	put 644 "$here/completion/_gale-lb" usr/share/zsh/vendor-completions/_gale-lb
 	manual man8/gale-lb.8 <"$root/docs/man/gale-lb.8"
-	awk -v program=gale-lb -v file=/etc/gale-lb/lb.toml -f "$here/config-man.awk" "$root/docs/configuration.md" | manual man5/gale-lb.toml.5
+	manual_of_keys gale-lb /etc/gale-lb/lb.toml
 }
 
 gale_node() {
@@ -99,7 +102,7 @@ gale_node() {
 	put 644 "$here/completion/services.bash" usr/share/bash-completion/completions/gale-node
 	put 644 "$here/completion/_gale-node" usr/share/zsh/vendor-completions/_gale-node
 	manual man8/gale-node.8 <"$root/docs/man/gale-node.8"
-	awk -v program=gale-node -v file=/etc/gale-node/node.toml -f "$here/config-man.awk" "$root/docs/configuration.md" | manual man5/gale-node.toml.5
+	manual_of_keys gale-node /etc/gale-node/node.toml
 }
 
 gale_kube() {
@@ -112,7 +115,7 @@ gale_kube() {
 	put 644 "$here/completion/services.bash" usr/share/bash-completion/completions/gale-kube
 	put 644 "$here/completion/_gale-kube" usr/share/zsh/vendor-completions/_gale-kube
 	manual man8/gale-kube.8 <"$root/docs/man/gale-kube.8"
-	awk -v program=gale-kube -v file=/etc/gale-kube/NAME.toml -f "$here/config-man.awk" "$root/docs/configuration.md" | manual man5/gale-kube.toml.5
+	manual_of_keys gale-kube /etc/gale-kube/NAME.toml
 }
 
 galectl() {

@@ -1,4 +1,4 @@
-# config-man.awk -v program=NAME -v file=PATH docs/configuration.md : the manual page NAME.toml(5), in mdoc, from the generated reference.
+# config-man.awk -v program=NAME -v file=PATH docs/reference/configuration.md : the manual page NAME.toml(5), in mdoc.
 # A test compares that reference with the declarations of the keys.
 
 function roff(text) { # inline Markdown to roff: no markup but the words

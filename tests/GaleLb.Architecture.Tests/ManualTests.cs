@@ -20,7 +20,7 @@ public sealed class ManualTests
     [InlineData(Commit)]
     public void PagesForUsers_ExceptTheReferenceOfKeys_ShowNoOlderKeyAndNoCommit(string pattern)
     {
-        var pages = Repository.Files("docs", "*.md").Append("README.md").Where(page => page != "docs/configuration.md")
+        var pages = Repository.Files("docs", "*.md").Append("README.md").Where(page => page != "docs/reference/configuration.md")
             .Where(page => !NotForUsers.Any(start => page.StartsWith(start, StringComparison.Ordinal)));
 
         var found = pages.SelectMany(page => Find(Repository.Read(page), pattern).Select(text => $"{page}: {text}"));

@@ -4,7 +4,7 @@ using GaleLb.Configuration.Schema;
 
 namespace GaleLb.Configuration.Tests;
 
-/// <summary>Generates docs/configuration.md from the declarations that the programs use to read their configuration.</summary>
+/// <summary>Generates docs/reference/configuration.md from the declarations that the programs use to read their configuration.</summary>
 internal static class ConfigurationReference
 {
     public static string Write()
@@ -29,7 +29,7 @@ internal static class ConfigurationReference
             `"1m30s"`, `"24h"`. It must be a whole number of milliseconds.
 
             A changed key takes effect when its process restarts, unless its section calls it *shared*. A shared key has one value
-            for the whole cluster, which [`galectl apply`, a reload](operations/changes.md) or a command changes at once. Replicas
+            for the whole cluster, which [`galectl apply`, a reload](../operations/changes.md) or a command changes at once. Replicas
             compare most shared keys of their files and report differences (see `enforce_single_configuration`).
 
             """);

@@ -4,13 +4,13 @@ namespace GaleLb.Configuration.Tests;
 
 public sealed class ConfigurationReferenceTests
 {
-    /// <summary>If this environment variable is set, the test writes docs/configuration.md instead of comparing it.</summary>
+    /// <summary>If this environment variable is set, the test writes docs/reference/configuration.md instead of comparing it.</summary>
     private const string WriteVariable = "GALELB_WRITE_DOCS";
 
     [Fact]
     public void Reference_AsCommitted_IsWhatTheProgramsRead()
     {
-        string path = Path.Combine(TestFiles.RepositoryRoot, "docs", "configuration.md");
+        string path = Path.Combine(TestFiles.RepositoryRoot, "docs", "reference", "configuration.md");
         if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable(WriteVariable)))
         {
             File.WriteAllText(path, ConfigurationReference.Write());

@@ -45,8 +45,8 @@ public sealed class ReplicaApi(int replica) : IDisposable
     }
 
     /// <summary>
-    /// Sends a request, and repeats it while the response is 503, as docs/rest.md tells callers to. A busy machine can cause an election at
-    /// any time.
+    /// Sends a request, and repeats it while the response is 503, as docs/reference/rest.md tells callers to. A busy machine can cause
+    /// an election at any time.
     /// </summary>
     public async Task<HttpResponseMessage> SendWithLeaderAsync(HttpMethod method, string path, object? body = null)
     {

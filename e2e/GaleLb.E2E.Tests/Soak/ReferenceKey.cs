@@ -3,12 +3,13 @@ using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Soak;
 
-/// <summary>A key of lb.toml in docs/configuration.md, which is generated from the tables of keys.</summary>
+/// <summary>A key of lb.toml in docs/reference/configuration.md, which is generated from the tables of keys.</summary>
 /// <param name="Words">The values that it has beside numbers, times and names.</param>
 internal sealed record ReferenceKey(string Name, ImmutableArray<string> Words, string Default)
 {
     public static IEnumerable<ReferenceKey> All =>
-        from section in File.ReadAllText(Path.Combine(Repository.Root, "docs", "configuration.md")).Split("\n## ")[1].Split("\n### ")[1..]
+        from section in File.ReadAllText(Path.Combine(Repository.Root, "docs", "reference", "configuration.md"))
+            .Split("\n## ")[1].Split("\n### ")[1..]
         from line in section.Split('\n')
         where line.StartsWith("| `", StringComparison.Ordinal)
         let cells = line.Split(" | ")

@@ -14,10 +14,10 @@ internal enum KeyChange
     Api,
 }
 
-/// <summary>The declaration of a key. It determines how the key is read, its default, and its entry in docs/configuration.md.</summary>
+/// <summary>Declares a key: how it is read, its default, and its entry in docs/reference/configuration.md.</summary>
 /// <param name="typeName">Describes the expected value, with an article: "a port from 1 to 65535".</param>
 /// <param name="defaultText">The default as written in a file, or a description of it; null if the key is required.</param>
-/// <param name="description">The description in docs/configuration.md: a phrase for the value, then one fact per sentence.</param>
+/// <param name="description">The description in that reference: a phrase for the value, then one fact per sentence.</param>
 internal abstract class ConfigurationKey(string name, string typeName, string? defaultText, string description) : INamedKey
 {
     public string Name { get; } = name;

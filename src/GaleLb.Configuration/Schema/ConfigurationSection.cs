@@ -2,7 +2,7 @@ namespace GaleLb.Configuration.Schema;
 
 /// <summary>A section of the file and its keys, in the order in which they are declared.</summary>
 /// <param name="name">The name, with dots for a table within a table; empty for the keys of a file without sections.</param>
-/// <param name="description">The description in docs/configuration.md, one or two sentences.</param>
+/// <param name="description">The description in docs/reference/configuration.md, one or two sentences.</param>
 internal class ConfigurationSection(string name, string description)
 {
     private readonly List<ConfigurationKey> _keys = [];

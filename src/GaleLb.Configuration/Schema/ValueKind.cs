@@ -11,7 +11,7 @@ internal delegate bool ReadValue<T>(
 internal delegate bool TryParse<T>(string text, [MaybeNullWhen(false)] out T result);
 
 /// <summary>A type of configuration values.</summary>
-/// <param name="Name">Describes a valid value, with an article, for error messages and docs/configuration.md.</param>
+/// <param name="Name">Describes a valid value, with an article, for error messages and docs/reference/configuration.md.</param>
 internal sealed record ValueKind<T>(string Name, ReadValue<T> TryRead)
 {
     /// <summary>The value of a missing key that has no default.</summary>

@@ -1,6 +1,6 @@
 namespace GaleLb.State.Nodes;
 
-/// <summary>The phase of a node's life cycle (docs/node-lifecycle.md). The values are part of the snapshot format.</summary>
+/// <summary>The phase of a node's life cycle (docs/operations/node-lifecycle.md). The values are part of the snapshot format.</summary>
 public enum NodePhase : byte
 {
     /// <summary>The node sends heartbeats, but has not passed enough checks in a row yet.</summary>

@@ -6,7 +6,7 @@ using GaleLb.State.Texts;
 
 namespace GaleLb.State.Rules;
 
-/// <summary>Applies the leader's decisions about the life cycle of nodes (docs/node-lifecycle.md).</summary>
+/// <summary>Applies the leader's decisions about the life cycle of nodes (docs/operations/node-lifecycle.md).</summary>
 internal static class HealthRules
 {
     public static CommandAnswer Apply(Transition t, NodeDecision decision)

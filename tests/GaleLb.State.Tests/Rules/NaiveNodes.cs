@@ -4,8 +4,8 @@ using GaleLb.State.Nodes;
 namespace GaleLb.State.Tests.Rules;
 
 /// <summary>
-/// A simple model of docs/node-lifecycle.md, without indexes, rings or shared data. Guards are off, and decisions are never outdated. Each
-/// node has its own address, and there is only one service.
+/// A simple model of docs/operations/node-lifecycle.md, without indexes, rings or shared data. Guards are off, and decisions are never
+/// outdated. Each node has its own address, and there is only one service.
 /// </summary>
 /// <param name="sparesLastNodes">Whether the last node of a service is not blacklisted, as from state version 4 on.</param>
 internal sealed class NaiveNodes(

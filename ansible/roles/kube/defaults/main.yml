@@ -5,7 +5,7 @@
 #     prod:
 #       kubeconfig_file: "{{ inventory_dir }}/prod.kubeconfig"   # a file on this machine; or kubeconfig: the text, from a vault
 #       token: "{{ vault_prod_token }}"                          # or token_file; only if the replicas have API tokens
-#       settings: {pools: [public], without_class: true}         # other keys of docs/configuration.md
+#       settings: {pools: [public], without_class: true}         # other keys of docs/reference/configuration.md
 #     old:
 #       state: absent                                            # stops the instance and removes its files
 #

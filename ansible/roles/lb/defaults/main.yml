@@ -1,6 +1,6 @@
 ---
 # The replicas' settings; what they share with nodes is in roles/common/defaults. An inventory, its group_vars
-# and -e override these defaults. Keys and values go into lb.toml as they are; docs/configuration.md explains them.
+# and -e override these defaults. Keys and values go into lb.toml as they are; docs/reference/configuration.md explains them.
 
 # The services: a list of tables as under [[services]], such as [{name: web, addresses: [192.168.1.50], port: 80}].
 gale_services: []

@@ -1,6 +1,6 @@
 ---
 # The nodes' settings; what they share with replicas is in roles/common/defaults. An inventory, its group_vars
-# and -e override these defaults. docs/configuration.md explains them.
+# and -e override these defaults. docs/reference/configuration.md explains them.
 
 # Where the balanced service listens on the node.
 gale_service_port: 8080

@@ -58,7 +58,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "dotnet_gc_last_collection_heap_size_bytes gauge gc_heap_generation",
     ];
 
-    private static readonly string Reference = Path.Combine(Architecture.Tests.Repository.Root, "docs", "metrics.md");
+    private static readonly string Reference = Path.Combine(Architecture.Tests.Repository.Root, "docs", "reference", "metrics.md");
 
     private ApiHarness _api = null!;
 
@@ -153,7 +153,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     public void Reference_AsCommitted_HasAllReasonsOfPackets() =>
         File.ReadLines(Reference).TakeWhile(line => line != "## All metrics")
             .Where(line => line.StartsWith("| `", StringComparison.Ordinal)).Select(line => line.Split('`')[1])
-            .Should().BeEquivalentTo(PacketFilter.AllReasons, "docs/metrics.md has a row for each");
+            .Should().BeEquivalentTo(PacketFilter.AllReasons, "docs/reference/metrics.md has a row for each");
 
     [Fact]
     public async Task Metrics_OfAHealthyLeader_RaiseNoAlert() => (await _api.GetMetricsAsync()).Split('\n').Should().Contain(
