@@ -263,7 +263,7 @@ run_named() { # VERB PATTERN NAME ARGUMENTS...
 		bench_release "$@"
 		return
 	fi
-	if [[ $verb == bench ]]; then build_all release; fi # fuzzers build what they run
+	if [[ $verb == bench && $name != chart ]]; then build_all release; fi # fuzzers build what they run, and the chart runs nothing
 	spawn "$path" "$@"
 }
 bench_release() {
