@@ -47,6 +47,8 @@ remove_member() { api "cluster/members/$1" -X DELETE || shows cluster "all(.memb
 
 change_members() {
 	replica_file 2 >lb-2.toml
+	rm -rf lb-2/data
+	on lb-2 "$bin/gale-lb" --config lb-2.toml --detach
 	start_replica lb-2
 	await ctl cluster add 10.98.2.2:9090
 	await ctl addresses move 198.51.100.60 10.98.2.2
@@ -69,6 +71,22 @@ remove_group() {
 	ctl apply -f group.toml --group removed --ignore-guards
 	await shows state '.lingering_places == []'
 	api 'groups/removed?force=true' -X DELETE
+}
+
+# More machines die than max_eject_share allows, so probes decide about the suspects.
+lose_machines() {
+	local n routable='[.nodes[] | select((.id | startswith("machine-")) and .state == "routable")] | length'
+	echo 'services = [{ name = "lost", port = 8446 }]' >group.toml
+	for n in 1 2 3 4; do
+		on node-1 ip address add "10.98.2.8$n/24" dev priv
+		start "machine-$n" node-1 "$here/../servers/http_node.py" "machine-$n" "10.98.2.8$n" 8446
+		printf '[[nodes]]\nname = "machine-%s"\nip = "10.98.2.8%s"\n' "$n" "$n" >>group.toml
+	done
+	ctl apply -f group.toml --group lost
+	await shows state "$routable == 4"
+	for n in 2 3 4; do on node-1 ip address del "10.98.2.8$n/24" dev priv; done
+	await shows state "$routable == 1"
+	api 'groups/lost?force=true' -X DELETE
 }
 
 register_nodes() {
@@ -135,6 +153,7 @@ give_commands() {
 	ctl ban node-2 --for 30d --reason "a ban" --force
 	ctl services add mail --port 25
 	ctl node add mail-1 10.98.2.76 --service mail
+	ctl node add mail-1 10.98.2.75 --service mail --force
 	ctl node drain mail-1 --force
 	ctl node undrain mail-1
 	ctl node remove mail-1 --force
@@ -160,7 +179,9 @@ change_access
 change_files
 change_groups
 remove_group
+lose_machines
 change_members
+change_members # the new member inherits the source addresses of the former one
 register_nodes
 fail_checks
 lose_nodes

@@ -36,6 +36,9 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData(9, "log")]
     [InlineData(9, "snapshot")]
     [InlineData(9, "backup")]
+    [InlineData(10, "log")]
+    [InlineData(10, "snapshot")]
+    [InlineData(10, "backup")]
     public void Tokens_OfARelease_KeepTheirRolesUnlessRevoked(uint version, string source)
     {
         ClusterKey key = ClusterKey.Read(ReleasedData.PathOf("test-only.key"));

@@ -46,7 +46,10 @@ internal sealed class MixedLog(Cluster cluster)
 
     private Command Registration(int number) => number < 3 || State.StateVersion < StateVersions.DefinedNodes
         ? new NodeRegister($"n{number}", cluster.Seen($"n{number}"), Node(number).Describe((ulong)Next(2)), Serving: Next(5) > 0)
-        : new DefineNode(Node(number) with { MaxConnections = OneOf(0u, 50u) });
+        : new DefineNode(Node(number) with { MaxConnections = OneOf(0u, 50u) })
+        {
+            IsGuarded = State.StateVersion >= StateVersions.StricterCommandGuards && Next(2) == 0,
+        };
 
     private Command ChangeOfNode(int number)
     {
@@ -56,6 +59,7 @@ internal sealed class MixedLog(Cluster cluster)
         ImmutableArray<string> failing = Some("db", "dns", "web");
         return Next(20) switch
         {
+            < 2 when State.StateVersion >= StateVersions.UnreachableSuspects => new NodeUnreachable(name, seen, DownReason.Timeout),
             < 4 => new NodeDown(name, seen, DownReason.Timeout),
             < 6 => new NodeFailureConfirmed(name, seen),
             < 9 => new NodeDrainRequests(name, seen, failing, Some([.. failing])),

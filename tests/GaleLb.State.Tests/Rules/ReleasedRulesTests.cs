@@ -8,7 +8,10 @@ namespace GaleLb.State.Tests.Rules;
 /// <summary>A replica of a later release must compute the same states and tables from the log of a released state version.</summary>
 public sealed class ReleasedRulesTests
 {
-    /// <summary>Release f58765fa computes these digests. Another one means that a rule has changed without a new state version.</summary>
+    /// <summary>
+    /// Release 0.3.0 computes the digests up to version 9, and 0.4.0 that of version 10. Another one means that a rule has changed without
+    /// a new state version.
+    /// </summary>
     [Theory]
     [InlineData(3, 1_000, "febaefd3fbd79dea")]
     [InlineData(5, 1_000, "8212aba8d902e2ce")]
@@ -16,6 +19,7 @@ public sealed class ReleasedRulesTests
     [InlineData(7, 15_000, "970b9fc68c0abc0a")]
     [InlineData(8, 15_000, "16b1b19f6cd5884b")]
     [InlineData(9, 15_000, "7fb12ee80e8d38da")]
+    [InlineData(10, 15_000, "fe3ab12744da4f18")]
     [Trait("Category", "Extended")]
     public void Apply_MixedLog_GivesTheRecordedStates(uint version, int entries, string digest)
     {
