@@ -18,7 +18,7 @@ internal static class ConfigurationReference
                  GALELB_WRITE_DOCS=1 ./build.sh test Configuration -->
 
             `gale-lb`, `gale-node` and `gale-kube` each read one file in TOML 1.0 or 1.1, given by `--config FILE`. A file has at
-            most 1 MiB. [configs](../configs) has commented samples.
+            most 1 MiB. [configs](../../configs) has commented samples.
 
             `--check-config` checks the file without starting anything. The exit code is 0 for a valid file and 2 for an invalid
             one. The check does not look at the machine, such as its interfaces. It reports all errors at once, also unknown keys:
