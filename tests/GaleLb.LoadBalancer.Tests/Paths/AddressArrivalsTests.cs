@@ -20,6 +20,20 @@ public sealed class AddressArrivalsTests
     }
 
     [Fact]
+    public async Task Fault_ThatEndsJustAfterTheAddressReturns_IsNoOutageAndEndsWithTheSecondProbe()
+    {
+        await using WatchedPaths paths = await LoseAddressAsync();
+        paths.HeldAddresses = [Address];
+        await paths.RunAsync(2);
+        Severities(paths).Should().Equal(Severity.Risk);
+
+        paths.Answers = _ => Accepted;
+        await paths.RunAsync(4);
+
+        Severities(paths).Should().BeEmpty();
+    }
+
+    [Fact]
     public async Task Fault_ThatNoProbeCanConfirmWithoutTheSourceAddress_StaysARisk()
     {
         await using WatchedPaths paths = await LoseAddressAsync();
@@ -33,19 +47,20 @@ public sealed class AddressArrivalsTests
     }
 
     [Fact]
-    public async Task Fault_ThatLastsWhenTheAddressReturns_IsASteadyOutageAfterOneProbe()
+    public async Task Fault_ThatLastsWhenTheAddressReturns_IsASteadyOutageAfterTwoProbes()
     {
         await using WatchedPaths paths = await LoseAddressAsync();
         paths.Sent.Clear();
 
         paths.HeldAddresses = [Address];
+        await paths.RunAsync(4);
         for (int seconds = 0; seconds < 60; seconds += 2)
         {
             await paths.RunAsync(2);
             Severities(paths).Should().Equal(Severity.Outage);
         }
 
-        paths.Sent.Count(probe => probe.Source is not null).Should().Be(2, "the second one follows after the usual 32 s");
+        paths.Sent.Count(probe => probe.Source is not null).Should().Be(3, "the third one follows after the usual 32 s");
     }
 
     [Fact]
