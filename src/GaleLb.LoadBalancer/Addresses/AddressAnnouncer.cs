@@ -58,7 +58,8 @@ internal sealed class AddressAnnouncer(
             if (staysReachable)
             {
                 Log.LogInformation(
-                    "Service addresses leave lo in {Seconds} s, unless gale-lb is back by then", RoutedAddresses.Lifetime.TotalSeconds);
+                    "Announced service addresses leave lo in {Seconds} s, unless gale-lb is back by then",
+                    RoutedAddresses.Lifetime.TotalSeconds);
                 return;
             }
 
@@ -135,7 +136,7 @@ internal sealed class AddressAnnouncer(
         foreach (IPAddress address in yielded.Except(_yielded))
             Log.LogWarning("Service address {Address} is withdrawn here, because {Reason}", address, reason);
         foreach (IPAddress address in _yielded.Except(yielded))
-            Log.LogInformation("Service address {Address} is no longer withdrawn in favour of another replica", address);
+            Log.LogInformation("Service address {Address} is no longer withdrawn here", address);
         _yielded = yielded;
 
         bool Yields(IPAddress at, IEnumerable<string> services) =>
