@@ -69,6 +69,19 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Start_BesideAReplicaThatFailsAtAnotherAddress_BeginsIfItCanServeThatOne(bool canServe)
+    {
+        IPAddress second = IPAddress.Parse("2001:db8::10"), client = IPAddress.Parse("2001:db8:1::1");
+        await _other.RunAsync(2);
+        ReplicaFitness other = _other.Fitness with { Addresses = _other.Fitness.Addresses.Add(second, new() { Unrouted = client }) };
+        ReplicaFitness own = other with { Addresses = ReplicaFitness.Unknown.Addresses.Add(second, new() { HasRoutes = canServe }) };
+
+        _wait.Admits(() => new(SoleReplica.Id, own, FitnessView.Empty.Others.Add(Other, other)), hasSources: true).Should().Be(canServe);
+    }
+
+    [Theory]
     [InlineData("203.0.113.1", true)]
     [InlineData("2001:db8::1", false)]
     public async Task Start_WithSpecificRoutes_WaitsOnlyInTheOtherIpVersion(string gateway, bool admits)

@@ -28,6 +28,7 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
     private readonly List<bool> _offeredWhenTold = [];
     private Task _told = Task.CompletedTask;
     private ServiceReach _database = Reached;
+    private AddressAccess _access;
     private ReplicaFitness _other = new(true, true, false, Services(Reached), LogIndex.Zero);
 
     public RelievedReplicaTests()
@@ -36,7 +37,8 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
         _side.Replica.Apply(new SetSourceAddresses(SoleReplica.Id, [IPAddress.Parse("10.98.2.51")]));
         _peers.Time.Advance(TimeSpan.FromSeconds(1));
         _monitor = new FitnessMonitor(
-            _side.Replica, _side.Store, _peers.Tables, _peers.Network, _side.DataPlane, Given.Reach(() => Services(_database)),
+            _side.Replica, _side.Store, _peers.Tables, _peers.Network, _side.DataPlane,
+            Given.Reach(() => Services(_database), readAccess: () => AtDatabase(_access)),
             floating: null, () => true, _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
         _announcer = new AddressAnnouncer(
             SoleReplica.Id, _side.Store, _side.DataPlane, _fitness, new ScriptedFlusher { Announce = TellOthersAsync }, () => true,
@@ -152,6 +154,30 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
         (await CountRoutesAsync(seconds: 3)).Should().Be(routes);
         _fitness.View.ReleasesAddresses.Should().BeFalse();
     }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public async Task Clients_OfOneAddressHaveNoRoute_YieldsAllOnlyToAReplicaWithADefaultRoute(bool hasDefaultRoute, int routes)
+    {
+        _access = new() { Unrouted = IPAddress.Parse("198.51.100.7") };
+        _other = _other with { Addresses = AtDatabase(new() { HasRoutes = true, HasDefaultRoute = hasDefaultRoute }) };
+
+        (await CountRoutesAsync(seconds: 3)).Should().Be(routes);
+    }
+
+    [Fact]
+    public async Task Service_WithoutNatIsLostBesideWorkingRoutes_KeepsTheOthers()
+    {
+        _side.Replica.Apply(new ReplaceService(Database with { Forwarding = ForwardingMode.L3 })).IsOk.Should().BeTrue();
+        (_database, _access) = (Unreached, new() { HasDefaultRoute = true });
+        _other = _other with { Addresses = AtDatabase(_access) };
+
+        (await CountRoutesAsync(seconds: 3)).Should().Be(1);
+    }
+
+    private static ImmutableSortedDictionary<IPAddress, AddressAccess> AtDatabase(AddressAccess access) =>
+        ReplicaFitness.Unknown.Addresses.Add(Database.Addresses[0], access);
 
     private static ImmutableSortedDictionary<string, ServiceReach> Services(ServiceReach database) =>
         ReplicaFitness.Unknown.Services.Add("vip", Reached).Add("db", database);

@@ -114,6 +114,17 @@ public sealed class FlowReceiverTests : IAsyncDisposable
         _receiver.HasAll.Should().BeFalse();
     }
 
+    [Fact]
+    public void HasAll_AfterAShortPauseOfTheLastBalancer_StaysTrue()
+    {
+        MeetBalancer(isReachable: false).Pass();
+        Watch(seconds: 5, hasLeader: true).Should().AllBeEquivalentTo(true);
+
+        _time.Advance(TimeSpan.FromSeconds(2.2));
+
+        _receiver.HasAll.Should().BeTrue();
+    }
+
     /// <summary>The other balancer has failed during the start or an outage of the network, or cannot connect to this one.</summary>
     [Theory]
     [InlineData(false, 3)]

@@ -47,8 +47,9 @@ internal static class Given
 
     public static IMachineSource Machine(Func<MachineView> read) => new MachineSource(read);
 
-    public static IPathReach Reach(Func<ImmutableSortedDictionary<string, ServiceReach>?> read, Func<bool>? hearsNoNode = null) =>
-        new PathReach(read, hearsNoNode);
+    public static IPathReach Reach(
+        Func<ImmutableSortedDictionary<string, ServiceReach>?> read, Func<bool>? hearsNoNode = null,
+        Func<ImmutableSortedDictionary<IPAddress, AddressAccess>>? readAccess = null) => new PathReach(read, hearsNoNode, readAccess);
 
     public static IHandshakeEvidence Heard(Func<IEnumerable<Introduction>> read) => new Evidence(read);
 
@@ -87,11 +88,13 @@ internal static class Given
         public bool HasReplicaAddress() => true;
     }
 
-    private sealed class PathReach(Func<ImmutableSortedDictionary<string, ServiceReach>?> read, Func<bool>? hearsNoNode) : IPathReach
+    private sealed class PathReach(
+        Func<ImmutableSortedDictionary<string, ServiceReach>?> read, Func<bool>? hearsNoNode,
+        Func<ImmutableSortedDictionary<IPAddress, AddressAccess>>? readAccess) : IPathReach
     {
         public bool HearsNoNode => hearsNoNode?.Invoke() ?? false;
 
-        public ImmutableSortedDictionary<IPAddress, AddressAccess>? Access => null;
+        public ImmutableSortedDictionary<IPAddress, AddressAccess>? Access => readAccess?.Invoke();
 
         public ImmutableSortedDictionary<string, ServiceReach>? ReadReach() => read();
     }
