@@ -104,6 +104,25 @@ public abstract class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
         await handshakes.ShouldBeAcceptedAsync();
     });
 
+    /// <summary>The new member inherits the source addresses, which another replica holds for the former member.</summary>
+    [RootFact]
+    public Task Replica_IsReplacedWhileAnotherHoldsItsSources_OpenConnectionsContinue() => WithConnectionsAsync(async connections =>
+    {
+        var page = new ManualPage(RecoveryPage.Name, Cluster);
+        await StopAsync(3);
+        await connections.EachAnswersAsync();
+        (await Cluster.Api(1).HoldersAsync())[Topology.Address(2, 53, AddressFamily.InterNetwork)].Should().BeOneOf(1, 2);
+        var before = await Cluster.Api(1).CatchUpAsync();
+
+        await page.RunLineAsync(3, "rm -r /var/lib/gale-lb && gale-lb --config /etc/gale-lb/lb.toml --detach");
+        Cluster.StartReplica(3);
+        await page.RunLineAsync(1, $"galectl cluster replace {await Cluster.Api(1).FormerMemberAsync(3)}");
+
+        await Cluster.WaitForReadyAsync();
+        await Cluster.WaitForSourcesAsync(Cluster.AllReplicas);
+        (await Cluster.Api(1).EventsAsync(before)).Should().NotContain(e => e.Kind == "address_released", "sources always have a holder");
+    });
+
     /// <summary>The other replica must know by how much the numbers of each connection differ.</summary>
     [RootFact]
     public Task Replica_StopsWhileNodesGetProxyProtocol_OpenConnectionsContinue() =>
