@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.E2E.Tests.Harness;
@@ -5,7 +6,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>L2 and L3 services of both IP versions with failover = "arp", and without source addresses.</summary>
-public sealed class DirectFailoverFixture : ClusterFixture
+public class DirectFailoverFixture : ClusterFixture
 {
     protected override ClusterShape Shape => ClusterShape.WideInTc with { HasPriority = true, Prepare = PrepareAsync };
 
@@ -32,7 +33,7 @@ public sealed class DirectFailoverTests(DirectFailoverFixture fixture) : Cluster
     private const int Held = 60;
     private static readonly AddressFamily[] Families = [AddressFamily.InterNetwork, AddressFamily.InterNetworkV6];
 
-    private static readonly IPEndPoint[] Services =
+    public static readonly ImmutableArray<IPEndPoint> Services =
         [.. from family in Families from host in new[] { 2, 3 } select new IPEndPoint(Topology.Address(9, host, family), 8080)];
 
     [RootFact]

@@ -35,6 +35,6 @@ public sealed class ManualPageCoverageTests
     public void Headings_WithCommands_AreThoseThatTheTestsRun()
     {
         ManualPage.Blocks(RecoveryPage.Name).Select(block => block.Heading).Distinct().Should().Equal(RecoveryPage.Headings);
-        ManualPage.Blocks(UpgradePageTests.Name).Select(block => block.Heading).Distinct().Should().Equal(UpgradePageTests.Headings);
+        ManualPage.Blocks(UpgradePage.Name).Select(block => block.Heading).Distinct().Should().Equal(UpgradePageTests.Headings);
     }
 }

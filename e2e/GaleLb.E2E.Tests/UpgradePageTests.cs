@@ -7,21 +7,17 @@ public sealed class UpgradePageFixture : ReleasedClusterFixture
 {
     public override bool HasFailover => true;
 
-    protected override string[] Settings => [.. base.Settings, .. Timeouts.Generous, "GALE_ELECTION_TIMEOUT=1s"];
+    protected override ClusterShape Shape => base.Shape with { HasShortTimeouts = false };
 }
 
 /// <summary>Runs the commands of docs/operations/upgrade.md with the last release, which only <c>./build.sh upgrade</c> builds.</summary>
 [Trait("Category", "Release")]
-public sealed class UpgradePageTests(UpgradePageFixture fixture) : ManualPageTests(fixture), IClassFixture<UpgradePageFixture>
+public sealed class UpgradePageTests(UpgradePageFixture fixture) : UpgradePage(fixture), IClassFixture<UpgradePageFixture>
 {
-    public const string Name = "upgrade.md";
-
     public static readonly string[] Headings =
     [
         "By hand", "Finishing the upgrade", "Going back", "Going back with a backup", "If the new version refuses the old maps",
     ];
-
-    private ManualPage Page => field ??= new(Name, Cluster);
 
     [RootFact]
     public Task Procedures_TypedAsTheyStand_DoWhatThePageSays() => ObserveAsync(async () =>
@@ -54,11 +50,19 @@ public sealed class UpgradePageTests(UpgradePageFixture fixture) : ManualPageTes
         await WaitForDecisionsAsync(decisions);
         await ShouldStayAtAsync(version);
     });
+}
 
-    private async Task<int> VersionAsync() => (await Cluster.Api(1).GetAsync("/api/v1/state")).GetProperty("state_version").GetInt32();
+/// <summary>Base of tests that follow docs/operations/upgrade.md.</summary>
+public abstract class UpgradePage(ClusterFixture fixture) : ManualPageTests(fixture)
+{
+    public const string Name = "upgrade.md";
+
+    protected ManualPage Page => field ??= new(Name, Cluster);
+
+    protected async Task<int> VersionAsync() => (await Cluster.Api(1).GetAsync("/api/v1/state")).GetProperty("state_version").GetInt32();
 
     /// <summary>A leader raises the version in its first round, so a change of leader would show it.</summary>
-    private async Task ShouldStayAtAsync(int version)
+    protected async Task ShouldStayAtAsync(int version)
     {
         await WaitForVotersAsync();
         await Page.RunLineAsync(1, "galectl cluster transfer # → transferred");

@@ -67,7 +67,8 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     public bool StartsReleased { get; init; }
 
     /// <summary>Whether it has <see cref="Timeouts.Short"/> and the default election_timeout.</summary>
-    public bool HasShortTimeouts { get; init; }
+    /// <remarks>By default, only a cluster that starts with a release has them.</remarks>
+    public bool? HasShortTimeouts { get; init; }
 
     /// <summary>
     /// Whether replicas get the processors before other processes. It is for addresses that move: their leases are short by default.
@@ -99,7 +100,7 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     public ImmutableArray<string> Settings =>
         [$"GALE_SERVICES={(IsWide ? "wide" : "default")}", $"GALE_XDP_MODE={XdpMode}",
             $"GALE_PROTOCOLS={(HasDatagrams ? "\"tcp\", \"udp\"" : "")}",
-            .. HasShortTimeouts || StartsReleased ? Timeouts.Short : ["GALE_ELECTION_TIMEOUT=1s"]];
+            .. HasShortTimeouts ?? StartsReleased ? Timeouts.Short : ["GALE_ELECTION_TIMEOUT=1s"]];
 
     /// <summary>Environment variables for topology.sh, for a node.</summary>
     public ImmutableArray<string> NodeSettings(int node) =>

@@ -9,32 +9,37 @@ public abstract class ManualPageTests(ClusterFixture fixture) : ClusterTests(fix
 {
     private const int Held = 12;
 
-    protected static readonly ImmutableArray<IPEndPoint> Services =
+    protected virtual ImmutableArray<IPEndPoint> Services =>
         [.. MovingAddresses.Services.Where(service => service.AddressFamily == AddressFamily.InterNetwork)];
 
     protected static IReadOnlyList<int> All => Cluster.AllReplicas;
 
     protected static IReadOnlyList<int> AllButTheFirst => Cluster.AllReplicas.RemoveAt(0);
 
-    protected static Task WaitForAnswersAsync() => Task.WhenAll(
+    protected Task WaitForAnswersAsync() => Task.WhenAll(
         Services.Select(service => Eventually.HoldsAsync($"{service} answers", () => ClientRequests.IsAnsweredAsync(service.Address))));
 
     /// <summary>Runs steps of which the page says that clients notice nothing: no connection ends, and no new one fails.</summary>
-    protected static async Task UnnoticedAsync(Func<Task> steps)
+    /// <remarks>The same connections stay open during all steps. They and new ones must get answers after each.</remarks>
+    protected async Task UnnoticedAsync(params IEnumerable<Func<Task>> steps)
     {
         await WaitForAnswersAsync();
         await using var held = new HeldConnections(TimeSpan.FromMilliseconds(500));
         await held.OpenAsync(Held, Services);
         await using var opened = StartLoad();
-        await steps();
-        await held.EachAnswersAsync();
-        await opened.ContinueAsync(Services.Length);
+        foreach (var step in steps)
+        {
+            await step();
+            await held.EachAnswersAsync();
+            await opened.ContinueAsync(Services.Length);
+        }
+
         (await held.StopAsync()).Where(connection => connection.Failure is not null).Should().BeEmpty();
         (await opened.StopAsync()).Where(answer => answer.Failure is not null).Should().BeEmpty();
     }
 
     /// <summary>Runs steps during which clients may get no answer, and waits until they get answers again.</summary>
-    protected static async Task InterruptedAsync(Func<Task> steps)
+    protected async Task InterruptedAsync(Func<Task> steps)
     {
         await using var opened = StartLoad(TimeSpan.FromSeconds(2));
         await steps();
@@ -70,7 +75,7 @@ public abstract class ManualPageTests(ClusterFixture fixture) : ClusterTests(fix
         await Cluster.WaitForSourcesAsync(All);
     }
 
-    private static Load StartLoad(TimeSpan? timeout = null) => new(
+    private Load StartLoad(TimeSpan? timeout = null) => new(
         new ServiceClient((to, cancellation) => Topology.Client.ConnectAsync(to, cancellation), timeout ?? Eventually.Patience),
         TimeSpan.FromMilliseconds(100), Services);
 }
