@@ -25,13 +25,14 @@ public sealed class DirectUpgradePageTests(DirectUpgradePageFixture fixture) : U
     {
         await WaitForVotersAsync();
         // With round_robin, each node gets open connections, and a replica that has lost them cannot find their node by the hash.
-        await Page.RunLineAsync(1, "galectl services set direct-4 --scheduler round_robin --wait");
-        await Page.RunLineAsync(1, "galectl services set tunnelled-6 --scheduler round_robin --wait");
+        await ScheduleAsync("round_robin");
         await Page.RunLineAsync(1, "galectl services set tunnelled-4 --persistence 10m --wait");
         var version = await VersionAsync();
 
         await UnnoticedAsync(
         [
+            // docs/operations/scheduling.md lets round_robin reset a connection that begins during a move.
+            () => ScheduleAsync("maglev"),
             () => Page.RunBlockAsync("By hand", 0, 1),
             .. Each(AllButTheFirst, replica => Page.RunBlockAsync("By hand", 1, replica)),
             .. Each(Cluster.Shape.Nodes, UpgradeNodeAsync),
@@ -44,6 +45,12 @@ public sealed class DirectUpgradePageTests(DirectUpgradePageFixture fixture) : U
 
     private static IEnumerable<Func<Task>> Each(IEnumerable<int> machines, Func<int, Task> step) =>
         machines.Select<int, Func<Task>>(machine => () => step(machine));
+
+    private async Task ScheduleAsync(string scheduler)
+    {
+        await Page.RunLineAsync(1, $"galectl services set direct-4 --scheduler {scheduler} --wait");
+        await Page.RunLineAsync(1, $"galectl services set tunnelled-6 --scheduler {scheduler} --wait");
+    }
 
     private async Task UpgradeNodeAsync(int node)
     {
