@@ -11,6 +11,7 @@ using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.LoadBalancer.Tests.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -84,6 +85,21 @@ public sealed class AddressModuleTests : IAsyncLifetime
         await RunAsync<FitnessMonitor>();
 
         _side.Facts.Fitness.View.Own.TakesAddresses.Should().Be(takes);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Fitness_WithBgpAndADefaultRoute_StillNeedsTheLink(bool hasLink)
+    {
+        await using WatchedPaths paths = new(failover: AddressFailover.Bgp);
+        await paths.RunAsync(2);
+        Create(AddressFailover.Bgp, paths: paths);
+        _kernel.CanHoldAddresses = hasLink;
+
+        await RunAsync<FitnessMonitor>();
+
+        _side.Facts.Fitness.View.Own.TakesAddresses.Should().Be(hasLink);
     }
 
     [Fact]
@@ -208,7 +224,8 @@ public sealed class AddressModuleTests : IAsyncLifetime
         _memory.HeldAddresses.Should().BeEmpty();
     }
 
-    private void Create(AddressFailover failover, bool copies = false, bool isWitness = false, bool isBehind = false)
+    private void Create(
+        AddressFailover failover, bool copies = false, bool isWitness = false, bool isBehind = false, WatchedPaths? paths = null)
     {
         DataPlaneOptions options = new(_side.File.Started.DataPlane)
         {
@@ -220,7 +237,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
             SourceAddresses = [Source],
         };
         _memory = new MemoryDataPlane(options, _side.Time);
-        _kernel = new ScriptedDataPlane(_memory) { Copier = copies ? _copier : null };
+        _kernel = new ScriptedDataPlane(_memory) { Copier = copies ? _copier : null, Public = paths };
         ReplicaContext context = _side.Context with
         {
             File = new FileSettings(_side.File.Started with { PublicInterface = new("pub", failover) }),
@@ -231,7 +248,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
         _side.Facts.CatchUp.Publish(isBehind ? _side.Store.AppliedIndex.Next() : _side.Store.AppliedIndex);
         _plane.Tables.Release();
         _plane.Tables.Reconcile();
-        _module = new AddressModule(context, _plane, _side.Cluster, paths: null);
+        _module = new AddressModule(context, _plane, _side.Cluster, paths?.Monitor);
     }
 
     private async Task RunAsync<T>()

@@ -180,7 +180,7 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public KeptClient? FindClient(string service, IPAddress client) => null;
 
-    public IPublicObserver? Public => null;
+    public IPublicObserver? Public { get; init; }
 
     public string? FenceFloating() => null;
 
