@@ -215,7 +215,9 @@ internal sealed class Promises(Site site, Oracle oracle)
         // A replica that is out of touch keeps its last table, and the guards keep some of several silent nodes.
         var isFenced = SetUp.Failover == Failover.Arp ? !SetUp.KeepsAddresses : SetUp.HasSourceAddresses;
         var hasOldTable = !damage.HasQuorum || (!damage.Replicas.IsEmpty && !damage.IsOffline && !isFenced);
-        var losesAny = serving.Any(damage.Servers.ContainsKey) || serving.Count(damage.Unnoticed.Contains) >= 2;
+        // Only a quorum can choose another writer.
+        var losesWriter = service.HasWriter && damage.Unnoticed.Contains(oracle.ServerOf(service));
+        var losesAny = losesWriter || serving.Any(damage.Servers.ContainsKey) || serving.Count(damage.Unnoticed.Contains) >= 2;
         return !losesAny || (serving.Length > 1 && damage.Servers.Count == 1 && !hasOldTable);
     }
 
