@@ -64,7 +64,7 @@ internal static class ConfigurationReference
             return "";
         ConfigurationKey[] uncompared = Array.FindAll(shared, key => !key.InDigest);
         return (shared.Length == all.Length ? " All keys are shared." : $" Shared: {Names(shared)}.")
-            + (uncompared.Length == 0 ? "" : $" Replicas do not compare {Names(uncompared)}.");
+            + (uncompared.Length == 0 ? "" : $" `enforce_single_configuration` accepts a file that differs in {Names(uncompared)}.");
 
         static string Names(ConfigurationKey[] named) => string.Join(", ", named.Select(key => $"`{key.Name}`"));
     }
