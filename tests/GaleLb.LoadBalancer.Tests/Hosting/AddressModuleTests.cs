@@ -97,9 +97,10 @@ public sealed class AddressModuleTests : IAsyncLifetime
         Create(AddressFailover.Bgp, paths: paths);
         _kernel.CanHoldAddresses = hasLink;
 
+        await RunAsync<AddressAnnouncer>();
         await RunAsync<FitnessMonitor>();
 
-        _side.Facts.Fitness.View.Own.TakesAddresses.Should().Be(hasLink);
+        (IsRouted, _side.Facts.Fitness.View.Own.TakesAddresses).Should().Be((hasLink, hasLink));
     }
 
     [Fact]
