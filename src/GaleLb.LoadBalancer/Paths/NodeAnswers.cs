@@ -30,5 +30,19 @@ internal sealed class NodeAnswers
             (_answeredAt, _areMissing) = (now, false);
     }
 
+    /// <summary>
+    /// Returns the failing paths that have answered lately, once another path has fallen silent after the last answer of any node. Their
+    /// few probes would hide for minutes that the network is lost. The first answer ends this.
+    /// </summary>
+    public IEnumerable<ClientPath> FindOutdated(PathTable table) => table.Unusual.Values.Any(HasFallenSilent)
+        ? table.Unusual.Where(path => HasAnsweredLately(path.Value)).Select(path => path.Key)
+        : [];
+
+    private static bool HasAnsweredLately(PathRecord path) => IsAnswer(path.Outcome) || path.Misses is > 0 and < PathRecord.ProbesMin;
+
     private static bool IsAnswer(ProbeOutcome outcome) => outcome.ReachesNode == true || outcome.Code == FindingCode.PortClosed;
+
+    /// <summary>A round counts the answers to clients since the one before, so they can be older than its first missed probe.</summary>
+    private bool HasFallenSilent(PathRecord path) =>
+        path.Misses >= PathRecord.ProbesMin && path.Run?.Since + PathWatcher.Interval >= _answeredAt;
 }

@@ -86,7 +86,7 @@ internal sealed class PathWatcher(
         {
             Faults = [.. readFaults().Where(fault => ClientPath.Probed(state, fault.Service, fault.Node).Any())],
         };
-        IEnumerable<ClientPath> needed = PathDoubts.FindNeeded(round).Concat(_arrivals.FindUnprobed(round));
+        ClientPath[] needed = [.. PathDoubts.FindNeeded(round), .. _arrivals.FindUnprobed(round), .. _answers.FindOutdated(_table)];
         List<ClientPath> due = _schedule.Next(state, _table, needed, _doubts.Find(round, OtherVerdicts()), round.IsConfirmed, now);
         Task asking = PublicSide?.FollowAsync(round, view.Table, handshakes) ?? Task.CompletedTask;
         Task both = Task.WhenAll(ProbeAsync(due, round, view.Table), asking);

@@ -46,8 +46,8 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
         };
         NodeRow[] rows = [.. Enumerable.Range(1, nodes).Select(n => new NodeRow(
             new NodeIndex((ushort)n), new Generation(1), $"n{n}", IPAddress.Parse($"10.0.{n / 256}.{n % 256}"), 0, NodeFlows.Keep))];
-        IEnumerable<ServiceRow> all =
-            Enumerable.Range(2, services - 1).Select(n => row with { Id = new((ushort)n), Name = $"web{n}" }).Prepend(row);
+        IEnumerable<ServiceRow> all = Enumerable.Range(2, services - 1)
+            .Select(n => row with { Id = new((ushort)n), Name = $"web{n}", TargetPort = (ushort)(8080 + n) }).Prepend(row);
         RingRow ring = new(new RingId(1), [.. rows.Select(node => node.Index)]);
         _table = new ForwardingTable(LogIndex.Zero, [.. all], [ring], [.. rows]) { Digest = "" };
         ServiceRecord service = new() { Definition = web, Endpoints = [new ServiceEndpoint(row.Id, Address)], LastChange = LogIndex.Zero };
