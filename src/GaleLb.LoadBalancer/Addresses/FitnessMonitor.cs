@@ -40,7 +40,10 @@ internal sealed class FitnessMonitor(
     /// <summary>The services of which a node has answered a probe of any replica.</summary>
     private readonly HashSet<string> _answered = new(StringComparer.Ordinal);
 
-    /// <summary>The same since this replica last had a leader. A firewall may have begun to drop all probes long before.</summary>
+    /// <summary>
+    /// The services whose probes did not fail everywhere when this replica last had a leader. A firewall may have begun to drop all probes
+    /// long before. A service counts before its first probe, which can take minutes while the other services of its nodes work.
+    /// </summary>
     private readonly HashSet<string> _answeredLately = new(StringComparer.Ordinal);
 
     /// <summary>Whether a probe of this replica has ever passed. A firewall may admit its clients, but only the probes of others.</summary>
@@ -166,7 +169,7 @@ internal sealed class FitnessMonitor(
         if (now.LeaderContact && others.Length > 0)
             _answeredLately.Clear();
         _answeredLately.IntersectWith(own.Services.Keys);
-        _answeredLately.UnionWith(own.Services.Keys.Where(service => others.Append(own).Any(one => HasPassed(one.Of(service)))));
+        _answeredLately.UnionWith(own.Services.Keys.Where(service => others.Append(own).Any(one => one.Reaches(service))));
         bool hasLostNodes = _answeredLately.Count > 0 && own.ReachesNothing && paths is { HearsNoNode: true };
         // Refusals of stopped replicas come through the private network, and no majority is left to serve instead.
         bool isInTouch = now.LeaderContact || network.RulesOutAnotherQuorum(now);

@@ -17,12 +17,14 @@ namespace GaleLb.LoadBalancer.Tests.Addresses;
 public sealed class FitnessMonitorTests : IAsyncDisposable
 {
     private static readonly ServiceReach Reached = new(2, 2, false), Recovering = new(2, 0, false), Unreached = new(2, 0, true);
+    private static readonly ServiceReach Unprobed = Reached with { Span = ProbeSpan.Empty };
 
     private readonly LatestFitness _fitness = new();
     private readonly NodeSide _side = new();
     private readonly FitnessMonitor _monitor;
     private ImmutableArray<AddressConflict> _conflicts = [];
     private ServiceReach _reach = Reached;
+    private ServiceReach? _mail;
     private string? _disk;
     private bool _hearsNoNode;
     private ulong _otherIndex = 7;
@@ -32,7 +34,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         TableView table = new(new ForwardingTable(new LogIndex(7), [], [], []) { Digest = "7" }, InKernel: true, null);
         _monitor = new FitnessMonitor(
             Given.Status(() => _side.Replica.Status with { DiskFailure = _disk }), Given.State(() => ClusterState.Empty),
-            Given.View(() => table), _side.Network, _side.Plane.DataPlane, Given.Reach(() => Web(_reach), () => _hearsNoNode),
+            Given.View(() => table), _side.Network, _side.Plane.DataPlane, Given.Reach(OwnReach, () => _hearsNoNode),
             floating: null, () => true, _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
     }
 
@@ -150,10 +152,16 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     [InlineData("few probes have failed", false)]
     [InlineData("probes have failed everywhere before", false)]
     [InlineData("only probes of others have ever passed", false)]
+    [InlineData("it has sent no probe before", false)]
     [InlineData("the other replica is stopped", false)]
     public async Task PrivateNetwork_SeemsLost_IsCutOffOnlyWithAllEvidenceAndUntilALeaderReturns(string doubt, bool isCutOff)
     {
-        _reach = doubt == "only probes of others have ever passed" ? Unreached : Reached;
+        _reach = doubt switch
+        {
+            "only probes of others have ever passed" => Unreached,
+            "it has sent no probe before" => Unprobed,
+            _ => Reached,
+        };
         await RunAsync(1, Reached);
         _reach = doubt == "few probes have failed" ? Recovering : Unreached;
         await RunAsync(1, doubt == "probes have failed everywhere before" ? Unreached : Reached);
@@ -174,8 +182,26 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         (await RunAsync(1, Unreached)).CutOff.Should().BeEmpty();
     }
 
+    /// <summary>A node gets one probe every 10 s, so many of its services wait minutes for their first one.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task PrivateNetwork_IsLostBeforeAServiceHadItsProbe_CutsItOffUnlessItHadFailed(bool isUnprobed)
+    {
+        _mail = isUnprobed ? Unprobed : Unreached;
+        await RunAsync(1, Reached);
+
+        (_reach, _mail, _hearsNoNode, _side.Replica.HasLeaderContact) = (Unreached, Unreached, true, false);
+        _side.AdvanceWithoutPeers(TimeSpan.FromSeconds(20));
+        await _monitor.RunOnceAsync(CancellationToken.None);
+
+        _fitness.View.CutOff.Should().BeEquivalentTo(isUnprobed ? ["web", "mail"] : ["web"]);
+    }
+
     private static ImmutableSortedDictionary<string, ServiceReach> Web(ServiceReach reach) =>
         ImmutableSortedDictionary<string, ServiceReach>.Empty.Add("web", reach);
+
+    private ImmutableSortedDictionary<string, ServiceReach> OwnReach() => _mail is { } mail ? Web(_reach).Add("mail", mail) : Web(_reach);
 
     /// <param name="other">What the other replica reports each second.</param>
     private async Task<FitnessView> RunAsync(int seconds, ServiceReach? other)
