@@ -91,6 +91,17 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
         (await AdmitsAsync()).Should().Be(admits);
     }
 
+    /// <summary>A machine that is still getting its routes may get a specific one first.</summary>
+    [Fact]
+    public async Task Start_SpecificRouteArrivesLater_KeepsWaiting()
+    {
+        (await AdmitsAsync()).Should().BeFalse();
+
+        _own.Gateways = [WatchedPaths.Gateway];
+
+        (await AdmitsAsync()).Should().BeFalse();
+    }
+
     [Fact]
     public async Task Start_WithoutSources_BeginsOnceItIsReplacedForThatAddress()
     {

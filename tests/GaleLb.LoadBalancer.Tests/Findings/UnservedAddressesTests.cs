@@ -9,14 +9,17 @@ namespace GaleLb.LoadBalancer.Tests.Findings;
 public sealed class UnservedAddressesTests
 {
     [Theory]
-    [InlineData(true, false, true)]
-    [InlineData(true, true, false)]
-    [InlineData(false, false, false)]
-    public async Task Find_OnlySourcesMoveAndNobodyLeads_NamesTheRoutingDaemon(bool hasSources, bool hasLeader, bool isNamed)
+    [InlineData("sources", false, true)]
+    [InlineData("sources", true, false)]
+    [InlineData("nothing", false, false)]
+    [InlineData("all", false, false)]
+    public async Task Find_OnlySourcesMoveAndNobodyLeads_NamesTheRoutingDaemon(string moving, bool hasLeader, bool isNamed)
     {
         await using HolderSide side = new();
-        if (hasSources)
+        if (moving != "nothing")
             side.Replica.Apply(new SetSourceAddresses(SoleReplica.Id, [IPAddress.Parse("10.98.2.51")]));
+        if (moving == "all")
+            side.Replica.Apply(new AssignAddress(HolderSide.Vip, default, SoleReplica.Id, default, side.Replica.Status.Term));
         ReplicaFindings own = new("a", Forwards: true, [], 0, []) { Served = new HashSet<IPAddress>() };
         FindingsView view = new([], [own], 3) { HasLeader = hasLeader };
 

@@ -202,6 +202,7 @@ public sealed class PendingCheckTests
     [InlineData(10, "l4", "l2", "9000: n1 n2", "8080: n1 n2", "8080: n1")]
     [InlineData(10, "header", "l2", "8080: n1 n2", "8080: n1")]
     [InlineData(10, "l2", "first", "8080: n1 n2", "9000: ", "9000: n1")]
+    [InlineData(10, "last port", "range", "65535: n1 n2", "8080: ", "8080: n1")]
     [InlineData(10, "l2", "other port", "8080: n1 n2", "9000: ", "9000: n1")]
     public void Replace_ForwardingTargetAndCheck_KeepsTheNodesMeanwhile(uint version, string former, string next, params string[] expected)
     {
@@ -212,13 +213,15 @@ public sealed class PendingCheckTests
             ["l4"] = web with { TargetPort = 9000 },
             ["header"] = web with { ProxyProtocol = true },
             ["first"] = web with { TargetPort = 9000, Scheduler = Scheduler.First },
+            ["last port"] = web with { TargetPort = ushort.MaxValue },
+            ["range"] = web with { LastPort = 8081, HealthCheck = new ServiceCheck { Type = CheckType.Http, Port = 8080 } },
             ["other port"] = Cluster.Service("web", 9000, "192.0.2.1"),
         };
         CheckedNodes nodes = new(version, nodes: 2) { Finds = (_, _, _) => Finding.Passes };
         Watch(nodes.Simulation, new ReplaceService(kinds[former]), nodes.Run);
         nodes.Finds = (_, node, _) => node == "n1" ? Finding.Passes : Finding.Refused;
 
-        ReplaceService change = new(kinds[next] with { HealthCheck = Stricter.HealthCheck });
+        ReplaceService change = new(kinds[next] with { HealthCheck = kinds[next].HealthCheck ?? Stricter.HealthCheck });
 
         Watch(nodes.Simulation, change, nodes.Run).Should().Equal(expected);
     }
