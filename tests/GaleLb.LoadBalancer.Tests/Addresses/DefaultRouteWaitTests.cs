@@ -82,6 +82,19 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Start_BesideAReplicaWithARoute_BeginsIfThatOneReachesNoNode(bool isUnreached)
+    {
+        await _other.RunAsync(2);
+        ReplicaFitness own = ReplicaFitness.Unknown with { Services = _other.Fitness.Services.SetItem("web", new(3, 3, false)) };
+        ReplicaFitness other = _other.Fitness with { Services = own.Services.SetItem("web", new(3, isUnreached ? 0 : 3, isUnreached)) };
+        FitnessView view = new(SoleReplica.Id, own, FitnessView.Empty.Others.Add(Other, other));
+
+        _wait.Admits(() => view, hasSources: true).Should().Be(isUnreached);
+    }
+
+    [Theory]
     [InlineData("203.0.113.1", true)]
     [InlineData("2001:db8::1", false)]
     public async Task Start_WithSpecificRoutes_WaitsOnlyInTheOtherIpVersion(string gateway, bool admits)
@@ -108,6 +121,15 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
         (await AdmitsAsync(hasSources: false), await AdmitsAsync(hasSources: false)).Should().Be((false, true));
 
         _wait.Access![WatchedPaths.Address].IsImpaired.Should().BeTrue();
+    }
+
+    [Fact]
+    public async Task Start_WithAServiceAtItsOwnAddress_BeginsOnceItIsReplacedForTheOtherAddress()
+    {
+        ServiceDefinition local = new("local", [], 81, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 81);
+        _side.Replica.Apply(new AddService(local)).IsOk.Should().BeTrue();
+
+        (await AdmitsAsync(), await AdmitsAsync()).Should().Be((false, true));
     }
 
     [Theory]

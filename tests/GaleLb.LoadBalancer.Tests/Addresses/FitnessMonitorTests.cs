@@ -9,6 +9,7 @@ using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
+using GaleLb.State.Services;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;
@@ -25,6 +26,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     private ImmutableArray<AddressConflict> _conflicts = [];
     private ServiceReach _reach = Reached;
     private ServiceReach? _mail;
+    private ClusterState _state = ClusterState.Empty;
     private string? _disk;
     private bool _hearsNoNode;
     private ulong _otherIndex = 7;
@@ -33,7 +35,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     {
         TableView table = new(new ForwardingTable(new LogIndex(7), [], [], []) { Digest = "7" }, InKernel: true, null);
         _monitor = new FitnessMonitor(
-            Given.Status(() => _side.Replica.Status with { DiskFailure = _disk }), Given.State(() => ClusterState.Empty),
+            Given.Status(() => _side.Replica.Status with { DiskFailure = _disk }), Given.State(() => _state),
             Given.View(() => table), _side.Network, _side.Plane.DataPlane, Given.Reach(OwnReach, () => _hearsNoNode),
             floating: null, () => true, _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
     }
@@ -182,12 +184,30 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         (await RunAsync(1, Unreached)).CutOff.Should().BeEmpty();
     }
 
+    /// <summary>The leader can be the last to count as lost, and another replica can be cut off together with this one.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task PrivateNetwork_IsLostWhileALeaderOrAPeerIsLeft_StillKnowsThatProbesHadPassed(bool isLeaderLeft)
+    {
+        await RunAsync(1, Reached);
+        (_reach, _side.Replica.HasLeaderContact) = (Unreached, isLeaderLeft);
+        _side.AdvanceWithoutPeers(TimeSpan.FromSeconds(20));
+        await (isLeaderLeft ? _monitor.RunOnceAsync(CancellationToken.None).AsTask() : RunAsync(1, Unreached));
+
+        (_hearsNoNode, _side.Replica.HasLeaderContact) = (true, false);
+        await _monitor.RunOnceAsync(CancellationToken.None);
+
+        _fitness.View.CutOff.Should().Equal("web");
+    }
+
     /// <summary>A node gets one probe every 10 s, so many of its services wait minutes for their first one.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task PrivateNetwork_IsLostBeforeAServiceHadItsProbe_CutsItOffUnlessItHadFailed(bool isUnprobed)
     {
+        _state = _state with { Services = _state.Services.Add("web", Service("web")).Add("mail", Service("mail")) };
         _mail = isUnprobed ? Unprobed : Unreached;
         await RunAsync(1, Reached);
 
@@ -196,7 +216,15 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         await _monitor.RunOnceAsync(CancellationToken.None);
 
         _fitness.View.CutOff.Should().BeEquivalentTo(isUnprobed ? ["web", "mail"] : ["web"]);
+        (_fitness.View.Unfitness is not null).Should().Be(isUnprobed, "it stays ready while it may serve a service");
     }
+
+    private static ServiceRecord Service(string name) => new()
+    {
+        Definition = new(name, [], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80),
+        Endpoints = [],
+        LastChange = LogIndex.Zero,
+    };
 
     private static ImmutableSortedDictionary<string, ServiceReach> Web(ServiceReach reach) =>
         ImmutableSortedDictionary<string, ServiceReach>.Empty.Add("web", reach);
