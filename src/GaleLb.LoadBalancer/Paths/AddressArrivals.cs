@@ -18,7 +18,7 @@ internal sealed class AddressArrivals
     public void Follow(IEnumerable<IPAddress> held, TimeSpan now) =>
         _since = held.Distinct().ToDictionary(address => address, address => _since?.GetValueOrDefault(address, now) ?? now);
 
-    /// <summary>Returns the broken paths that have had no probe since their service came to this replica, or since it has settled.</summary>
+    /// <summary>Returns the broken paths that have had no probe since their service came here, or since it has settled.</summary>
     public IEnumerable<ClientPath> FindUnprobed(PathRound round) =>
         from path in round.Table.Unusual
         where path.Value.Health == PathHealth.Broken
