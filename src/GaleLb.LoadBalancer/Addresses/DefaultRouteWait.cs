@@ -29,6 +29,8 @@ internal sealed class DefaultRouteWait(IPathReach paths, IPublicObserver observe
 
     public bool HearsNoNode => paths.HearsNoNode;
 
+    public IEnumerable<string> Unprobed => paths.Unprobed;
+
     public ImmutableSortedDictionary<IPAddress, AddressAccess>? Access
     {
         get

@@ -41,8 +41,8 @@ internal sealed class FitnessMonitor(
     private readonly HashSet<string> _answered = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// The services whose probes did not fail everywhere when this replica last had a leader. A firewall may have begun to drop all probes
-    /// long before. A service counts before its first probe, which can take minutes while the other services of its nodes work.
+    /// The same since this replica last had a leader. A firewall may have begun to drop all probes long before. A service also counts if
+    /// it was still waiting for its first probe then, which takes minutes where nodes have many services.
     /// </summary>
     private readonly HashSet<string> _answeredLately = new(StringComparer.Ordinal);
 
@@ -168,8 +168,10 @@ internal sealed class FitnessMonitor(
         _hasPassed |= own.Services.Values.Any(HasPassed);
         if (now.LeaderContact && others.Length > 0)
             _answeredLately.Clear();
+        if (now.LeaderContact && paths is not null)
+            _answeredLately.UnionWith(paths.Unprobed);
         _answeredLately.IntersectWith(own.Services.Keys);
-        _answeredLately.UnionWith(own.Services.Keys.Where(service => others.Append(own).Any(one => one.Reaches(service))));
+        _answeredLately.UnionWith(own.Services.Keys.Where(service => others.Append(own).Any(one => HasPassed(one.Of(service)))));
         bool hasLostNodes = _answeredLately.Count > 0 && own.ReachesNothing && paths is { HearsNoNode: true };
         // Refusals of stopped replicas come through the private network, and no majority is left to serve instead.
         bool isInTouch = now.LeaderContact || network.RulesOutAnotherQuorum(now);

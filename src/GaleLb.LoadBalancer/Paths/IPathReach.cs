@@ -13,6 +13,9 @@ internal interface IPathReach
     /// <summary>Whether no node at all has lately answered a client or a probe. The reach covers only some nodes.</summary>
     bool HearsNoNode { get; }
 
+    /// <summary>The services that have had no probe yet. Their reach is the same as if clients had refuted failed probes.</summary>
+    IEnumerable<string> Unprobed { get; }
+
     /// <summary>Returns the reach of the services that have nodes; null before the first round with a table in the kernel.</summary>
     ImmutableSortedDictionary<string, ServiceReach>? ReadReach();
 }

@@ -62,6 +62,9 @@ internal sealed class PathWatcher(
 
     public bool HearsNoNode => _answers.AreMissing;
 
+    public IEnumerable<string> Unprobed =>
+        (_sampled ?? []).Where(service => Array.TrueForAll(service.Value, path => path.ProbedAt is null)).Select(service => service.Key);
+
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
     public ImmutableSortedDictionary<string, ServiceReach>? ReadReach() => Compares

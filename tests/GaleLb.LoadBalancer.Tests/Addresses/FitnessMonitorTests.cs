@@ -18,7 +18,9 @@ namespace GaleLb.LoadBalancer.Tests.Addresses;
 public sealed class FitnessMonitorTests : IAsyncDisposable
 {
     private static readonly ServiceReach Reached = new(2, 2, false), Recovering = new(2, 0, false), Unreached = new(2, 0, true);
-    private static readonly ServiceReach Unprobed = Reached with { Span = ProbeSpan.Empty };
+
+    /// <summary>No probe has run, or clients have refuted those that have failed.</summary>
+    private static readonly ServiceReach Unproven = Reached with { Span = ProbeSpan.Empty };
 
     private readonly LatestFitness _fitness = new();
     private readonly NodeSide _side = new();
@@ -26,6 +28,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     private ImmutableArray<AddressConflict> _conflicts = [];
     private ServiceReach _reach = Reached;
     private ServiceReach? _mail;
+    private string[] _unprobed = [];
     private ClusterState _state = ClusterState.Empty;
     private string? _disk;
     private bool _hearsNoNode;
@@ -36,8 +39,9 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         TableView table = new(new ForwardingTable(new LogIndex(7), [], [], []) { Digest = "7" }, InKernel: true, null);
         _monitor = new FitnessMonitor(
             Given.Status(() => _side.Replica.Status with { DiskFailure = _disk }), Given.State(() => _state),
-            Given.View(() => table), _side.Network, _side.Plane.DataPlane, Given.Reach(OwnReach, () => _hearsNoNode),
-            floating: null, () => true, _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
+            Given.View(() => table), _side.Network, _side.Plane.DataPlane,
+            Given.Reach(OwnReach, () => _hearsNoNode, unprobed: () => _unprobed), floating: null, () => true, _fitness, _side.Time,
+            NullLogger<FitnessMonitor>.Instance);
     }
 
     private string[] Warnings => AddressFindings.Find(_fitness.View, _side.State, _conflicts, configured: null).Texts();
@@ -153,6 +157,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     [InlineData("a node outside the sample answers", false)]
     [InlineData("few probes have failed", false)]
     [InlineData("probes have failed everywhere before", false)]
+    [InlineData("only clients of the other have passed before", false)]
     [InlineData("only probes of others have ever passed", false)]
     [InlineData("it has sent no probe before", false)]
     [InlineData("the other replica is stopped", false)]
@@ -161,12 +166,17 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         _reach = doubt switch
         {
             "only probes of others have ever passed" => Unreached,
-            "it has sent no probe before" => Unprobed,
+            "it has sent no probe before" => Unproven,
             _ => Reached,
         };
         await RunAsync(1, Reached);
         _reach = doubt == "few probes have failed" ? Recovering : Unreached;
-        await RunAsync(1, doubt == "probes have failed everywhere before" ? Unreached : Reached);
+        await RunAsync(1, doubt switch
+        {
+            "probes have failed everywhere before" => Unreached,
+            "only clients of the other have passed before" => Unproven,
+            _ => Reached,
+        });
 
         _side.Replica.HasLeaderContact = doubt == "it has a leader";
         _hearsNoNode = doubt != "a node outside the sample answers";
@@ -203,20 +213,24 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 
     /// <summary>A node gets one probe every 10 s, so many of its services wait minutes for their first one.</summary>
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task PrivateNetwork_IsLostBeforeAServiceHadItsProbe_CutsItOffUnlessItHadFailed(bool isUnprobed)
+    [InlineData("unprobed", true)]
+    [InlineData("unprobed without a leader", false)]
+    [InlineData("failed", false)]
+    [InlineData("refuted", false)]
+    public async Task PrivateNetwork_IsLostBeforeAProbeOfAServiceHasPassed_CutsItOffOnlyIfItHadNone(string mail, bool isCutOff)
     {
         _state = _state with { Services = _state.Services.Add("web", Service("web")).Add("mail", Service("mail")) };
-        _mail = isUnprobed ? Unprobed : Unreached;
+        _mail = mail == "failed" ? Unreached : Unproven;
+        _unprobed = mail.StartsWith("unprobed", StringComparison.Ordinal) ? ["mail"] : [];
+        _side.Replica.HasLeaderContact = mail != "unprobed without a leader";
         await RunAsync(1, Reached);
 
-        (_reach, _mail, _hearsNoNode, _side.Replica.HasLeaderContact) = (Unreached, Unreached, true, false);
+        (_reach, _mail, _unprobed, _hearsNoNode, _side.Replica.HasLeaderContact) = (Unreached, Unreached, [], true, false);
         _side.AdvanceWithoutPeers(TimeSpan.FromSeconds(20));
         await _monitor.RunOnceAsync(CancellationToken.None);
 
-        _fitness.View.CutOff.Should().BeEquivalentTo(isUnprobed ? ["web", "mail"] : ["web"]);
-        (_fitness.View.Unfitness is not null).Should().Be(isUnprobed, "it stays ready while it may serve a service");
+        _fitness.View.CutOff.Should().BeEquivalentTo(isCutOff ? ["web", "mail"] : ["web"]);
+        (_fitness.View.Unfitness is not null).Should().Be(isCutOff, "it stays ready while it may serve a service");
     }
 
     private static ServiceRecord Service(string name) => new()

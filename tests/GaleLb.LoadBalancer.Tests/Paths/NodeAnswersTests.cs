@@ -56,11 +56,13 @@ public sealed class NodeAnswersTests
     {
         await using WatchedPaths paths = new(failover: AddressFailover.Bgp, services: 20);
         await paths.RunAsync(20);
+        paths.Monitor.Unprobed.Should().HaveCount(18, "each node has had two turns");
 
         paths.Answers = _ => Silent;
         await paths.RunAsync(28);
 
         (paths.Monitor.HearsNoNode, paths.Fitness.ReachesNothing).Should().Be((true, true));
+        paths.Monitor.Unprobed.Should().BeEmpty();
     }
 
     /// <summary>A firewall's limit may be what closes these ports, and it opens them only after a pause.</summary>

@@ -49,7 +49,8 @@ internal static class Given
 
     public static IPathReach Reach(
         Func<ImmutableSortedDictionary<string, ServiceReach>?> read, Func<bool>? hearsNoNode = null,
-        Func<ImmutableSortedDictionary<IPAddress, AddressAccess>>? readAccess = null) => new PathReach(read, hearsNoNode, readAccess);
+        Func<ImmutableSortedDictionary<IPAddress, AddressAccess>>? readAccess = null, Func<string[]>? unprobed = null) =>
+        new PathReach(read, hearsNoNode, readAccess, unprobed);
 
     public static IHandshakeEvidence Heard(Func<IEnumerable<Introduction>> read) => new Evidence(read);
 
@@ -90,9 +91,11 @@ internal static class Given
 
     private sealed class PathReach(
         Func<ImmutableSortedDictionary<string, ServiceReach>?> read, Func<bool>? hearsNoNode,
-        Func<ImmutableSortedDictionary<IPAddress, AddressAccess>>? readAccess) : IPathReach
+        Func<ImmutableSortedDictionary<IPAddress, AddressAccess>>? readAccess, Func<string[]>? unprobed) : IPathReach
     {
         public bool HearsNoNode => hearsNoNode?.Invoke() ?? false;
+
+        public IEnumerable<string> Unprobed => unprobed?.Invoke() ?? [];
 
         public ImmutableSortedDictionary<IPAddress, AddressAccess>? Access => readAccess?.Invoke();
 
