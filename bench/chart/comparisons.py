@@ -63,6 +63,7 @@ ALL = [
     packet("first packet of a connection", "l4 tcp4 new", 65536),
     packet("packet of a lasting SYN flood", "l4 tcp4 lasting flood", 2 ** 30),
     contest("pause when a machine dies", "keepalived", "failover", "machine_dies: new connections fail for", "s"),
+    contest("writes of one client", "etcd", "raft", "1 client, writes", "1/s"),
     contest("writes of 16 clients", "etcd", "raft", "16 clients, writes", "1/s"),
     contest("writes of 256 clients", "etcd", "raft", "256 clients, writes", "1/s"),
 ]
