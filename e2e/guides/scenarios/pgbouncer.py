@@ -147,6 +147,8 @@ def wait_for_line(lab: Lab, log: str, pattern: str) -> None:
 def run(lab: Lab, gale: Gale, report: Report) -> None:
     primary = start_servers(lab)
     sizes = {log: log.stat().st_size for log in lab.logs.glob("db-?.log")}
+    # The nodes of the example list its only service. Without these lists, they also serve those that this test adds.
+    gale.config = lab.install("example.toml", re.sub(r"^services = .*\n", "", gale.config.read_text(), flags=re.MULTILINE))
     gale.start()
     gale.wait_for(WRITE, node(1))
 
