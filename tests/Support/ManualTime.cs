@@ -116,6 +116,17 @@ public sealed class ManualTime : TimeProvider
         }
     }
 
+    /// <summary>
+    /// Advances the clock in one step, and then runs the timers that are overdue. Use it to pass the deadline of code that polls on
+    /// another thread. With <see cref="Advance"/>, that code may read the time of its first timer, and set the next one after the end.
+    /// </summary>
+    public void Jump(TimeSpan by)
+    {
+        lock (_lock)
+            _now += by;
+        Advance(TimeSpan.Zero);
+    }
+
     private sealed class ManualTimer(ManualTime time, TimerCallback callback, object? state) : ITimer
     {
         public DateTimeOffset Due { get; set; }

@@ -86,7 +86,7 @@ public sealed class ListFilterTests : IAsyncLifetime
 
         await _api.SendAsync("POST", "nodes/node-2/undrain");
         await _api.Time.UntilDueAsync(Quick.PollInterval);
-        _api.Time.Advance(Quick.Heartbeat);
+        _api.Time.Jump(Quick.Heartbeat);
 
         (await drains.NextAsync(comments: true))!.Id.Should().Be($"{_api.State.AppliedIndex}");
     }

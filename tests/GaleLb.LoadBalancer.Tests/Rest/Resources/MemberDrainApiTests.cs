@@ -295,7 +295,7 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
     {
         Task<ApiAnswer> answer = _api.SendAsync("POST", $"{Own}/{verb}?wait=applied&timeout=1s");
         if (await Task.WhenAny(answer, _api.Time.UntilDueAsync(FailoverTime.Default.Interval)) != answer)
-            _api.Time.Advance(TimeSpan.FromSeconds(1));
+            _api.Time.Jump(TimeSpan.FromSeconds(1));
         return await answer;
     }
 

@@ -193,7 +193,7 @@ public sealed class PacketApiTests : IAsyncLifetime
         (await _api.GetAsync("trace")).Being(409)["detail"].Should().Contain("one does at a time");
         await _api.Time.UntilDueAsync(TraceFeed.Interval);
 
-        _api.Time.Advance(TimeSpan.FromMinutes(1));
+        _api.Time.Jump(TimeSpan.FromMinutes(1));
 
         (await stream.NextAsync())!.Name.Should().Be("end");
         _api.DataPlane.Running!.Ended.Should().BeTrue();

@@ -147,7 +147,7 @@ public sealed class WatchTests : IAsyncLifetime
         (await status.NextAsync())!.Name.Should().Be("status");
         await _api.Time.UntilDueAsync(Quick.PollInterval);
 
-        _api.Time.Advance(Quick.Heartbeat);
+        _api.Time.Jump(Quick.Heartbeat);
 
         (await status.NextAsync(comments: true))!.Name.Should().Be(":");
     }
@@ -176,7 +176,7 @@ public sealed class WatchTests : IAsyncLifetime
         using EventReader local = await _api.WatchAsync("events?watch=true&consistency=local");
         await _api.Time.UntilDueAsync(Quick.PollInterval, timers: 2);
 
-        _api.Time.Advance(Quick.LeaderlessMax);
+        _api.Time.Jump(Quick.LeaderlessMax);
 
         SentEvent last = await LastAsync(linearizable);
         last.Name.Should().Be("no_leader");
