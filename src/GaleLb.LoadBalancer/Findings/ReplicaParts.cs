@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Findings;
 /// <param name="Missing">Returns why clients' packets cannot be forwarded here yet; null if they can.</param>
 internal sealed record ReplicaParts(
     ReplicaIdentity Identity, FileSettings File, StateStore Store, IReplica Replica, PeerNetwork Network, LeaderContact Contact,
-    ConfigurationDriftMonitor Settings, TableDivergenceMonitor Digests, IDataPlane DataPlane, DataPlaneOptions Options,
+    ConfigurationDriftMonitor Settings, DivergenceMonitor Digests, IDataPlane DataPlane, DataPlaneOptions Options,
     TableReconciler Tables, CapacityMonitor Capacity, ConnectionLog Records, LocalNodes LocalNodes, IMachineSource Machine,
     Func<BootstrapStatus, string?> Missing)
 {

@@ -173,7 +173,7 @@ internal sealed class ApiHarness : IAsyncDisposable
     public TableReconciler Tables => Modules.Plane.Tables;
 
     /// <summary>This component is not started. Tests run its check explicitly.</summary>
-    public TableDivergenceMonitor Digests => Modules.Cluster.Digests;
+    public DivergenceMonitor Digests => Modules.Cluster.Digests;
 
     /// <summary>Tests measure explicitly.</summary>
     public CapacityMonitor Capacity => Modules.Plane.Capacity;

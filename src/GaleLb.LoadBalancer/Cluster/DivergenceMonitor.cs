@@ -11,9 +11,9 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// Compares this replica's forwarding table with those of other replicas at the same index. They must be equal. A difference is
 /// a bug or a hardware fault, and is reported in log, status and metrics.
 /// </summary>
-internal sealed class TableDivergenceMonitor(
+internal sealed class DivergenceMonitor(
     IStatusSource replica, ITableSource tables, PeerNetwork network, TimeProvider time,
-    ILogger<TableDivergenceMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
+    ILogger<DivergenceMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
     // A difference stays until a later comparison shows none. Tables can be compared only at equal indexes, which are rare in
     // a busy cluster.

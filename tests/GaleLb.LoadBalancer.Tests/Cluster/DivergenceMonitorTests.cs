@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace GaleLb.LoadBalancer.Tests.Cluster;
 
 /// <summary>Tests a replica that compares its forwarding table with those of two others.</summary>
-public sealed class TableDivergenceMonitorTests : IAsyncDisposable
+public sealed class DivergenceMonitorTests : IAsyncDisposable
 {
     private const string Own = "10.98.2.1:9090";
     private const string Second = "10.98.2.2:9090";
@@ -24,20 +24,20 @@ public sealed class TableDivergenceMonitorTests : IAsyncDisposable
     private readonly PeerDirectory _directory = new();
     private readonly RecordedLog _log = new();
     private readonly PeerNetwork _network;
-    private readonly TableDivergenceMonitor _watch;
+    private readonly DivergenceMonitor _watch;
     private Membership _members = new([
         new Member(new MemberId(1), Own, MemberRole.Voter), new Member(new MemberId(2), Second, MemberRole.Voter),
         new Member(new MemberId(3), Third, MemberRole.Voter)]);
 
     private TableView _view = At(7);
 
-    public TableDivergenceMonitorTests()
+    public DivergenceMonitorTests()
     {
         // Time zero means "never".
         _time.Advance(TimeSpan.FromSeconds(1));
         ReplicaIdentity identity = new(IPEndPoint.Parse(Own), [Own, Second, Third], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, _directory, tls: null, _time, NullLogger<PeerNetwork>.Instance);
-        _watch = new TableDivergenceMonitor(
+        _watch = new DivergenceMonitor(
             Given.Status(() => Given.Follower with { Self = new MemberId(1), Membership = _members }), Given.View(() => _view), _network,
             _time, _log)
         {
@@ -173,7 +173,7 @@ public sealed class TableDivergenceMonitorTests : IAsyncDisposable
         _directory.Update(address, record => record with { Introduction = said, IntroducedAt = _time.GetTimestamp() });
     }
 
-    private sealed class RecordedLog : ILogger<TableDivergenceMonitor>
+    private sealed class RecordedLog : ILogger<DivergenceMonitor>
     {
         public List<string> Lines { get; } = [];
 
