@@ -103,6 +103,9 @@ compile_native() { # KIND PROGRAM DIRECTORY
 	step "$bin/$2" "publish-$2" \
 		dotnet publish "${project_of[$2]}" -c Release -r "$rid" -o "$3" -v quiet "-p:CppCompilerAndLinker=$linker" "${options[@]}"
 	check_portable "$3/$2"
+	if [[ $1 == release && $architecture == amd64 ]]; then
+		step "epilogs of $2" "epilogs-$2" eng/build/self-jumps.sh "$3/$2" "$3/$2.dbg"
+	fi
 }
 
 # The packages promise to run with the C library of RHEL 9, wherever they were built.
