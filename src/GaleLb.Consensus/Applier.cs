@@ -215,7 +215,7 @@ internal sealed class Applier : IDisposable
                     LogIndex index = next.Snapshot.Metadata.Index;
                     bool isNews = index > Applied;
                     if (isNews)
-                        Restore(next.Snapshot);
+                        RestoreReceived(next.Snapshot);
                     next.Restored.TrySetResult(isNews ? _log.ReplaceAsync(next.Snapshot) : _log.DurableAsync(index));
                     NotifyApplied();
                 }
@@ -231,11 +231,20 @@ internal sealed class Applier : IDisposable
         {
             _fail(e.Message);
         }
-        catch (Exception e)
+        catch (Exception e) when (Abort(e))
         {
-            // An invariant of the protocol or of the state machine is broken, so it is not safe to continue.
             _fail($"An internal error stopped this replica: {e}");
         }
+    }
+
+    /// <summary>
+    /// Ends the process, because its memory may be damaged, and an orderly stop could still save that in a snapshot. As an exception
+    /// filter, it runs while the failing frames are on the stack.
+    /// </summary>
+    private bool Abort(Exception error)
+    {
+        _options.Abort?.Invoke($"An internal error stopped this replica after log entry {Applied}.", error);
+        return true;
     }
 
     /// <summary>Waits for work, or until <see cref="Turns"/> is read. Returns false if the replica is stopping.</summary>
@@ -274,6 +283,18 @@ internal sealed class Applier : IDisposable
     }
 
     private TimeSpan ThreadTime() => _options.Snapshots.ThreadTime?.Invoke() ?? TimeSpan.Zero;
+
+    private void RestoreReceived(Snapshot snapshot)
+    {
+        try
+        {
+            Restore(snapshot);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new UnfitMachineException($"The leader's snapshot of index {snapshot.Metadata.Index} cannot be read: {e.Message}", e);
+        }
+    }
 
     private void Restore(Snapshot snapshot)
     {

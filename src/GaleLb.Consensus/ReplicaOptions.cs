@@ -24,6 +24,9 @@ public sealed record ReplicaOptions
     public BootstrapOptions Bootstrap { get; init; } = new();
     public SnapshotPolicy Snapshots { get; init; } = new();
 
+    /// <summary>Ends the process after an unexpected exception in the applier. If it is null or returns, only this replica ends.</summary>
+    public Action<string, Exception>? Abort { get; init; }
+
     /// <summary>
     /// Whether the leader answers reads without asking the others while no other leader can exist (thesis §6.4.1). These reads are
     /// linearizable only if the clock rates of any two replicas differ by at most <see cref="ClockDriftMax"/>, and if all replicas have the

@@ -11,6 +11,8 @@ public sealed class ApplierTests : IDisposable
 
     private readonly MemoryLog _test = new();
     private readonly RecordingMachine _machine = new();
+    private readonly List<(string Message, Exception Cause, bool HasUnwound)> _aborts = [];
+    private bool _hasUnwound;
 
     public void Dispose() => _test.Dispose();
 
@@ -108,13 +110,73 @@ public sealed class ApplierTests : IDisposable
         turns[1].Should().BeGreaterThan(turns[0]);
     }
 
+    [Fact]
+    public async Task Commit_MachineThrows_AbortsWithinTheFailingFramesAndTakesNoSnapshot()
+    {
+        await AppendAsync();
+        InvalidOperationException error = new("damaged");
+        RecordingMachine machine = new() { Applying = FailAtTheSecond };
+
+        using (Applier applier = Start(new SnapshotPolicy { EntriesMax = 1 }, machine))
+        {
+            applier.Commit(Second.Index);
+            (await _test.NextMessageAsync()).Should().StartWith("An internal error stopped this replica");
+        }
+
+        _aborts.Should().Equal(("An internal error stopped this replica after log entry 1.", error, false));
+        _test.Log.Snapshot.Should().BeNull();
+
+        void FailAtTheSecond(Entry entry)
+        {
+            if (entry.Index != Second.Index)
+                return;
+            try
+            {
+                throw error;
+            }
+            finally
+            {
+                _hasUnwound = true;
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Commit_EntryOfALaterRelease_StopsInOrder()
+    {
+        await _test.Log.AppendAsync([ScriptedMember.Command(1, 1, RecordingMachine.Beyond)], LogIndex.Zero).WaitAsync(TestCluster.Patience);
+        using Applier applier = Start();
+
+        applier.Commit(First.Index);
+
+        (await _test.NextMessageAsync()).Should().Be("Install a newer release.");
+        _aborts.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task RestoreAsync_UnreadableSnapshot_StopsInOrderAndKeepsTheLog()
+    {
+        await AppendAsync();
+        using Applier applier = Start(machine: new() { Restoring = () => throw new InvalidDataException("at offset 7") });
+
+        _ = applier.RestoreAsync(SnapshotOf(Second));
+
+        (await _test.NextMessageAsync()).Should().Be("The leader's snapshot of index 2 cannot be read: at offset 7");
+        _aborts.Should().BeEmpty();
+        _test.Log.Snapshot.Should().BeNull();
+    }
+
     private static Snapshot SnapshotOf(Entry entry) => new(new SnapshotMetadata(entry.Index, entry.Term, Membership.Empty), entry.Payload);
 
     private Task AppendAsync() => _test.Log.AppendAsync([First, Second], LogIndex.Zero).WaitAsync(TestCluster.Patience);
 
     private Applier Start(SnapshotPolicy? snapshots = null, RecordingMachine? machine = null)
     {
-        ReplicaOptions options = MemoryLog.Options with { Snapshots = snapshots ?? new SnapshotPolicy() };
+        ReplicaOptions options = MemoryLog.Options with
+        {
+            Snapshots = snapshots ?? new SnapshotPolicy(),
+            Abort = (message, cause) => _aborts.Add((message, cause, _hasUnwound)),
+        };
         Applier applier = new(
             _test.Log, machine ?? _machine, options, new AwaitableObserver(), new VacantMembers(), _test.Time, _test.Report);
         applier.Start();

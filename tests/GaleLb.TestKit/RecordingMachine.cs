@@ -18,6 +18,9 @@ public sealed class RecordingMachine : IReplicatedStateMachine
     /// <summary>Called before an entry is applied.</summary>
     public Action<Entry>? Applying { get; init; }
 
+    /// <summary>Called before a snapshot is restored.</summary>
+    public Action? Restoring { get; init; }
+
     /// <summary>How long it takes to encode or restore a snapshot, in milliseconds.</summary>
     public int SnapshotTime { get; init; }
 
@@ -55,6 +58,7 @@ public sealed class RecordingMachine : IReplicatedStateMachine
 
     public void Restore(SnapshotMetadata metadata, ReadOnlyMemory<byte> state)
     {
+        Restoring?.Invoke();
         Thread.Sleep(SnapshotTime);
         string text = Encoding.UTF8.GetString(state.Span);
         lock (_gate)
