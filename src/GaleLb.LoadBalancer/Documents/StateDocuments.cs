@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Text.Json;
 using GaleLb.Api;
 using GaleLb.State;
@@ -21,7 +20,7 @@ internal static class StateDocuments
     public static StateDocument Of(ClusterState state, string tableDigest) => new()
     {
         AppliedIndex = state.AppliedIndex.Value,
-        StateDigest = Convert.ToHexStringLower(SHA256.HashData(StateSnapshotCodec.Encode(state))),
+        StateDigest = StateSnapshotCodec.Digest(state),
         TableDigest = tableDigest,
         LogTimeMs = state.LogTime.Milliseconds,
         StateVersion = state.StateVersion,

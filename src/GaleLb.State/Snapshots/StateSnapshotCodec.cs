@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
 using GaleLb.State.Commands;
 using GaleLb.State.Formats;
 using GaleLb.State.Forwarding;
@@ -34,6 +35,9 @@ public static partial class StateSnapshotCodec
         Ending(ref codec, version, state);
         return writer.ToArray();
     }
+
+    /// <summary>Returns the SHA-256 of the encoding, in hexadecimal. Replicas of different releases compare it.</summary>
+    public static string Digest(ClusterState state) => Convert.ToHexStringLower(SHA256.HashData(Encode(state)));
 
     /// <exception cref="InvalidDataException">The bytes are not a valid state. The message contains the offset and the error.</exception>
     /// <exception cref="UnsupportedStateVersionException">The state has a later version than this program supports.</exception>
