@@ -8,11 +8,11 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>
-/// Compares this replica's forwarding table with those of other replicas at the same index. They must be equal. A difference is
-/// a bug or a hardware fault, and is reported in log, status and metrics.
+/// Compares this replica's forwarding table and its whole state with those of other replicas at the same index. They must be equal.
+/// A difference is a bug or a hardware fault. It is only reported, since no replica can tell which one is right.
 /// </summary>
 internal sealed class DivergenceMonitor(
-    IStatusSource replica, ITableSource tables, PeerNetwork network, TimeProvider time,
+    IStatusSource replica, ITableSource tables, StateDigester states, PeerNetwork network, TimeProvider time,
     ILogger<DivergenceMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
     // A difference stays until a later comparison shows none. Tables can be compared only at equal indexes, which are rare in
@@ -21,10 +21,18 @@ internal sealed class DivergenceMonitor(
         StringComparer.Ordinal);
     private volatile string? _alarm;
 
+    /// <summary>The members with another state, and the index at which that was first seen. Only an equal digest removes one.</summary>
+    private volatile ImmutableSortedDictionary<MemberId, string> _otherStates = ImmutableSortedDictionary<MemberId, string>.Empty;
+
     /// <summary>Names the replicas whose tables differ, and the index; null if there are none.</summary>
     public string? Alarm => _alarm;
 
-    /// <summary>As <see cref="IReplica.Lacks"/>. The tables of different histories are not compared.</summary>
+    /// <summary>Names the replicas whose states differ, and the index; null if there are none.</summary>
+    public string? StateDifference => _otherStates is { IsEmpty: false } others
+        ? $"This replica's state differs from that of {string.Join(", and of ", others.Values)}"
+        : null;
+
+    /// <summary>As <see cref="IReplica.Lacks"/>. Replicas with different histories are not compared.</summary>
     public required Func<LogMark, bool> Lacks { get; init; }
 
     protected override ValueTask RoundAsync(CancellationToken stop)
@@ -33,7 +41,7 @@ internal sealed class DivergenceMonitor(
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Compares the current tables once.</summary>
+    /// <summary>Compares the current tables and the latest digests of states once.</summary>
     internal void Follow()
     {
         ReplicaStatus now = replica.Status;
@@ -41,10 +49,14 @@ internal sealed class DivergenceMonitor(
         ImmutableSortedDictionary<string, string> before = _differences;
         foreach (string gone in before.Keys.Where(address => now.Membership.Find(address) is null))
             _differences = _differences.Remove(gone);
+        _otherStates = _otherStates.RemoveRange(_otherStates.Keys.Where(member => now.Membership.Find(member) is null));
         foreach (Member member in now.Membership.Members)
         {
-            if (member.Id != now.Self && network.Directory.Find(member.Id) is { Refusal: null } peer && network.IsReachable(peer))
-                Compare(own, peer);
+            PeerRecord? peer = network.Directory.Find(member.Id);
+            if (member.Id == now.Self || !network.IsAvailable(peer) || Lacks(peer!.Introduction!.Committed()))
+                continue;
+            CompareTables(own, peer);
+            CompareStates(peer);
         }
 
         if (_differences.Keys.SequenceEqual(before.Keys, StringComparer.Ordinal))
@@ -59,9 +71,20 @@ internal sealed class DivergenceMonitor(
             Log.LogInformation("The replicas' forwarding tables are equal again since index {Index}", own.Index);
     }
 
-    private void Compare(TableView own, PeerRecord peer)
+    private void CompareStates(PeerRecord peer)
     {
-        if (peer.Introduction!.AppliedIndex != own.Index.Value || Lacks(peer.Introduction.Committed()))
+        // A replica without a digest, such as one of 0.4.0, names the index 0.
+        if (states.Latest is not { } own || peer.Introduction!.StateIndex != own.Index.Value)
+            return;
+        if (peer.Introduction.StateDigest == own.Digest)
+            _otherStates = _otherStates.Remove(peer.Id);
+        else if (!_otherStates.ContainsKey(peer.Id))
+            _otherStates = _otherStates.Add(peer.Id, $"{peer.Address} at index {own.Index}");
+    }
+
+    private void CompareTables(TableView own, PeerRecord peer)
+    {
+        if (peer.Introduction!.AppliedIndex != own.Index.Value)
             return;
         if (peer.Introduction.TableDigest == own.Digest)
         {

@@ -20,6 +20,8 @@ internal sealed class ReplicaReport(
         StateVersionHold hold = cluster.Versions.Current;
         own.HoldsStateVersion = hold.IsHeld;
         own.HoldIndex = hold.Index.Value;
+        if (cluster.States.Latest is { } state)
+            (own.StateIndex, own.StateDigest) = (state.Index.Value, state.Digest);
         own.TakesFlows = plane.DataPlane.Copier is not null;
         own.TakesDirectFlows = plane.DataPlane.DirectCopier is not null;
         own.Controllers = cluster.Controllers.Share();

@@ -117,7 +117,11 @@ internal static class FindingCode
         "log_incomplete", Risk, Replica, "a replica has a [damaged log](../operations/recovery.md#a-damaged-disk)",
         "Keep the other replicas running, and check the disk");
     public static readonly string TablesDiffer = Define(
-        "tables_differ", Risk, Replica, "replicas have computed different tables from the same log");
+        "tables_differ", Risk, Replica, "replicas have computed [different tables](../operations/recovery.md#replicas-that-differ)");
+    public static readonly string StatesDiffer = Define(
+        "states_differ", Risk, Replica, "a replica has a [damaged state](../operations/recovery.md#replicas-that-differ)",
+        "First run galectl backup FILE on every replica. Then restart the one that differs from the others, and replace it if that "
+        + "does not help");
     public static readonly string Overloaded = Define(
         "overloaded", Risk, Replica, "a replica stays [behind with one kind of work](../operations/sizing.md#overload)", seconds: 10);
     public static readonly string FindingsIncomplete = Define(

@@ -23,7 +23,7 @@ internal static class Work
     /// <summary>Builds rings, and writes forwarding tables to the kernel.</summary>
     public static readonly WorkThread Tables = new("tables");
 
-    /// <summary>Reads and compares configuration files.</summary>
+    /// <summary>Reads and compares configuration files, and computes digests of the state.</summary>
     public static readonly WorkThread Files = new("files");
 
     /// <summary>The default for calls of other replicas.</summary>

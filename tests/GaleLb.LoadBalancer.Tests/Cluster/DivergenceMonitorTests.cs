@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Cluster;
 
-/// <summary>Tests a replica that compares its forwarding table with those of two others.</summary>
+/// <summary>Tests a replica that compares its forwarding table and its state with those of two others.</summary>
 public sealed class DivergenceMonitorTests : IAsyncDisposable
 {
     private const string Own = "10.98.2.1:9090";
@@ -24,12 +24,14 @@ public sealed class DivergenceMonitorTests : IAsyncDisposable
     private readonly PeerDirectory _directory = new();
     private readonly RecordedLog _log = new();
     private readonly PeerNetwork _network;
+    private readonly DigestedStore _own;
     private readonly DivergenceMonitor _watch;
     private Membership _members = new([
         new Member(new MemberId(1), Own, MemberRole.Voter), new Member(new MemberId(2), Second, MemberRole.Voter),
         new Member(new MemberId(3), Third, MemberRole.Voter)]);
 
     private TableView _view = At(7);
+    private bool _hasOtherHistory;
 
     public DivergenceMonitorTests()
     {
@@ -37,11 +39,12 @@ public sealed class DivergenceMonitorTests : IAsyncDisposable
         _time.Advance(TimeSpan.FromSeconds(1));
         ReplicaIdentity identity = new(IPEndPoint.Parse(Own), [Own, Second, Third], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, _directory, tls: null, _time, NullLogger<PeerNetwork>.Instance);
+        _own = new DigestedStore(_time);
         _watch = new DivergenceMonitor(
-            Given.Status(() => Given.Follower with { Self = new MemberId(1), Membership = _members }), Given.View(() => _view), _network,
-            _time, _log)
+            Given.Status(() => Given.Follower with { Self = new MemberId(1), Membership = _members }), Given.View(() => _view),
+            _own.Digester, _network, _time, _log)
         {
-            Lacks = _ => false,
+            Lacks = _ => _hasOtherHistory,
         };
     }
 
@@ -156,6 +159,144 @@ public sealed class DivergenceMonitorTests : IAsyncDisposable
         (await api.GetAsync("cluster")).Being(200)["digests_agree"].Should().Be("false");
         (await api.GetAsync("status")).Being(200)["warnings"].Should().Contain("ALARM: ").And.Contain(Second);
         (await api.GetMetricsAsync()).Should().Contain("\ngalelb_cluster_digests_agree 0\n");
+    }
+
+    [Fact]
+    public async Task Follow_EqualStates_IsNoFinding()
+    {
+        HeardState(2, Second, await DigestAsync());
+
+        LookAtStates().Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Follow_DifferentStates_NamesTheReplicasAndTheFirstIndex()
+    {
+        HeardState(3, Third, await DigestAsync() with { Digest = "another" });
+        LookAtStates().Should().Be($"This replica's state differs from that of {Third} at index 1");
+
+        StateDigest next = await DigestAsync() with { Digest = "another" };
+        HeardState(2, Second, next);
+        HeardState(3, Third, next);
+
+        LookAtStates().Should().Be($"This replica's state differs from that of {Second} at index 2, and of {Third} at index 1");
+        _watch.Alarm.Should().BeNull("the tables are not compared at these indexes");
+    }
+
+    [Theory]
+    [InlineData(0, "")]
+    [InlineData(1, "an earlier one")]
+    [InlineData(3, "a later one")]
+    public async Task Follow_NoDigestAtTheSameIndex_NeitherRaisesNorEndsTheFinding(ulong index, string digest)
+    {
+        HeardState(3, Third, await DigestAsync() with { Digest = "another" });
+        string? found = LookAtStates();
+        await DigestAsync();
+
+        HeardState(2, Second, new(new LogIndex(index), digest));
+        HeardState(3, Third, new(new LogIndex(index), digest));
+
+        LookAtStates().Should().NotBeNull().And.Be(found);
+    }
+
+    [Fact]
+    public void Follow_BeforeTheOwnFirstDigest_IsNoFinding()
+    {
+        HeardState(2, Second, new(new LogIndex(1), "another"));
+
+        LookAtStates().Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Follow_ReplicaWithAnotherHistory_IsNotCompared()
+    {
+        _hasOtherHistory = true;
+        HeardState(2, Second, await DigestAsync() with { Digest = "another" });
+        Heard(3, Third, 7, "another");
+
+        LookAtStates().Should().BeNull();
+        _watch.Alarm.Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Follow_RefusedReplica_IsNotCompared()
+    {
+        HeardState(2, Second, await DigestAsync() with { Digest = "another" });
+        _directory.Update(Second, record => record with { Refusal = "it belongs to another cluster" });
+
+        LookAtStates().Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Follow_CopyOfThisReplicasDirectory_IsNotCompared()
+    {
+        HeardState(1, Second, await DigestAsync() with { Digest = "another" });
+
+        LookAtStates().Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Follow_EqualStateAfterARestart_EndsTheFinding()
+    {
+        StateDigest own = await DigestAsync();
+        HeardState(2, Second, own with { Digest = "another" });
+        LookAtStates().Should().NotBeNull();
+
+        HeardState(2, Second, own);
+
+        LookAtStates().Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Follow_ReplicaWithAnotherStateIsReplacedAtItsAddress_EndsTheFinding()
+    {
+        HeardState(2, Second, await DigestAsync() with { Digest = "another" });
+        LookAtStates().Should().NotBeNull();
+
+        _members = _members.Without(new MemberId(2)).With(new Member(new MemberId(4), Second, MemberRole.Voter));
+
+        LookAtStates().Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Api_StatesDiffer_IsAWarningOfTheStatus()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        api.Store.Clock.Reach(api.Store.LogTimeMs + 60_000);
+        await DigestedStore.RestAsync(api.Modules.Cluster.States);
+        Introduction said = new() { Address = Second, MemberId = 2 };
+        api.Modules.Report.WriteTo(said);
+        ApiAnswer state = (await api.GetAsync("state")).Being(200);
+        ($"{said.StateIndex}", said.StateDigest).Should().Be((state["applied_index"]!, state["state_digest"]!));
+
+        api.Time.Advance(TimeSpan.FromSeconds(1));
+        api.Replica.Membership = api.Replica.Membership.With(new Member(new MemberId(2), Second, MemberRole.Voter));
+        said.StateDigest = "another";
+        api.Directory.Update(Second, record => record with { Introduction = said, IntroducedAt = api.Time.GetTimestamp() });
+        api.Digests.Follow();
+
+        (await api.GetAsync("status")).Being(200)["warnings"].Should().Contain($"differs from that of {Second} at index {said.StateIndex}");
+    }
+
+    /// <summary>Applies an entry, and returns this replica's digest of it.</summary>
+    private async Task<StateDigest> DigestAsync()
+    {
+        _own.Write();
+        _time.Advance(TimeSpan.FromMinutes(1));
+        await DigestedStore.RestAsync(_own.Digester);
+        return _own.Digester.Latest!;
+    }
+
+    private string? LookAtStates()
+    {
+        _watch.Follow();
+        return _watch.StateDifference;
+    }
+
+    private void HeardState(ulong id, string address, StateDigest state)
+    {
+        Introduction said = new() { Address = address, MemberId = id, StateIndex = state.Index.Value, StateDigest = state.Digest };
+        _directory.Update(address, record => record with { Introduction = said, IntroducedAt = _time.GetTimestamp() });
     }
 
     private static TableView At(ulong index) =>

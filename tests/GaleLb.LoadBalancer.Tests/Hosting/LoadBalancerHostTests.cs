@@ -30,7 +30,7 @@ public sealed class LoadBalancerHostTests : IDisposable
                 "TrafficMeter", "ConnectionLog", "LocalMachine", "HistoryRepair", "InputLagMeter",
                 "3 ports",
                 "ConfigurationDriftMonitor", "MajorityFileRecorder", "StateVersionKeeper", "MachineSharingMonitor",
-                "DivergenceMonitor", "ClusterTraffic",
+                "StateDigester", "DivergenceMonitor", "ClusterTraffic",
                 "SourceFollower", "NodeChecker", "LeaderLoop", "ObservationForwarder",
                 "FitnessMonitor", "WithdrawalLeader",
                 "UnansweredNodeMonitor", "FailedNodeMonitor", "FailedNodeMonitor", "ReplicaStatusMonitor", "NodeChangeLog",
@@ -51,7 +51,7 @@ public sealed class LoadBalancerHostTests : IDisposable
             "FindingLeader", "FindingBoard",
             "SourceFollower", "NodeChecker", "ObservationForwarder",
             "InputLagMeter", "HistoryRepair", "LocalMachine",
-            "ClusterTraffic", "DivergenceMonitor", "MachineSharingMonitor", "StateVersionKeeper", "MajorityFileRecorder",
+            "ClusterTraffic", "DivergenceMonitor", "StateDigester", "MachineSharingMonitor", "StateVersionKeeper", "MajorityFileRecorder",
             "ConfigurationDriftMonitor");
     }
 
