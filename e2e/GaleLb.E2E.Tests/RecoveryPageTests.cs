@@ -29,7 +29,7 @@ public abstract class RecoveryPage(RecoveryPageFixture fixture) : ManualPageTest
     public static readonly string[] Headings =
     [
         "Replacing a replica", "Backup", "Every day", "Without a leader", "Restore", "Undoing changes", "A large backup",
-        "When only one replica is left", "Reading a copy",
+        "When only one replica is left", "Reading a copy", DamagedStateTests.Heading,
     ];
 
     private ManualPage Page => field ??= new(Name, Cluster);

@@ -114,6 +114,10 @@ public sealed partial class ManualPage(string name, Cluster cluster)
             case "systemctl stop gale-lb":
                 await StopAsync(replica);
                 return true;
+            case "systemctl restart gale-lb":
+                await StopAsync(replica);
+                Start(replica);
+                return true;
             case "systemctl start gale-lb" or "systemctl enable --now gale-lb":
                 Start(replica);
                 return true;
