@@ -219,6 +219,8 @@ public sealed partial class DotNextReplica : IReplica
         }
     }
 
+    public ImmutableArray<Entry>? EntriesAfter(LogIndex index) => _log.ReadAfter(index, new LogIndex(ulong.MaxValue))?.Entries;
+
     public void Introduced(PeerIntroduction peer)
     {
         _introduced[peer.Address] = peer;

@@ -21,6 +21,9 @@ public interface IReplica : IStatusSource, IAsyncDisposable
     /// <summary>The first entries of the log, committed or not. Empty if a snapshot has replaced them.</summary>
     ImmutableArray<Entry> FirstEntries => [];
 
+    /// <summary>Returns all entries after an index, committed or not; null if the log no longer has that index, or not yet.</summary>
+    ImmutableArray<Entry>? EntriesAfter(LogIndex index);
+
     /// <summary>The longest time in which a member that hears no leader starts an election.</summary>
     TimeSpan ElectionTimeoutMax { get; }
 

@@ -19,7 +19,12 @@ public sealed class ClusterStateMachine(uint versionMax = ClusterState.StateVers
 {
     private ClusterState _current = ClusterState.Empty;
 
-    public ClusterState Current => Volatile.Read(ref _current);
+    /// <summary>A new machine begins with the empty state, unless it is given another one.</summary>
+    public ClusterState Current
+    {
+        get => Volatile.Read(ref _current);
+        init => _current = value;
+    }
 
     public LogIndex AppliedIndex => Current.AppliedIndex;
 

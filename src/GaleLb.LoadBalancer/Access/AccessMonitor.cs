@@ -20,14 +20,16 @@ internal sealed class AccessMonitor : PeriodicWork
     private readonly string _path;
     private readonly IStateSource _store;
     private readonly CatchUp _catchUp;
+    private readonly LoggedTokens _tokens;
     private volatile AccessReport _reviewed;
     private string _stored;
     private long? _servesSince;
 
-    public AccessMonitor(TlsIdentity tls, string directory, IStateSource store, CatchUp catchUp, TimeProvider time, ILogger log)
+    public AccessMonitor(
+        TlsIdentity tls, string directory, IStateSource store, CatchUp catchUp, LoggedTokens tokens, TimeProvider time, ILogger log)
         : base(TimeSpan.FromMilliseconds(500), time, log)
     {
-        (_tls, _path, _store, _catchUp) = (tls, Path.Combine(directory, "secured"), store, catchUp);
+        (_tls, _path, _store, _catchUp, _tokens) = (tls, Path.Combine(directory, "secured"), store, catchUp, tokens);
         (Callers, Configured) = (new OpenCallers(tls, time), tls.Name);
         _reviewed = new AccessReport { Credentials = tls.Name };
         Allow(_stored = File.Exists(_path) ? File.ReadAllText(_path) : "");
@@ -71,11 +73,10 @@ internal sealed class AccessMonitor : PeriodicWork
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         bool isCurrent = _catchUp.IsDone;
-        AccessState state = _store.State.Access;
-        string securedBy = isCurrent ? state.SecuredBy : _stored;
+        string securedBy = isCurrent ? _store.State.Access.SecuredBy : _stored;
         Allow(securedBy);
         _servesSince ??= isCurrent ? Time.GetTimestamp() : null;
-        AccessReport report = Callers.Review(state);
+        AccessReport report = Callers.Review(_tokens);
         report.IsComplete = _servesSince is { } since && Time.GetElapsedTime(since) >= CallersReturn;
         _reviewed = report;
         if (securedBy != _stored)

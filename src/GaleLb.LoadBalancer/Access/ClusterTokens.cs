@@ -22,12 +22,15 @@ internal sealed class ClusterTokens(ClusterKey key, Func<ClusterKey?> former, IS
         return (token, new TokenRecord(name, role, key.Id, key.DigestOf(role, token)));
     }
 
-    /// <summary>Returns null unless that is a valid token of the log.</summary>
-    public TokenRecord? Find(string? token)
+    /// <summary>Returns null unless that is a valid token of the applied state.</summary>
+    public TokenRecord? Find(string? token) => Find(token, store.State.Access);
+
+    /// <summary>Returns null unless that is one of these tokens.</summary>
+    public TokenRecord? Find(string? token, AccessState among)
     {
         if (token is null || ClusterToken.NameOf(token) is not { } name)
             return null;
-        if (!store.State.Access.Tokens.TryGetValue(name, out TokenRecord? record))
+        if (!among.Tokens.TryGetValue(name, out TokenRecord? record))
             return null;
         ClusterKey? signer = record.Key == key.Id ? key : former();
         return signer is not null && AreEqual(signer.DigestOf(record.Role, token), record.Digest) ? record : null;

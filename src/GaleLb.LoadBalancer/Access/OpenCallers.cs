@@ -46,7 +46,7 @@ internal sealed class OpenCallers(TlsIdentity tls, TimeProvider time)
     }
 
     /// <summary>Ends the connections that are no longer allowed, and describes the others. Not thread-safe.</summary>
-    public AccessReport Review(AccessState state)
+    public AccessReport Review(LoggedTokens tokens)
     {
         AccessReport report = new() { Credentials = tls.Name };
         long now = time.GetTimestamp();
@@ -56,7 +56,7 @@ internal sealed class OpenCallers(TlsIdentity tls, TimeProvider time)
                 _former[(caller.Port, caller.Address, caller.Tls is null)] = now;
             if (caller.HasEnded)
                 Forget(connection, token, caller);
-            else if (!IsAllowed(caller.Tls) || (token is not null && token != state.Tokens.GetValueOrDefault(token.Name)))
+            else if (!IsAllowed(caller.Tls) || (token is not null && token != tokens.Read().Tokens.GetValueOrDefault(token.Name)))
                 connection.Abort();
             else if (token is { Role: TokenRecord.NodeRole })
                 report.NodeTokens[token.Name] = report.NodeTokens.GetValueOrDefault(token.Name) + 1;

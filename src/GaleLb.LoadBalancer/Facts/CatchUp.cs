@@ -5,7 +5,7 @@ namespace GaleLb.LoadBalancer.Facts;
 
 /// <summary>
 /// Says whether this process has applied the log as far as it was committed at the start. Until then, its state may be old, and must
-/// not replace the kernel's table, admit a token or judge a node. Only ReplicaStatusMonitor publishes it.
+/// not replace the kernel's table, decide alone about a token or judge a node. Only ReplicaStatusMonitor publishes it.
 /// </summary>
 internal sealed class CatchUp
 {

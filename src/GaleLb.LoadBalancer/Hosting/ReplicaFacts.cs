@@ -1,3 +1,4 @@
+using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Local;
@@ -16,6 +17,8 @@ internal sealed class ReplicaFacts(StateStore store, TimeProvider time)
     public StateStore Store => store;
 
     public CatchUp CatchUp { get; } = new();
+
+    public LoggedTokens Tokens => field ??= new(store, CatchUp);
 
     public StopNotice Stop { get; } = new();
 

@@ -27,6 +27,7 @@ internal sealed class ReplicaModules : IAsyncDisposable
         _context = context;
         _security = security;
         _observers = new WorkList(context.Environment.Observers);
+        context.Facts.Tokens.Follow(context.Replica);
 
         Plane = new DataPlaneModule(context);
         Cluster = new ClusterModule(context, Plane);

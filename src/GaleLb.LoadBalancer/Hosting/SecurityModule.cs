@@ -47,7 +47,7 @@ internal sealed class SecurityModule : IRunningSecurity, IAsyncDisposable
         Tls = Identify(options, [.. privateSide.Addresses.Select(a => a.Address).Union([identity.Endpoint.Address])], time);
         if (Tls is not null)
         {
-            Monitor = new(Tls, dataDirectory, facts.Store, facts.CatchUp, time, logging.CreateLogger<AccessMonitor>());
+            Monitor = new(Tls, dataDirectory, facts.Store, facts.CatchUp, facts.Tokens, time, logging.CreateLogger<AccessMonitor>());
             _certificates = Watch(Tls, identity.Endpoint.Address, time, _log);
         }
 
@@ -56,6 +56,7 @@ internal sealed class SecurityModule : IRunningSecurity, IAsyncDisposable
         Api = new ApiAccess(options.ApiTokenFile is { } tokens ? ApiTokens.Load(tokens) : null, Tls is not null, Refusals)
         {
             Tokens = Tokens,
+            Logged = Tokens is null ? null : facts.Tokens,
             Callers = Monitor?.Callers,
         };
         bool followsInterface = options.AllowedNodes.IsEmpty && !options.MutualTls;

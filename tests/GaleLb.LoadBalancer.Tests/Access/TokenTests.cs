@@ -63,7 +63,7 @@ public sealed class TokenTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Replica_BeforeItHasCaughtUp_TakesOnlyTheLocalToken()
+    public async Task Replica_BeforeItHasCaughtUp_TakesOnlyTheLocalTokenBeyondMonitoring()
     {
         (string node, string token) = (await _lb.CreateAsync("a", "node"), await _lb.CreateAsync("b", "operator"));
         _lb.Api.Facts.CatchUp.Publish(null);

@@ -34,6 +34,8 @@ internal sealed class ControlledReplica(SoleReplica inner) : IReplica
 
     public TimeSpan? SinceConfirmed(Term term) => inner.SinceConfirmed(term);
 
+    public ImmutableArray<Entry>? EntriesAfter(LogIndex index) => inner.EntriesAfter(index);
+
     public void Start(IPeerTransport transport, IReplicaObserver observer) => inner.Start(transport, observer);
 
     public bool Receive(Message message) => inner.Receive(message);

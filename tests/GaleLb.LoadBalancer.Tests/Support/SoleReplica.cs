@@ -25,6 +25,9 @@ internal sealed class SoleReplica(StateStore store) : IReplica
 
     public ImmutableArray<Entry> FirstEntries { get; set; } = [];
 
+    /// <summary>The end of the log, which is not applied, as after a start without a quorum. Null while a snapshot replaces it.</summary>
+    public ImmutableArray<Entry>? Unapplied { get; set; } = [];
+
     public RaftRole Role { get; set; } = RaftRole.Leader;
 
     /// <summary>The current leader while this replica is a follower.</summary>
@@ -79,13 +82,16 @@ internal sealed class SoleReplica(StateStore store) : IReplica
     public bool HandsOver { get; set; } = true;
 
     public ReplicaStatus Status => new(
-        Id, Role, new Term(1), Leader, new LogIndex(1), store.AppliedIndex, store.AppliedIndex, store.AppliedIndex,
+        Id, Role, new Term(1), Leader, new LogIndex(1), LastIndex, store.AppliedIndex, store.AppliedIndex,
         LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty, Bootstrap, Loss)
     {
+        LastTerm = Unapplied is [.., var last] ? last.Term : default,
         DiskFailure = DiskFailure,
         History = History,
         UsesReserve = UsesReserve,
     };
+
+    private LogIndex LastIndex => Unapplied is [.., var last] ? last.Index : store.AppliedIndex;
 
     /// <summary>After a transfer, the status names the successor. The role stays, so that a test can go on.</summary>
     private MemberId Leader => Role != RaftRole.Leader ? Follows : _successor ?? Id;
@@ -129,6 +135,18 @@ internal sealed class SoleReplica(StateStore store) : IReplica
             CommandCodec.Encode(envelope with { LogTime = new LogTime(store.LogTimeMs) }, store.State.StateVersion));
         return CommandAnswerCodec.Decode(answer.Span);
     }
+
+    /// <summary>Adds commands to <see cref="Unapplied"/>.</summary>
+    public void Append(ulong term, params IEnumerable<Command> commands)
+    {
+        foreach (Command command in commands)
+        {
+            byte[] payload = CommandCodec.Encode(new CommandEnvelope(command), store.State.StateVersion);
+            Unapplied = [.. Unapplied ?? [], new Entry(LastIndex.Next(), new Term(term), EntryKind.Command, payload)];
+        }
+    }
+
+    public ImmutableArray<Entry>? EntriesAfter(LogIndex index) => Unapplied?.RemoveAll(entry => entry.Index <= index);
 
     public bool Lacks(LogMark entry) => entry.Index > store.AppliedIndex;
 

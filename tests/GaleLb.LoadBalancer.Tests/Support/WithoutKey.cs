@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Tests.Support;
 internal static class WithoutKey
 {
     public static ApiAccess Api(ApiTokens? tokens, bool mutualTls, Refusals refusals) =>
-        new(tokens, mutualTls, refusals) { Tokens = null, Callers = null };
+        new(tokens, mutualTls, refusals) { Tokens = null, Logged = null, Callers = null };
 
     public static NodeAccess Nodes(IReadOnlyCollection<IPNetwork>? allowed, IEnumerable<string>? tokens, Refusals refusals) =>
         new(allowed, tokens, refusals) { Tokens = null, Callers = null };

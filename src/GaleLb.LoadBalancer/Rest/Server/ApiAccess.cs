@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Api;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.Platform.Credentials;
 using GaleLb.State.Access;
@@ -24,10 +25,16 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     /// <summary>A response 401 must name a scheme (RFC 9110, section 15.5.2), but none is registered for certificates.</summary>
     private const string CertificateChallenge = "ClientCertificate realm=\"GaleLB\"";
 
+    private const string NotCaughtUp = "Until this replica has caught up with a leader, it takes only the tokens in its own log, and only "
+        + "for metrics, health and status; sudo galectl works on it.";
+
     private static readonly object GroupKey = new();
 
     /// <summary>Null without a cluster key.</summary>
     public required ClusterTokens? Tokens { get; init; }
+
+    /// <summary>Null without a cluster key.</summary>
+    public required LoggedTokens? Logged { get; init; }
 
     /// <summary>Null without TLS.</summary>
     public required OpenCallers? Callers { get; init; }
@@ -37,23 +44,35 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     /// <summary>The group of the caller's token, which limits its changes and the records that it sees; null for none.</summary>
     public static GroupScope? GroupOf(HttpRequest request) => request.HttpContext.Items[GroupKey] as GroupScope;
 
+    /// <summary>Whether <see cref="Refuse(HttpRequest)"/> may have to replay the log, which is too slow for the thread pool.</summary>
+    public bool NeedsLog(HttpRequest request) => Tokens is { HasCaughtUp: false } && IsMonitoring(request) && HasClusterToken(request);
+
     /// <summary>Returns null if the request is allowed. Otherwise it counts the refusal and returns the response.</summary>
     public Problem? Refuse(HttpRequest request)
     {
         if (IsProbe(request.Path))
             return null;
         IPAddress? caller = CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress);
-        bool reads = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
+        bool reads = Reads(request);
         if (Callers?.IsOutdated(request.HttpContext, ListenerKind.Api) == true)
             return Refuse(caller, RefusalReason.Certificate, StatusCodes.Status403Forbidden, ("Connect again", OpenCallers.Outdated));
         bool isUnauthenticated = !KnowsTokens && !request.IsHttps;
         if (isUnauthenticated && !reads && OfAPage(request) is { } message)
             return Refuse(caller, RefusalReason.Page, StatusCodes.Status403Forbidden, message);
         string? token = TokenOf(request);
-        // The snapshot with which a replica starts may have a token that was revoked long ago.
-        if (Tokens is { HasCaughtUp: false } && ClusterToken.NameOf(token ?? "") is not null)
-            return Problem.NoLeader("This replica cannot check the token until it has caught up with a leader; sudo galectl works on it.");
-        TokenRecord? record = Tokens?.Find(token);
+        TokenRecord? record;
+        if (Tokens is { HasCaughtUp: false } && HasClusterToken(request))
+        {
+            // The replica may have missed the creation of this token, or its revocation.
+            record = IsMonitoring(request) ? Tokens.Find(token, Logged!.Read()) : null;
+            if (record is null)
+                return Problem.NoLeader(NotCaughtUp);
+        }
+        else
+        {
+            record = Tokens?.Find(token);
+        }
+
         ApiRole? role = record is null ? RoleOf(request, caller, token) : TokenRoles.OfApi(record.Role);
         GroupScope? group = record is null ? tokens?.GroupOf(token ?? "") : TokenRoles.GroupOf(record.Role);
         if (role is not null)
@@ -166,7 +185,18 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     }
 
     // Health probes need no token, since their responses contain no data.
-    private static bool IsProbe(PathString path) => path.Value?.TrimEnd('/').ToLowerInvariant() is "/healthz" or "/readyz";
+    private static bool IsProbe(PathString path) => Is(path, ApiEndpoints.Live) || Is(path, ApiEndpoints.Ready);
+
+    // The status has the findings, which galectl health shows.
+    private static bool IsMonitoring(HttpRequest request) =>
+        Reads(request) && (Is(request.Path, ApiEndpoints.Metrics) || Is(request.Path, ApiEndpoints.Status));
+
+    private static bool Is(PathString path, ApiEndpoint endpoint) =>
+        path.Value.AsSpan().TrimEnd('/').Equals(endpoint.Path, StringComparison.OrdinalIgnoreCase);
+
+    private static bool Reads(HttpRequest request) => HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
+
+    private static bool HasClusterToken(HttpRequest request) => ClusterToken.NameOf(TokenOf(request) ?? "") is not null;
 
     /// <summary>Returns null without a token. Other schemes than Bearer are meant for a proxy, which has passed them on.</summary>
     private static string? TokenOf(HttpRequest request)

@@ -58,7 +58,7 @@ internal static class ApiServer
         application.UseDashboard();
         application.Use(async (context, next) =>
         {
-            if (options.Access.Refuse(context.Request) is { } refusal)
+            if (await RefuseAsync(context.Request, options) is { } refusal)
             {
                 await refusal.ExecuteAsync(context);
                 return;
@@ -71,6 +71,13 @@ internal static class ApiServer
             map(routes);
         application.UseEndpoints(_ => { });
         return application;
+    }
+
+    private static async ValueTask<Problem?> RefuseAsync(HttpRequest request, RestOptions options)
+    {
+        if (options.Access.NeedsLog(request))
+            await options.Threads.Operators.Thread.Enter();
+        return options.Access.Refuse(request);
     }
 
     private static async Task AnswerAsync(HttpContext context, RequestDelegate next, StopNotice stop, ILogger log)
