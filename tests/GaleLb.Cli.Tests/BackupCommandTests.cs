@@ -1,4 +1,6 @@
 using System.Net;
+using System.Security.Cryptography;
+using System.Text.Json;
 using GaleLb.State;
 using GaleLb.State.Backups;
 using GaleLb.State.Blocks;
@@ -48,6 +50,49 @@ public sealed class BackupCommandTests : IDisposable
         stopped.Error.Should().Contain("contains no cluster");
         running.Error.Should().Contain("not a backup");
         (await File.ReadAllTextAsync(Saved)).Should().Be("former");
+    }
+
+    [Theory]
+    [InlineData(2, 1, 1, "format version 2")]
+    [InlineData(1, 1, 200, "state version 200")]
+    [InlineData(1, 9, 200, "state version 200")]
+    public async Task Backup_OfALaterRelease_IsSavedWithAWarning(byte format, byte snapshotFormat, byte stateVersion, string words)
+    {
+        byte[] later = BackupWith(format, snapshotFormat, stateVersion);
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+        replica.AnswerBytes("GET /api/v1/backup", later);
+
+        GalectlRun run = await GalectlRun.OfAsync("backup", Saved, "--api", replica.Url);
+        GalectlRun json = await GalectlRun.OfAsync("backup", Saved, "--api", replica.Url, "-o", "json");
+
+        (run.ExitCode, run.Output).Should().Be((0, $"{Saved}: {later.Length} bytes of a later release\n"));
+        run.Error.Should().Match($"warning: {Saved}: the backup has {words}, *length and checksum were verified; upgrade galectl\n");
+        (await File.ReadAllBytesAsync(Saved)).Should().Equal(later);
+        (json.ExitCode, JsonElement.Parse(json.Output).GetProperty("file").GetString()).Should().Be((0, Saved));
+        (await GalectlRun.OfAsync("restore", Saved, "--api", replica.Url)).Error.Should().Contain("use the release that wrote it");
+    }
+
+    [Fact]
+    public async Task Backup_DamagedOrOfNoRelease_FailsAndKeepsTheFormerFile()
+    {
+        byte[] later = BackupWith(format: 2, snapshotFormat: 1, stateVersion: 200);
+        (byte[] Answer, string Words)[] cases =
+        [
+            (later[..^1], $"expected {later.Length}"), ([.. later[..^1], (byte)~later[^1]], "checksum does not match"),
+            (BackupWith(format: 0, snapshotFormat: 1, stateVersion: 1), "format version 0"),
+            (BackupWith(format: 1, snapshotFormat: 9, stateVersion: 1), "9 found"),
+        ];
+        await File.WriteAllTextAsync(Saved, "former");
+
+        foreach ((byte[] answer, string words) in cases)
+        {
+            await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+            replica.AnswerBytes("GET /api/v1/backup", answer);
+            GalectlRun run = await GalectlRun.OfAsync("backup", Saved, "--api", replica.Url);
+
+            run.Error.Should().Contain(words);
+            (run.ExitCode, await File.ReadAllTextAsync(Saved)).Should().Be((1, "former"));
+        }
     }
 
     [Fact]
@@ -263,6 +308,15 @@ public sealed class BackupCommandTests : IDisposable
         }
 
         return state;
+    }
+
+    /// <summary>Returns a backup with these versions and the right checksum.</summary>
+    private static byte[] BackupWith(byte format, byte snapshotFormat, byte stateVersion)
+    {
+        using ReplicaDirectory replica = ReplicaDirectory.WithNineEntries();
+        byte[] content = new Backup(replica.States[9], 0).Encode()[..^SHA256.HashSizeInBytes];
+        (content[8], content[24], content[25]) = (format, snapshotFormat, stateVersion);
+        return [.. content, .. SHA256.HashData(content)];
     }
 
     private static Backup Read(string path) => Backup.Decode(File.ReadAllBytes(path));

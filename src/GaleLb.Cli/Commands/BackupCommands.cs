@@ -34,8 +34,15 @@ internal static class BackupCommands
             byte[] bytes = parsed.GetValue(directory) is { } stopped
                 ? ReadDirectory(stopped.ToString(), call, globals.Environment.Time)
                 : await call.Api.SendAsync(request, cancellation);
-            ClusterState state = DecodeAnswer(bytes).State;
+            Backup? backup = DecodeAnswer(bytes, out string? later);
             Write(path, bytes);
+            if (backup is not { State: var state })
+            {
+                call.Error.WriteLine($"warning: {path}: {later}, so only its length and checksum were verified; upgrade galectl");
+                ShowUnread(call, path, bytes.Length);
+                return;
+            }
+
             bool fits = RestoreState.Fits(state, bytes.Length, state.StateVersion);
             if (!fits)
                 call.Error.WriteLine($"warning: {path}: {RestoreState.TooLarge}");
@@ -94,11 +101,11 @@ internal static class BackupCommands
         }
     }
 
-    private static Backup DecodeAnswer(byte[] bytes)
+    private static Backup? DecodeAnswer(byte[] bytes, out string? later)
     {
         try
         {
-            return Backup.Decode(bytes);
+            return Backup.DecodeUnlessLater(bytes, out later);
         }
         catch (InvalidDataException e)
         {
@@ -116,6 +123,14 @@ internal static class BackupCommands
         {
             throw new ApiException($"{path} cannot be written: {e.Message}");
         }
+    }
+
+    private static void ShowUnread(ApiCall call, string path, int bytes)
+    {
+        if (call.IsJson)
+            WriteJson(call, new JsonObject { ["file"] = path, ["bytes"] = bytes });
+        else
+            call.Output.WriteLine($"{path}: {bytes} bytes of a later release");
     }
 
     private static void Show(ApiCall call, string path, ClusterState state, bool needsOfflineRestore)
@@ -141,6 +156,9 @@ internal static class BackupCommands
             ["blocks"] = state.Blocks.Count,
             ["needs_offline_restore"] = needsOfflineRestore,
         };
-        call.WriteJson(JsonSerializer.SerializeToUtf8Bytes(summary, CliJson.Default.JsonObject));
+        WriteJson(call, summary);
     }
+
+    private static void WriteJson(ApiCall call, JsonObject summary) =>
+        call.WriteJson(JsonSerializer.SerializeToUtf8Bytes(summary, CliJson.Default.JsonObject));
 }

@@ -53,16 +53,29 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
     }
 
     /// <exception cref="InvalidDataException">The file is no backup, is damaged, or is of a later release.</exception>
-    public static Backup Decode(ReadOnlySpan<byte> file)
+    public static Backup Decode(ReadOnlySpan<byte> file) => DecodeUnlessLater(file, out string? later)
+        ?? throw new InvalidDataException($"{later}; use the release that wrote it, or a later one");
+
+    /// <summary>Returns null for a file of a later release whose length and checksum are right.</summary>
+    /// <param name="later">Says then which of its versions this program cannot read.</param>
+    /// <exception cref="InvalidDataException">The file is no backup, or is damaged.</exception>
+    public static Backup? DecodeUnlessLater(ReadOnlySpan<byte> file, out string? later)
     {
+        later = null;
         uint stated = StatedLength(file);
         if (stated != file.Length)
             throw WrongLength($"{file.Length}", stated);
         if (!SHA256.HashData(file[..^SHA256.HashSizeInBytes]).AsSpan().SequenceEqual(file[^SHA256.HashSizeInBytes..]))
             throw new InvalidDataException("the backup is damaged: its checksum does not match its content");
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(file[8..]);
-        if (version != FormatVersion)
-            throw Later($"format version {version}", FormatVersion);
+        if (version == 0)
+            throw new InvalidDataException($"the backup has format version 0; expected {FormatVersion} or a later one");
+        if (version > FormatVersion)
+        {
+            later = Later($"format version {version}", FormatVersion);
+            return null;
+        }
+
         try
         {
             ClusterState state = StateSnapshotCodec.Decode(file[HeaderBytes..^SHA256.HashSizeInBytes]);
@@ -72,7 +85,8 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
         }
         catch (UnsupportedStateVersionException error)
         {
-            throw Later($"state version {error.Version}", ClusterState.StateVersionMax);
+            later = Later($"state version {error.Version}", ClusterState.StateVersionMax);
+            return null;
         }
     }
 
@@ -88,6 +102,5 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
     private static InvalidDataException WrongLength(string found, uint stated) =>
         new($"the backup is damaged: it has {found} bytes; expected {stated} according to its header");
 
-    private static InvalidDataException Later(string found, uint known) =>
-        new($"the backup has {found}, and this program reads up to {known}; use the release that wrote it, or a later one");
+    private static string Later(string found, uint known) => $"the backup has {found}, and this program reads up to {known}";
 }

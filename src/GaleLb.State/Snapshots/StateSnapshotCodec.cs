@@ -45,11 +45,12 @@ public static partial class StateSnapshotCodec
     {
         FieldCodec codec = new(new CanonicalReader("state snapshot", bytes), ClusterState.StateVersionMax);
         byte version = codec.U8(null);
-        if (version is < FormatVersion or > PoolFormatVersion)
-            throw codec.Bad($"format version {FormatVersion} to {PoolFormatVersion} expected, {version} found");
         codec.StateVersion = codec.U32(null);
+        // A later state version may have a later format too.
         if (codec.StateVersion > ClusterState.StateVersionMax)
             throw new UnsupportedStateVersionException(codec.StateVersion, ClusterState.StateVersionMax);
+        if (version is < FormatVersion or > PoolFormatVersion)
+            throw codec.Bad($"format version {FormatVersion} to {PoolFormatVersion} expected, {version} found");
         ClusterState state = Ending(ref codec, version, Fields(ref codec, null));
         codec.End();
         return Derive(ref codec, state);
