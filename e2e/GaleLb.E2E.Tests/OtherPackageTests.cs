@@ -33,6 +33,9 @@ public sealed class OtherPackageTests(OtherPackageFixture packages) : IClassFixt
             (await Command.SucceedAsync("rpm", "-qp", "--requires", package)).Should().Contain("libssl.so.3()(64bit)");
         }
 
+        (await Command.SucceedAsync("rpm", "-qp", "--conflicts", Directory.GetFiles(packages.Directory, "gale-lb-0*.rpm").Single()))
+            .Should().Be($"galectl < {Repository.Version}\n");
+
         // Stripping would remove the managed code.
         var root = Path.Combine(packages.Directory, "rpm-root");
         await Command.SucceedAsync(

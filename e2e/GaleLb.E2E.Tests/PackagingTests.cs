@@ -112,6 +112,17 @@ public sealed class PackagingTests : IAsyncLifetime
         fields.Should().ContainAll("Architecture: arm64", "libc6 (>= 2.34)", "systemd (>= 249)").And.NotContain("libbpf");
     }
 
+    [Fact]
+    public async Task Replica_BreaksTheGalectlOfOlderReleases_ButNoBuildOfItsOwn()
+    {
+        var breaks = await Command.SucceedAsync("env", "-C", _root, "sh", "-ec", """
+            eng/package/build.sh -z 0 bin .build gale-lb >&2
+            dpkg-deb -f .build/gale-lb_*.deb Breaks
+            """);
+
+        breaks.Should().Be($"galectl (<< {Repository.Version})\n");
+    }
+
     [Theory]
     [InlineData("", 0, "repository: registry.example/some/one")]
     [InlineData("", 0, "docker://registry.example/some/one:")]

@@ -38,6 +38,7 @@ trap 'rm -rf "$work"' EXIT
 
 version=$(sed -n 's/.*<VersionPrefix>\(.*\)<.*/\1/p' "$root/Directory.Build.props")
 [[ $version =~ ^[0-9]+(\.[0-9]+)+$ ]] || { echo "package: Directory.Build.props has no VersionPrefix" >&2 && exit 1; }
+release=$version
 [[ $suffix =~ ^(\+[a-z0-9.]+)?$ ]] || { echo "package: -s ${suffix#+}: lower-case letters, digits and dots expected" >&2 && exit 2; }
 # The same sources make the same packages, byte for byte.
 if [[ -e $root/.git ]]; then
@@ -152,6 +153,9 @@ declare -A depends=(
  interface of any replica.'
 )
 
+# The backup timer of gale-lb runs galectl. That of an older release cannot read the backups, and up to 0.4.0 saves none.
+declare -A breaks=([gale-lb]="galectl (<< $release)")
+
 control() { # NAME
 	cat <<CONTROL
 Package: $1
@@ -161,6 +165,7 @@ Maintainer: $maintainer
 Installed-Size: $(du -sk --apparent-size "$tree" | cut -f1)
 Depends: ${depends[$1]}
 ${recommends[$1]:+Recommends: ${recommends[$1]}
+}${breaks[$1]:+Breaks: ${breaks[$1]}
 }Section: net
 Priority: optional
 Description: ${summaries[$1]}

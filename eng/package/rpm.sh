@@ -62,6 +62,7 @@ for deb in "$directory"/*.deb; do
 			Requires: libssl.so.3()(64bit)
 			$([[ $name == galectl ]] || echo 'Requires: systemd')
 			$([[ $name != gale-lb ]] || printf 'Requires: procps-ng\nRecommends: galectl')
+			$(field "$deb" Breaks | sed -nE 's/^(.+) \(<< (.+)\)$/Conflicts: \1 < \2/p')
 
 			%description
 			$(field "$deb" Description | sed 1d)
