@@ -22,7 +22,7 @@ public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(
         ("10.0.0.11", "10.98.2.14"), ("10.0.0.4", "10.0.0.3"), ("10.0.0.", "10.98.2."), ("203.0.113.10", "10.98.1.60"),
         ("/etc/haproxy/", ""), ("/var/lib/gale-lb", "lb-1/data"), ("key create", "key create new.key"), ("key show", "key show new.key"),
         (" --api", " --token-file reader.token --api"), ("galectl report", "galectl report --token-file reader.token"),
-        ("bind prod", "bind shop"),
+        ("bind prod", "bind shop"), ("key upgrade", "key upgrade new.key"),
     ];
 
     /// <summary>These examples create what others name.</summary>

@@ -45,12 +45,59 @@ public sealed class AccessCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Show_KeyOfARelease_HasTheLineByWhichThePlaybooksKnowIt()
+    public async Task Show_EachCopyOfANewKey_PrintsOneTextWithASerialNumberOfItsOwn()
     {
-        string path = ReleasedData.PathOf("test-only.key");
+        string content = ClusterKey.Create(), one = Write("one.key", content), copy = Write("copy.key", content.ReplaceLineEndings("\r\n"));
 
-        for (int call = 0; call < 10; call++)
-            (await File.ReadAllLinesAsync(path)).Should().Contain((await GalectlRun.OfAsync("key", "show", path)).Lines[2]);
+        string shown = await ShowAsync(one);
+
+        (await ShowAsync(one), await ShowAsync(copy)).Should().Be((shown, shown));
+        content.Should().Contain(shown.Split('\n')[2], "the playbooks know a key by that line");
+        X509Certificate2.CreateFromPem(shown).SerialNumber.Should().NotBe(new ClusterKey(content).Authority.SerialNumber);
+    }
+
+    [Fact]
+    public async Task Show_KeyOfARelease_PrintsTheAuthorityInItsFile()
+    {
+        string content = await File.ReadAllTextAsync(ReleasedData.PathOf("test-only.key"));
+        ClusterKey key = new(content);
+        // The certificates of another key do not count.
+        string path = Write("cluster.key", content + ClusterKey.Create());
+
+        (await ShowAsync(path)).Should().Be($"cluster key {key.Id}\n{key.Authority.ExportCertificatePem()}\n");
+    }
+
+    [Fact]
+    public async Task Upgrade_KeyOfARelease_AddsOneCertificateAndKeepsTheKey()
+    {
+        string content = (await File.ReadAllTextAsync(ReleasedData.PathOf("test-only.key"))).TrimEnd();
+        string path = Write("cluster.key", content);
+        ClusterKey before = new(content);
+
+        (await GalectlRun.OfAsync("key", "upgrade", path)).Output.Should().Contain($"{before.Id} now has its public certificate");
+        string shown = await ShowAsync(path), upgraded = await File.ReadAllTextAsync(path);
+        (await GalectlRun.OfAsync("key", "upgrade", path)).Output.Should().Contain("nothing to change");
+
+        (await ShowAsync(path), await File.ReadAllTextAsync(path)).Should().Be((shown, upgraded));
+        ClusterKey after = new(upgraded);
+        after.Authority.Thumbprint.Should().Be(before.Authority.Thumbprint);
+        after.DigestOf("reader", "a").Should().Be(before.DigestOf("reader", "a"));
+        using X509Certificate2 authority = X509Certificate2.CreateFromPem(shown);
+        authority.NotBefore.ToUniversalTime().Should().Be(DateTime.UnixEpoch);
+        authority.SerialNumber.Should().NotBe(before.Authority.SerialNumber);
+        using X509Chain chain = new() { ChainPolicy = OfflineChainPolicy.Trusting([authority]) };
+        chain.Build(before.Issue([])).Should().BeTrue();
+    }
+
+    [Fact]
+    public async Task Show_DamagedPublicCertificate_FailsAlthoughAReplicaWouldStart()
+    {
+        string path = Write("cluster.key", $"{ClusterKey.Create()}\n-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
+
+        GalectlRun run = await GalectlRun.OfAsync("key", "show", path);
+
+        run.Error.Should().StartWith($"galectl: {path}: a certificate after the first one is damaged");
+        (run.ExitCode, ClusterKey.Read(path).Id.Length).Should().Be((1, 16));
     }
 
     [Fact]
@@ -124,5 +171,19 @@ public sealed class AccessCommandTests : IDisposable
 
         Task<GalectlRun> RunAsync(params string[] words) => GalectlRun.OfAsync(
             new Dictionary<string, string> { ["GALE_RUNTIME_DIRECTORY"] = _folder }, false, ["--api", replica.Url, "tokens", .. words]);
+    }
+
+    private static async Task<string> ShowAsync(string path)
+    {
+        GalectlRun run = await GalectlRun.OfAsync("key", "show", path);
+        (run.ExitCode, run.Error).Should().Be((0, ""));
+        return run.Output;
+    }
+
+    private string Write(string name, string content)
+    {
+        string path = Path.Combine(_folder, name);
+        File.WriteAllText(path, content);
+        return path;
     }
 }

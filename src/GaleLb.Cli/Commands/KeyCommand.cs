@@ -1,10 +1,12 @@
 using System.CommandLine;
+using System.Security.Cryptography;
+using System.Text;
 using GaleLb.Cli.Certificates;
 using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary><c>galectl key create|show</c>: the file of a cluster key. Does not contact a replica.</summary>
+/// <summary><c>galectl key create|show|upgrade</c>: the file of a cluster key. Does not contact a replica.</summary>
 internal static class KeyCommand
 {
     private const string UsualPath = "/etc/gale-lb/cluster.key";
@@ -21,9 +23,10 @@ internal static class KeyCommand
         }),
         WithFile(environment, new("show", "Print the id of a key, and the public certificate that verifies its replicas"), path =>
         {
-            ClusterKey key = ReadToShow(path);
-            return $"cluster key {key.Id}\n{key.IssuePublicAuthority()}";
+            (ClusterKey key, string? stored) = Read(path, "show");
+            return $"cluster key {key.Id}\n{stored ?? key.Authority.ExportCertificatePem()}";
         }),
+        WithFile(environment, new("upgrade", "Add a public certificate that all clients can read to a key of 0.3.0 or 0.4.0"), Upgrade),
     };
 
     /// <summary>Returns the key of the replica on this machine; null, after a warning, if it cannot be read at the usual path.</summary>
@@ -40,15 +43,32 @@ internal static class KeyCommand
         }
     }
 
-    private static ClusterKey ReadToShow(string path)
+    private static string Upgrade(string path)
+    {
+        (ClusterKey key, string? stored) = Read(path, "upgrade");
+        if (stored is not null)
+            return $"{path}: nothing to change; cluster key {key.Id} has its public certificate";
+        // Appending keeps the file's owner and permissions, and an interruption cannot damage the key.
+        using FileStream file = new(path, FileMode.Append, FileAccess.Write);
+        file.Write(Encoding.ASCII.GetBytes($"\n{key.IssuePublicAuthority()}\n"));
+        file.Flush(flushToDisk: true);
+        return $"{path}: cluster key {key.Id} now has its public certificate; copy the file to each replica, which needs no restart";
+    }
+
+    private static (ClusterKey Key, string? PublicAuthority) Read(string path, string command)
     {
         try
         {
-            return ClusterKey.Read(path);
+            ClusterKey key = ClusterKey.Read(path);
+            return (key, key.FindPublicAuthority());
         }
         catch (InvalidDataException error) when (error.InnerException is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw new InvalidDataException($"{path} does not exist; expected the file of a cluster key: galectl key show FILE", error);
+            throw new InvalidDataException($"{path} does not exist; expected the file of a cluster key: galectl key {command} FILE", error);
+        }
+        catch (CryptographicException error)
+        {
+            throw new InvalidDataException($"{path}: a certificate after the first one is damaged; copy the file from a replica", error);
         }
     }
 

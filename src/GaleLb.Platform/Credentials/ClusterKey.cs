@@ -14,10 +14,12 @@ public sealed class ClusterKey
     // Release 0.3.0 issues certificates that begin in 1969, and fails with a file whose authority begins later.
     private static readonly DateTimeOffset BeginInFile = Begin.AddYears(-1);
 
+    private readonly string _pem;
     private readonly byte[] _tokenKey;
 
     public ClusterKey(string pem)
     {
+        _pem = pem;
         Authority = X509Certificate2.CreateFromPem(pem, pem);
         Id = KeyNames.IdOf(Authority.PublicKey);
         using ECDsa? key = Authority.GetECDsaPrivateKey();
@@ -36,7 +38,8 @@ public sealed class ClusterKey
     {
         using ECDsa key = CertificateRequests.NewKey();
         using X509Certificate2 made = RequestAuthority(key).CreateSelfSigned(BeginInFile, End);
-        return $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}";
+        // The first certificate is the authority. The key comes last, so that a file which was cut short is refused.
+        return $"{made.ExportCertificatePem()}\n{IssuePublicAuthority(key)}\n{key.ExportPkcs8PrivateKeyPem()}";
     }
 
     /// <exception cref="InvalidDataException">The file cannot be used. The message has its name and the remedy.</exception>
@@ -75,28 +78,33 @@ public sealed class ClusterKey
         return made.CopyWithPrivateKey(key);
     }
 
-    /// <summary>Returns the authority as PEM, with dates that all clients can read, and a new signature.</summary>
-    /// <remarks>
-    /// The playbooks recognize a key by the first line of its base64, which has the length and the serial number. So both stay as in the
-    /// file. The length of an ECDSA signature varies at random by a few bytes.
-    /// </remarks>
+    /// <summary>Returns the file's certificate for other programs as PEM; null in a file of 0.3.0 or 0.4.0.</summary>
+    /// <exception cref="CryptographicException">A certificate of the file is damaged.</exception>
+    public string? FindPublicAuthority()
+    {
+        // Replicas do not call this, so such damage stops none.
+        X509Certificate2Collection all = [];
+        all.ImportFromPem(_pem);
+        return all.FirstOrDefault(one => KeyNames.IdOf(one.PublicKey) == Id && one.NotBefore.ToUniversalTime() >= Begin.UtcDateTime)
+            ?.ExportCertificatePem();
+    }
+
+    /// <summary>Issues what <see cref="FindPublicAuthority"/> looks for. Each result has another serial number and signature.</summary>
     public string IssuePublicAuthority()
     {
-        const int AttemptsMax = 10_000;
         using ECDsa key = Authority.GetECDsaPrivateKey()!;
-        CertificateRequest request = RequestAuthority(key);
-        X509SignatureGenerator signer = X509SignatureGenerator.CreateForECDsa(key);
-        for (int attempt = 1; ; attempt++)
-        {
-            using X509Certificate2 made = request.Create(Authority.SubjectName, signer, Begin, End, Authority.SerialNumberBytes.Span);
-            if (made.RawDataMemory.Length == Authority.RawDataMemory.Length || attempt == AttemptsMax)
-                return made.ExportCertificatePem();
-        }
+        return IssuePublicAuthority(key);
     }
 
     /// <summary>Returns what the log keeps of a token.</summary>
     public string DigestOf(string role, string token) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(_tokenKey, Encoding.UTF8.GetBytes($"{token}\n{role}")));
+
+    private static string IssuePublicAuthority(ECDsa key)
+    {
+        using X509Certificate2 made = RequestAuthority(key).CreateSelfSigned(Begin, End);
+        return made.ExportCertificatePem();
+    }
 
     private static CertificateRequest RequestAuthority(ECDsa key) => CertificateRequests.ForAuthority(NameOf(KeyNames.IdOf(new(key))), key);
 
