@@ -38,7 +38,7 @@ public sealed class UpgradePageTests(UpgradePageFixture fixture) : UpgradePage(f
             await Page.RunBlockAsync("By hand", 1, All.Reverse());
             await ShouldStayAtAsync(version);
         });
-        await Page.RunLineAsync(3, "galectl status # → These features wait for version");
+        await Page.RunLineAsync(3, $"galectl status # → pinned at state version {version}");
         var decisions = await DecisionsAsync(1);
 
         await UnnoticedAsync(() => Page.RunAsync("Finishing the upgrade", [2]));

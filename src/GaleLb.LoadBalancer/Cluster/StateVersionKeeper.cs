@@ -52,9 +52,9 @@ internal sealed class StateVersionKeeper(
             ClusterState state = store.State;
             if (!state.IsBootstrapped)
                 return [];
-            string waiting = state.StateVersion < store.VersionMax
-                ? $". These features wait for version {store.VersionMax}: "
-                    + string.Join("; ", StateVersions.FeaturesAfter(state.StateVersion))
+            bool isBehind = state.StateVersion < store.VersionMax;
+            string waiting = isBehind && string.Join("; ", StateVersions.FeaturesAfter(state.StateVersion)) is [_, ..] features
+                ? $". These features wait for version {store.VersionMax}: {features}"
                 : "";
             if (Current.IsHeld)
                 return [$"the cluster is pinned at state version {state.StateVersion} until galectl cluster release{waiting}"];
@@ -63,7 +63,7 @@ internal sealed class StateVersionKeeper(
                 .. peers.All.Where(p => p is { Refusal: null, Introduction: { } theirs } && theirs.StateVersionMax < store.VersionMax)
                     .Select(p => p.Address),
             ];
-            if (older.Length == 0 || waiting.Length == 0)
+            if (older.Length == 0 || !isBehind)
                 return [];
             return
             [

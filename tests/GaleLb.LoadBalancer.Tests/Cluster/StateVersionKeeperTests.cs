@@ -47,6 +47,19 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
         Keeper.Warnings.Should().BeEmpty();
     }
 
+    [Fact]
+    public async Task Hold_AtTheLastVersion_AnnouncesFeaturesOnlyIfSomeWait()
+    {
+        const uint Last = ClusterState.StateVersionMax - 1;
+        _side.Replica.Apply(new RaiseStateVersion(Last));
+        _side.Replica.Apply(StateVersionHold.Command(isHeld: true));
+
+        await Keeper.RunOnceAsync(CancellationToken.None);
+
+        Keeper.Warnings.Should().ContainSingle().Which.Should()
+            .EndWith(StateVersions.FeaturesAfter(Last).LastOrDefault("until galectl cluster release"));
+    }
+
     [Theory]
     [InlineData("hold 1\n", true)]
     [InlineData("release 1\n", false)]
