@@ -4,16 +4,26 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>A cluster with a key and moving addresses, which its one test takes apart.</summary>
-public sealed class HelpExampleFixture : ClusterFixture
+public class HelpExampleFixture : ClusterFixture
 {
     protected override string[] Settings => ["GALE_FAILOVER=arp", "GALE_MOVING_SOURCES=true"];
 
     protected override ClusterShape Shape => ClusterShape.Plain with { HasPriority = true };
 }
 
-/// <summary>Runs each example of galectl --help in a shell on the first replica.</summary>
-public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(fixture), IClassFixture<HelpExampleFixture>
+public sealed class HelpExampleTests(HelpExampleFixture fixture) : HelpExamples(fixture), IClassFixture<HelpExampleFixture>
 {
+    [RootFact]
+    [Trait("Category", "Long")]
+    public Task Examples_OnAClusterWithAKey_Succeed() => ObserveAsync(async () =>
+        await ShouldSucceedAsync(Repository.Binary("galectl"), await File.ReadAllLinesAsync(Path.Combine(Repository.Root, Source))));
+}
+
+/// <summary>Base of tests that run each example of galectl --help in a shell on the first of three replicas.</summary>
+public abstract class HelpExamples(HelpExampleFixture fixture) : ClusterTests(fixture)
+{
+    protected const string Source = "src/GaleLb.Cli/Commands/examples.txt";
+
     private const string Pool = "\n[[pools]]\nname = \"public\"\naddresses = [\"10.98.1.128/28\"]\n";
 
     /// <summary>The addresses and files of the test, for those of the examples.</summary>
@@ -32,9 +42,7 @@ public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(
     private static readonly string[] Last =
         ["cluster replace", "replay", "cluster remove", "cluster add", "cluster recover", "export", "restore"];
 
-    [RootFact]
-    [Trait("Category", "Long")]
-    public Task Examples_OnAClusterWithAKey_Succeed() => ObserveAsync(async () =>
+    protected async Task ShouldSucceedAsync(string galectl, IReadOnlyList<string> examples)
     {
         await WriteFilesAsync();
         // Health exits with 0 only with the package's setting, and with servers for the IPv6 addresses.
@@ -43,21 +51,20 @@ public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(
         using Daemon one = StartServer(1, "fd98:2::11"), two = StartServer(2, "fd98:2::12"), three = StartServer(3, "fd98:2::13");
         using var added = StartServer(4, "10.98.2.14");
         await Cluster.WaitForServerAsync(4, new IPEndPoint(Topology.NodeAddress(4), Topology.ClientsPort));
-        var examples = await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "src/GaleLb.Cli/Commands/examples.txt"));
         string[] first = [.. First.SelectMany(Of)], last = [.. Last.SelectMany(Of)];
 
         List<string> failures = [];
         foreach (var example in first.Concat(examples.Except(first).Except(last)).Concat(last))
         {
             await PrepareAsync(example);
-            if (await FindFailureAsync(example) is { } failure)
+            if (await FindFailureAsync(galectl, example) is { } failure)
                 failures.Add($"{example}: {failure}");
         }
 
         string.Join('\n', failures).Should().BeEmpty();
 
         IEnumerable<string> Of(string command) => examples.Where(line => line.StartsWith($"galectl {command}", StringComparison.Ordinal));
-    });
+    }
 
     private Daemon StartServer(int node, string address) =>
         Daemon.Start(Topology.Node(node), PathOf($"web-{node}.log"), Repository.Script("servers/http_node.py"), "web", address, "8080");
@@ -108,7 +115,7 @@ public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(
     }
 
     /// <summary>Waits until an example is accepted, because the one before may have begun an election or a health check.</summary>
-    private async Task<string?> FindFailureAsync(string example)
+    private async Task<string?> FindFailureAsync(string galectl, string example)
     {
         const int stoppedByTimeout = 124;
         var line = Places.Aggregate(example, (text, place) => text.Replace(place.Example, place.Here, StringComparison.Ordinal));
@@ -119,8 +126,7 @@ public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(
         {
             await Eventually.HoldsAsync("it succeeds", Eventually.Patience, async () =>
             {
-                var result = await Command.InAsync(
-                    Topology.Replica(1), "sh", "-c", script, Repository.Binary("galectl"), Cluster.Directory);
+                var result = await Command.InAsync(Topology.Replica(1), "sh", "-c", script, galectl, Cluster.Directory);
                 outcome = result.ToString();
                 return result.ExitCode == (isEndless ? stoppedByTimeout : 0);
             });
@@ -132,5 +138,5 @@ public sealed class HelpExampleTests(HelpExampleFixture fixture) : ClusterTests(
         }
     }
 
-    private string PathOf(string name) => Path.Combine(Cluster.Directory, name);
+    protected string PathOf(string name) => Path.Combine(Cluster.Directory, name);
 }

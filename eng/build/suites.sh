@@ -67,9 +67,10 @@ verb_upgrade() {
 	build_tests
 	export GALE_RELEASE_BIN=$tree/bin
 	if [[ $commit == "$last_release"* ]]; then
+		install_promtool
 		run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
 		# Several clusters of this size would lose their leases to each other's load.
-		GALE_E2E_LANES=1 GALE_E2E_REPLICAS=5 run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
+		GALE_E2E_LANES=1 GALE_E2E_REPLICAS=5 run_tests --partial --filter 'Category=Release&Replicas!=3' e2e/GaleLb.E2E.Tests
 	else
 		# Older releases lack the keys that the other cases set.
 		run_tests --partial --filter 'FullyQualifiedName~Tests.ReleaseTests' e2e/GaleLb.E2E.Tests

@@ -20,6 +20,19 @@ public static class Repository
             Environment.GetEnvironmentVariable("GALE_RELEASE_BIN") ?? throw new InvalidOperationException("GALE_RELEASE_BIN is not set."),
             name);
 
+    /// <summary>Returns the number and the commit of that release, as its galectl prints them.</summary>
+    public static async Task<(string Version, string Commit)> ReleaseAsync()
+    {
+        var printed = await Command.SucceedAsync(ReleasedBinary("galectl"), "--version");
+        return printed.Trim().Split(' ', '+') is [_, var version, var commit]
+            ? (version, commit)
+            : throw new InvalidOperationException($"The released galectl printed \"{printed}\"; expected galectl VERSION+COMMIT.");
+    }
+
+    /// <summary>Returns a file from the sources of that release.</summary>
+    public static async Task<string> ReadReleasedAsync(string path) =>
+        await Command.SucceedAsync("git", "-c", $"safe.directory={Root}", "-C", Root, "show", $"{(await ReleaseAsync()).Commit}:{path}");
+
     public static string Script(string name) => Path.Combine(Root, "e2e", name);
 
     /// <summary>Creates an empty directory with this name for the files of a test run.</summary>
