@@ -49,7 +49,8 @@ internal sealed class ConnectedFleet : IAsyncDisposable
         Caller caller = new(
             Fleet.NameOf(node), IPAddress.Parse(CheckedServers.AddressOf(node)), () => (_credentials.Tls, _credentials.Headers));
         ReplicaConnector connector = new(
-            _replicas, selector, caller, CaughtUpTime.Instance, progress, failed: (_, _) => { }, pausing: () => { });
+            new PortFallback(_replicas, Console.Error.WriteLine), selector, caller, CaughtUpTime.Instance, progress, failed: (_, _) => { },
+            pausing: () => { });
         try
         {
             await Task.Delay(node * StartInterval, CaughtUpTime.Instance, _stop.Token);

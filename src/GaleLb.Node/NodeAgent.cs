@@ -20,6 +20,7 @@ namespace GaleLb.Node;
 internal sealed class NodeAgent(
     NodeOptions options,
     NodeIdentity identity,
+    PortFallback replicas,
     ReplicaCredentials credentials,
     HostSetup host,
     Random random,
@@ -37,7 +38,7 @@ internal sealed class NodeAgent(
 
     private readonly Lock _reporting = new();
     private readonly KnownServices _known = new();
-    private readonly ReplicaSelector _selector = new(options.LoadBalancers.Length, random);
+    private readonly ReplicaSelector _selector = new(replicas.ListedCount, random, replicas.Addresses.Length - replicas.ListedCount);
     private readonly Dictionary<LoadBalancerAddress, string> _failures = [];
     private volatile Channel<NodeEvent> _events = Channel.CreateUnbounded<NodeEvent>();
     private volatile bool _isLeaving;
@@ -84,7 +85,7 @@ internal sealed class NodeAgent(
         await using TrialChecks trials = new(options, time, log.Write);
         await using FaultMonitor faults = new(options, host, time, log.Write, log.Warn);
         Caller caller = new(identity.Name, options.Node.Ip, () => credentials.Read(time));
-        ReplicaConnector connector = new(options.LoadBalancers, _selector, caller, time, Progress, TakeFailure, WarnOfFailedList);
+        ReplicaConnector connector = new(replicas, _selector, caller, time, Progress, TakeFailure, WarnOfFailedList);
         try
         {
             while (true)

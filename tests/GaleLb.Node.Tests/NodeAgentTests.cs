@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Configuration.Options;
 using GaleLb.Node.Forwarding;
+using GaleLb.Node.Heartbeats;
 using GaleLb.Node.Hosting;
 using GaleLb.Node.Tests.Support;
 using GaleLb.Rpc.V1;
@@ -208,13 +209,16 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
 
     private Running Start(int[] ports) => Start(TestOptions.Create(ports));
 
-    private Running Start(NodeOptions options)
+    private Running Start(NodeOptions options) => Start(options, (replicas, warn) => new PortFallback(replicas, warn));
+
+    private Running Start(NodeOptions options, Func<IReadOnlyList<LoadBalancerAddress>, Action<string>, PortFallback> fallback)
     {
         NodeLog log = new(_output, _time);
         return new Running(
             new NodeAgent(
                 options,
                 new NodeIdentity("node-1", 77, options.Node),
+                fallback(options.LoadBalancers, log.Warn),
                 ReplicaCredentials.Load(options.Security, _time),
                 new HostSetup(
                     options, new NodeServiceAddresses(options, _network, log, _time),

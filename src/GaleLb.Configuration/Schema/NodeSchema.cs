@@ -15,7 +15,8 @@ internal static class NodeSchema
         public static readonly ConfigurationKey<ImmutableArray<LoadBalancerAddress>> Addresses = Section.Key("addresses",
             ValueKinds.ListOf(NetworkKinds.LoadBalancer, "a list such as [{ ip = \"192.168.1.2\", port = 7070 }]", mayBeEmpty: false), null,
             "Addresses of the replicas, each with ip or hostname. port is the replica's node_port (default: 7070). The node connects to "
-            + "one replica, and to the next one if that fails.");
+            + "one replica, and to the next one if that fails. Until a replica has answered on port 8082, the node also tries 7070 for "
+            + "addresses with that port, and warns.");
     }
 
     public static class Node

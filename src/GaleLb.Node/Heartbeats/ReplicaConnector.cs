@@ -15,7 +15,7 @@ namespace GaleLb.Node.Heartbeats;
 /// <param name="failed">Called with an <see cref="RpcException"/>, or an <see cref="InvalidDataException"/> of the credentials.</param>
 /// <param name="pausing">Called before each pause after all replicas have failed.</param>
 internal sealed class ReplicaConnector(
-    IReadOnlyList<LoadBalancerAddress> replicas,
+    PortFallback replicas,
     ReplicaSelector selector,
     Caller caller,
     TimeProvider time,
@@ -68,14 +68,18 @@ internal sealed class ReplicaConnector(
     /// <summary>Gives a replica its turn. The result may be a connection to another one.</summary>
     private async Task<ReplicaConnection?> TryAsync(int index, CancellationToken giveUp)
     {
+        // The fallback may have ended during the pause before this turn.
+        if (!selector.Has(index))
+            return null;
+        replicas.NoteAttempt(index);
         try
         {
             if (!_waiting.ContainsKey(index))
-                _waiting[index] = new ReplicaConnection(replicas[index], caller, Turn, time);
+                _waiting[index] = new ReplicaConnection(replicas.Addresses[index], caller, Turn, time);
         }
         catch (InvalidDataException e)
         {
-            failed(replicas[index], e);
+            failed(replicas.Addresses[index], e);
             return null;
         }
 
@@ -84,7 +88,7 @@ internal sealed class ReplicaConnector(
             return answered;
         silent.Channel.SetTcpKeepAlive(true);
         if (silent.Channel.Connections > 0)
-            failed(replicas[index], new RpcException(new Status(StatusCode.DeadlineExceeded, "")));
+            failed(replicas.Addresses[index], new RpcException(new Status(StatusCode.DeadlineExceeded, "")));
         else
             Drop(index, new RpcException(new Status(StatusCode.Unavailable, "", new SocketException((int)SocketError.TimedOut))));
         return null;
@@ -110,6 +114,8 @@ internal sealed class ReplicaConnector(
             catch (RpcException e)
             {
                 Drop(index, e);
+                if (PortFallback.IsFromReplica(e.Status))
+                    NoteAnswer(index);
             }
         }
         return null;
@@ -119,15 +125,29 @@ internal sealed class ReplicaConnector(
     {
         _waiting[index].Channel.SetTcpKeepAlive(false);
         _waiting.Remove(index);
+        NoteAnswer(index);
+        replicas.NoteUse(index);
         selector.ContinueAfter(index);
         selector.Fit(TimeSpan.FromMilliseconds(config.ChecksTimeoutMs));
         Turn = TimeSpan.FromTicks(Math.Clamp(HeartbeatSession.IntervalOf(config.HeartbeatIntervalMs).Ticks, TurnMin.Ticks, TurnMax.Ticks));
+    }
+
+    private void NoteAnswer(int index)
+    {
+        if (!replicas.IsEndedBy(index))
+            return;
+        selector.DropFallbacks();
+        foreach ((int unwanted, ReplicaConnection connection) in _waiting.Where(one => !selector.Has(one.Key)).ToArray())
+        {
+            connection.Dispose();
+            _waiting.Remove(unwanted);
+        }
     }
 
     private void Drop(int index, RpcException failure)
     {
         _waiting[index].Dispose();
         _waiting.Remove(index);
-        failed(replicas[index], failure);
+        failed(replicas.Addresses[index], failure);
     }
 }

@@ -1,7 +1,10 @@
 namespace GaleLb.Node.Heartbeats;
 
 /// <summary>Selects the next replica to try. There is no delay until all replicas in the list have failed.</summary>
-/// <remarks>Each node uses a different order. So if a replica fails, its nodes are distributed over all the others.</remarks>
+/// <remarks>
+/// Each node uses a different order. So if a replica fails, its nodes are distributed over all the others. The addresses of a
+/// <see cref="PortFallback"/> form a second group, after the listed ones.
+/// </remarks>
 internal sealed class ReplicaSelector
 {
     /// <summary>
@@ -16,8 +19,9 @@ internal sealed class ReplicaSelector
     /// <summary>The maximum delay until the cluster's checks_timeout is known.</summary>
     public static readonly TimeSpan BackoffMaxDefault = TimeSpan.FromSeconds(3);
 
-    private readonly int[] _order;
+    private readonly int _listed;
     private readonly Random _random;
+    private int[] _order;
     private int _next;
     private int _failures;
 
@@ -29,13 +33,14 @@ internal sealed class ReplicaSelector
 
     /// <param name="count">The number of replicas in the list.</param>
     /// <param name="random">Selects the order and varies the delays.</param>
-    public ReplicaSelector(int count, Random random)
+    /// <param name="fallbacks">The number of further addresses. Their indexes follow those of the list.</param>
+    public ReplicaSelector(int count, Random random, int fallbacks = 0)
     {
-        _random = random;
-        _order = [.. Enumerable.Range(0, count)];
-        for (int i = 0; i < count; i++)
+        (_listed, _random) = (count, random);
+        _order = [.. Enumerable.Range(0, count + fallbacks)];
+        for (int i = 0; i < _order.Length; i++)
         {
-            int other = i + random.Next(count - i);
+            int other = i + random.Next((i < count ? count : _order.Length) - i);
             (_order[i], _order[other]) = (_order[other], _order[i]);
         }
     }
@@ -57,8 +62,27 @@ internal sealed class ReplicaSelector
         return (index, delay);
     }
 
-    /// <summary>Makes the replica that is now in use the last one to try, also if it has answered out of turn.</summary>
-    public void ContinueAfter(int index) => _next = (Array.IndexOf(_order, index) + 1) % _order.Length;
+    /// <summary>
+    /// Makes the replica that is now in use the last one to try, also if it has answered out of turn. The rest of its group comes first,
+    /// because a firewall may drop calls to the other port, and each of them would then take a whole turn.
+    /// </summary>
+    public void ContinueAfter(int index)
+    {
+        (int start, int end) = index < _listed ? (0, _listed) : (_listed, _order.Length);
+        int at = Array.IndexOf(_order, index);
+        _order = [.. _order[..start], .. _order[at..end], .. _order[start..at], .. _order[end..]];
+        _next = (start + 1) % _order.Length;
+    }
+
+    /// <summary>Whether an address is still to be tried.</summary>
+    public bool Has(int index) => index < _order.Length;
+
+    /// <summary>Leaves only the listed replicas, for good.</summary>
+    public void DropFallbacks()
+    {
+        _order = _order[.._listed];
+        _next = _next < _listed ? _next : 0;
+    }
 
     /// <summary>Records that a replica works. The count of failures restarts at 0.</summary>
     public void Succeed() => _failures = 0;

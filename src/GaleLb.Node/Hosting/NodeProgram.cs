@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Node.Forwarding;
+using GaleLb.Node.Heartbeats;
 using GaleLb.Node.Keeping;
 using GaleLb.Platform;
 using GaleLb.Rpc.Security;
@@ -79,7 +80,8 @@ internal static class NodeProgram
         KeeperProcess keeper = new(name);
         HostSetup host = new(options, addresses, tunnel, log) { TakeOver = () => KeeperSocket.TakeOver(name, log) };
         await using ITimer? following = host.FollowInterfaces(time);
-        NodeAgent agent = new(options, identity, credentials, host, Random.Shared, time, log);
+        PortFallback replicas = new(options.LoadBalancers, log.Warn);
+        NodeAgent agent = new(options, identity, replicas, credentials, host, Random.Shared, time, log);
         string status = $"node {name}; replicas: {string.Join(", ", options.LoadBalancers)}";
         Task readiness = systemd is null
             ? Task.CompletedTask

@@ -74,6 +74,44 @@ public sealed class ReplicaSelectorTests
     }
 
     [Fact]
+    public void Next_WithFallbacks_TriesAllListedReplicasFirst()
+    {
+        ReplicaSelector selector = new(3, new Random(1), fallbacks: 2);
+
+        Take(selector, 3).Should().BeEquivalentTo([0, 1, 2]);
+        Take(selector, 2).Should().BeEquivalentTo([3, 4]);
+    }
+
+    [Theory]
+    [InlineData(0, new[] { 1, 2 })]
+    [InlineData(1, new[] { 0, 2 })]
+    [InlineData(2, new[] { 0, 1 })]
+    [InlineData(3, new[] { 4, 5 })]
+    [InlineData(4, new[] { 3, 5 })]
+    [InlineData(5, new[] { 3, 4 })]
+    public void ContinueAfter_WithFallbacks_TriesTheRestOfItsGroupFirstAndItselfLast(int used, int[] group)
+    {
+        ReplicaSelector selector = new(3, new Random(1), fallbacks: 3);
+
+        selector.ContinueAfter(used);
+
+        int[] round = Take(selector, 6);
+        round[..2].Should().BeEquivalentTo(group);
+        round.Should().OnlyHaveUniqueItems().And.EndWith(used);
+    }
+
+    [Fact]
+    public void DropFallbacks_DuringTheirTurns_LeavesOnlyTheListedReplicas()
+    {
+        ReplicaSelector selector = new(2, new Random(1), fallbacks: 2);
+        int[] listed = Take(selector, 3)[..2];
+
+        selector.DropFallbacks();
+
+        Take(selector, 4).Should().Equal([.. listed, .. listed]);
+    }
+
+    [Fact]
     public void Next_ManyNodes_StartAtEveryReplica()
     {
         Random random = new(42);
@@ -83,4 +121,6 @@ public sealed class ReplicaSelectorTests
 
         starts.Should().OnlyContain(count => count > 850);
     }
+
+    private static int[] Take(ReplicaSelector selector, int count) => [.. Enumerable.Range(0, count).Select(_ => selector.Next().Index)];
 }
