@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# flat-network.sh PREFIX [HOST ADDRESS] - the network of the README's cluster. topology.sh -p PREFIX down removes it.
+# flat-network.sh PREFIX [HOST ADDRESS [INTERFACE [BRIDGE]]] - a network without routers. topology.sh -p PREFIX down removes it.
 #
-# Without a host, it makes an empty switch. Otherwise it adds a machine whose eth0 has the address and a new MAC address.
+# Without a host, it makes an empty switch. Otherwise it gives a new or existing machine an interface, by default eth0, with the
+# address and a new MAC address. The switch has two separate bridges: br0, the default, and br1.
 set -euo pipefail
-prefix=$1 host=${2:-switch}
+prefix=$1 host=${2:-switch} interface=${4:-eth0} bridge=${5:-br0}
+port=$host${5:+-$5}
 
 on() { nsenter --net="/run/netns/$prefix$1" "${@:2}"; }
 
@@ -12,18 +14,19 @@ if [[ $host == switch ]]; then
 	mountpoint -q /sys/fs/bpf || mount -t bpf bpf /sys/fs/bpf
 	ip netns add "${prefix}switch"
 	on switch ip link add br0 up type bridge
+	on switch ip link add br1 up type bridge
 	on switch sysctl -qew net.bridge.bridge-nf-call-iptables=0
 	exit
 fi
-ip netns add "$prefix$host"
+[[ -e /run/netns/$prefix$host ]] || ip netns add "$prefix$host"
 on "$host" ip link set lo up
-on "$host" ip link add eth0 type veth peer name "$host" netns "${prefix}switch"
+on "$host" ip link add "$interface" type veth peer name "$port" netns "${prefix}switch"
 # The switch takes frames from XDP and delivers complete checksums, as a physical one does.
-on switch ethtool -K "$host" gro on tx off
-on switch ip link set dev "$host" master br0 up
+on switch ethtool -K "$port" gro on tx off
+on switch ip link set dev "$port" master "$bridge" up
 if [[ $3 == *:* ]]; then
-	on "$host" ip address add "$3/64" dev eth0 nodad
+	on "$host" ip address add "$3/64" dev "$interface" nodad
 else
-	on "$host" ip address add "$3/24" dev eth0
+	on "$host" ip address add "$3/24" dev "$interface"
 fi
-on "$host" ip link set eth0 up
+on "$host" ip link set "$interface" up
