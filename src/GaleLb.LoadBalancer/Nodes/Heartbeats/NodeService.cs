@@ -44,6 +44,7 @@ internal sealed class NodeService(
         string? name = null;
         GetConfigResponse? config = null;
         using ReportedFaults.Reporter faults = _faults.Open();
+        using EarlierNodeWarnings.Reporter release = earlier.Open();
         SecondAddressFilter filter = new(seconds);
         try
         {
@@ -55,7 +56,7 @@ internal sealed class NodeService(
                     ReportRefusal(heard, answer.Reason);
                 faults.Take(request, answer);
                 if (_config.Current is var current && !ReferenceEquals(current, config))
-                    earlier.Take(request, config = current);
+                    release.Take(request, config = current);
                 answer.ConfigVersion = current.ConfigVersion;
                 departure.Complete(answer, heard);
                 filter.Complete(answer, heard, store.State);
@@ -67,11 +68,6 @@ internal sealed class NodeService(
         catch (OperationCanceledException)
         {
             throw context.CancellationToken.IsCancellationRequested ? Unavailable("this replica is stopping") : NoLeader();
-        }
-        finally
-        {
-            if (config is not null)
-                earlier.Forget(name!);
         }
     }
 

@@ -52,9 +52,10 @@ public sealed class NodeConfigTests
     public void Warnings_NodeThatKnowsExtendedChecks_ConcernOnlyPostgreSql(string type, bool checksPostgreSql, int warnings)
     {
         EarlierNodeWarnings earlier = new();
+        using EarlierNodeWarnings.Reporter stream = earlier.Open();
         GetConfigResponse config = new() { Services = { new ServiceConfig { Name = "db", ExtendedCheck = new() { Type = type } } } };
 
-        earlier.Take(new() { Node = "n1", ChecksIndex = 1, ChecksPostgresql = checksPostgreSql }, config);
+        stream.Take(new() { Node = "n1", ChecksIndex = 1, ChecksPostgresql = checksPostgreSql }, config);
 
         earlier.Findings.Texts().Should().HaveCount(warnings);
     }
@@ -101,10 +102,11 @@ public sealed class NodeConfigTests
     public void Warnings_EarlierNodeThatListsItsServices_ConcernOnlyThose(string service, int warnings)
     {
         EarlierNodeWarnings earlier = new();
+        using EarlierNodeWarnings.Reporter stream = earlier.Open();
         GetConfigResponse config = new() { Services = { new ServiceConfig { Name = "db", ExtendedCheck = new() } } };
 
-        earlier.Take(new() { Node = "n1", Services = { service } }, config);
-        earlier.Take(new() { Node = "n1", Services = { service } }, config);
+        stream.Take(new() { Node = "n1", Services = { service } }, config);
+        stream.Take(new() { Node = "n1", Services = { service } }, config);
 
         earlier.Findings.Should().HaveCount(warnings);
     }

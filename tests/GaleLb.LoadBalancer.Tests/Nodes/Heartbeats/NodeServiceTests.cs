@@ -134,6 +134,31 @@ public sealed class NodeServiceTests : IAsyncDisposable
         _side.Service.Findings.Texts().Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public async Task Heartbeat_FormerStreamEndsAfterTheNextHasBegun_WarnsOnlyIfTheNodeIsStillOutdated(bool isUpgraded, int warnings)
+    {
+        _side.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks));
+        _side.Apply(new ReplaceService(_side.State.Services["default"].Definition with { HealthCheck = new() { Type = CheckType.Tls } }));
+        TestStream<HeartbeatRequest> formerRequests = new();
+        TestStream<HeartbeatResponse> formerAnswers = new();
+        Task former = _side.Service.Heartbeat(formerRequests, formerAnswers, From("10.98.2.101"));
+        await formerRequests.WriteAsync(Beat(1));
+        await formerAnswers.ReadAsync().WaitAsync(Patience);
+        Task next = Open(From("10.98.2.101"));
+        await BeatAsync(Beat(1, isUpgraded ? beat => beat.ChecksIndex = 0 : null));
+        _side.Service.Findings.Should().ContainSingle();
+
+        formerRequests.Complete();
+        await former.WaitAsync(Patience);
+
+        _side.Service.Findings.Should().HaveCount(warnings);
+        _requests.Complete();
+        await next.WaitAsync(Patience);
+        _side.Service.Findings.Should().BeEmpty();
+    }
+
     [Fact]
     public async Task Heartbeat_SequencesOfAnyOrder_AreAnsweredAsTheyAre()
     {
