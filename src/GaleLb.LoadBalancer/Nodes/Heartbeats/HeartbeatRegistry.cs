@@ -53,7 +53,7 @@ internal sealed partial class HeartbeatRegistry(
         // Count takes all locks of the dictionary, so only a new process asks for it. The state limits standing results.
         bool isNew = heartbeat.Serial == 0 && !_heard.ContainsKey(key);
         if (isNew && _heard.Count >= ForwardingTable.NodesMax && !ForgetSilent())
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"a cluster has at most {ForwardingTable.NodesMax} nodes"));
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"a cluster has at most {ForwardingTable.NodesMax - 1} nodes"));
         bool leads = replica.IsLeading;
         ReceivedHeartbeat heard = new(heartbeat, time.GetTimestamp(), Unsent: !leads, default);
         ReceivedHeartbeat? before;

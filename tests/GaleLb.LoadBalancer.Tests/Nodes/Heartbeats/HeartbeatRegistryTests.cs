@@ -28,7 +28,7 @@ public sealed class HeartbeatRegistryTests : IAsyncDisposable
             Registry.Hear(first with { Description = first.Description with { Instance = instance } });
 
         Registry.Hear(first);
-        _side.Invoking(side => side.Hear("n2", "10.98.2.102")).Should().Throw<RpcException>().WithMessage("*at most 16384 nodes*");
+        _side.Invoking(side => side.Hear("n2", "10.98.2.102")).Should().Throw<RpcException>().WithMessage("*at most 16383 nodes*");
         _side.Time.Advance(TimeSpan.FromSeconds(6));
         _side.Hear("n2", "10.98.2.102");
 
