@@ -51,7 +51,7 @@ usage: ./build.sh VERB [arguments]
   check                         before a commit: lint, and the unit tests that need no root
   test [--all | --rest]         the short tests of each project, and the demo; --all: also slow and end-to-end tests; --rest: only those.
                                 It skips the tests that this machine does not allow, unless GALE_FULL=1 is set
-  test [NAME...] [--filter F]   all tests of the projects whose name contains a NAME
+  test [NAME...] [--filter F]   all tests of the projects whose name contains a NAME, or that test such a library
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
                                 --shuffle: in a random order, which GALE_SHUFFLE_SEED repeats
   coverage [NAME...] [COMMIT]   the conditions in src that no unit test takes both ways; with NAME, those of one project and its own

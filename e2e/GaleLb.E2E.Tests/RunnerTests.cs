@@ -49,6 +49,34 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
         result.Output.Should().EndWith($"{totals}, 0 skipped\n", "{0}", result);
     }
 
+    [Theory]
+    [InlineData("test Decisions", "State")]
+    [InlineData("test LoadBalancer import", "LoadBalancer Cli")]
+    [InlineData("test Cli Import", "Cli")]
+    [InlineData("paused Checks", "LoadBalancer Node")]
+    [InlineData("coverage Checks", "LoadBalancer Node")]
+    public async Task Verb_WithTheNameOfALibrary_RunsTheProjectsThatTestIt(string arguments, string projects)
+    {
+        var result = await RunWithProjectsAsync(arguments);
+
+        result.Output.Split('\n', ' ').Where(word => word.StartsWith("tests/GaleLb.", StringComparison.Ordinal))
+            .Should().Equal(projects.Split(' ').Select(name => $"tests/GaleLb.{name}.Tests"), "{0}", result);
+    }
+
+    [Theory]
+    [InlineData("test State Stale", "Stale")]
+    [InlineData("paused Stale State", "Stale")]
+    [InlineData("coverage State Stale", "Stale")]
+    [InlineData("coverage State Architecture", "Architecture")]
+    [InlineData("nightly --list demo Stale", "Stale")]
+    public async Task Verb_WithOneUnknownName_NamesItAndRunsNothing(string arguments, string name)
+    {
+        var result = await RunWithProjectsAsync(arguments);
+
+        (result.ExitCode, result.Output).Should().Be((2, ""), "{0}", result);
+        result.Errors.Should().Contain(name);
+    }
+
     [RootTheory]
     [InlineData("test", ":", 0, "4 passed, 0 failed, 2 skipped")]
     [InlineData("", ":", 0, "8 passed, 0 failed, 4 skipped")]
@@ -140,5 +168,18 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
             "mkdir -p .build/hosts/root; chown 4321 .; SUDO_UID=4321 ./build.sh help >help; stat -c %u help .build/hosts/root");
 
         result.Output.Should().Be("4321\n0\n");
+    }
+
+    /// <summary>Runs build.sh with empty test projects. It prints those that it would run.</summary>
+    private async Task<CommandResult> RunWithProjectsAsync(string arguments)
+    {
+        await WriteScriptAsync("tests/scripts/conditions.py", "echo \"$@\"");
+        return await RunAsync($$"""
+            mkdir -p docs tests/GaleLb.{Architecture,Cli,LoadBalancer,Node,State}.Tests
+            printf '%s\n' '## Test suites' '| `sudo ./build.sh demo` | |' >docs/HACKING.md
+            printf '%s() { :; }\n' build_bpf build_tests may_forward >>eng/build/package.sh
+            echo 'run_tests() { echo "$@"; passed=1; }' >>eng/build/package.sh
+            ./build.sh {{arguments}}
+            """);
     }
 }

@@ -33,17 +33,33 @@ run_tests() {
 	passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + ignored))
 }
 
-# named_projects NAMES PROJECT_DIRECTORY... : those whose name contains one of the words in NAMES; all if there is none
+# named_projects NAME PROJECT_DIRECTORY... : those whose name contains NAME; without any, those that test a library with such a name
 named_projects() {
-	local project name wanted names
-	read -ra names <<<"${1,,}"
-	for project in "${@:2}"; do
-		name=${project##*/}
-		for wanted in "${names[@]:-}"; do
-			[[ ${name,,} == *"$wanted"* ]] && echo "$project" && break
+	local library testers tester
+	[[ -n $1 ]] || return 0
+	printf '%s\n' "${@:2}" | awk -F/ -v name="${1,,}" 'index(tolower($NF), name) { print; found = 1 } END { exit !found }' && return
+	while read -r library testers; do
+		[[ $library != '#' && galelb.${library,,} == *"${1,,}"* ]] || continue
+		for tester in $testers; do echo "tests/GaleLb.$tester.Tests"; done
+	done <tests/scripts/tested-with.txt
+}
+
+# select_projects NAMES PROJECT_DIRECTORY... : sets selected to those of the words in NAMES, or to all if there is none
+select_projects() {
+	local name project wanted found known
+	read -ra wanted <<<"$1"
+	selected=()
+	((${#wanted[@]})) || selected=("${@:2}")
+	for name in "${wanted[@]}"; do
+		mapfile -t found < <(named_projects "$name" "${@:2}")
+		if ((${#found[@]} == 0)); then
+			known=$({ printf '%s\n' "${@:2}" | cut -d. -f2 && grep -o '^[A-Z][A-Za-z]*' tests/scripts/tested-with.txt; } | sort | xargs)
+			die 2 "$verb: no project's name contains $name; expected a part of: $known"
+		fi
+		for project in "${found[@]}"; do
+			[[ " ${selected[*]} " == *" $project "* ]] || selected+=("$project")
 		done
 	done
-	return 0
 }
 
 verb_test() { # [NAME...] [--all | --rest] [--filter FILTER] [--shuffle]
@@ -74,8 +90,7 @@ verb_test() { # [NAME...] [--all | --rest] [--filter FILTER] [--shuffle]
 		test_short "$filter&$short_tests"
 		return
 	fi
-	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests e2e/*.Tests)
-	((${#selected[@]})) || die 2 "test: no test project's name contains: ${names[*]}"
+	select_projects "${names[*]}" tests/*.Tests e2e/*.Tests
 	if ((EUID == 0 && ${#names[@]} == 0)); then
 		# In a process of its own: the shell ignores errors in all functions below a condition.
 		if ! spawn ./build.sh deps; then
@@ -155,19 +170,19 @@ verb_check() {
 }
 
 verb_coverage() { # [NAME...] [COMMIT]
-	local word names=() options=() selected commit=""
+	local word names=() options=() projects selected commit=""
+	# The architecture tests run no code of src. They read it, and would refuse what coverlet adds.
+	mapfile -t projects < <(printf '%s\n' tests/*.Tests | grep -v Architecture)
 	for word; do
-		if [[ -n $word && -n $(named_projects "$word" tests/*.Tests) ]]; then
+		if [[ -n $(named_projects "$word" "${projects[@]}") ]]; then
 			names+=("$word") options+=(--name "$word")
 		elif [[ -z $commit ]] && commit=$(git rev-parse --verify --quiet --end-of-options "$word^{commit}"); then
 			options+=(--since "$commit")
 		else
-			die 2 "coverage: $word: expected a part of a test project's name, such as State, or one commit"
+			die 2 "coverage: $word: expected a part of the name of a project in src, such as State, or one commit"
 		fi
 	done
-	# The architecture tests run no code of src. They read it, and would refuse what coverlet adds.
-	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests | grep -v Architecture)
-	((${#selected[@]})) || die 2 "coverage: the architecture tests run no code of src"
+	select_projects "${names[*]}" "${projects[@]}"
 	build_bpf
 	if ((${#names[@]})); then build_tests "${selected[@]}"; else build_tests; fi
 	# An interrupted coverlet leaves changed assemblies behind. The next build replaces them.
@@ -184,8 +199,7 @@ verb_mutants() {
 # A test that fails here depends on the real clock.
 verb_paused() { # [NAME...]
 	local selected
-	mapfile -t selected < <(named_projects "$*" tests/*.Tests)
-	((${#selected[@]})) || die 2 "paused: no test project's name contains: $*"
+	select_projects "$*" tests/*.Tests
 	build_bpf
 	if (($#)); then build_tests "${selected[@]}"; else build_tests; fi
 	GALE_WITHOUT_ROOT="$verb leaves them out" run_tests --pause 3 --filter "$no_campaigns" "${selected[@]}"

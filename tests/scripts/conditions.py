@@ -44,10 +44,13 @@ def assembly_of(project: pathlib.Path) -> str:
     return named[1] if named else project.stem
 
 
-def is_tested_by(name: str, project: str) -> bool:
-    """Some libraries have no test project of their own."""
-    tested_with = {"GaleLb.Decisions": "State", "GaleLb.Import": "Cli", "GaleLb.Platform": "Cli Kube LoadBalancer Node"}
-    return name.lower() in f"{project} {tested_with.get(project, '')}".lower()
+def is_named(project: str, names: list[str]) -> bool:
+    """A library without a test project of its own also counts if all projects that test it are named."""
+    def has_name(text: str) -> bool:
+        return any(name.lower() in text.lower() for name in names)
+
+    rows = [line.split() for line in (ROOT / "tests/scripts/tested-with.txt").read_text().splitlines()]
+    return has_name(project) or any(project == f"GaleLb.{library}" and all(map(has_name, testers)) for library, *testers in rows)
 
 
 def find_assemblies(names: list[str], changed: set[Line] | None) -> list[str]:
@@ -55,7 +58,7 @@ def find_assemblies(names: list[str], changed: set[Line] | None) -> list[str]:
     directories = {line.file.split("/")[1] for line in changed or []}
     return [
         assembly_of(project) for project in sorted(ROOT.glob("src/*/*.csproj"))
-        if (changed is None or project.stem in directories) and any(is_tested_by(name, project.stem) for name in names or [""])
+        if (changed is None or project.stem in directories) and is_named(project.stem, names or [""])
     ]
 
 

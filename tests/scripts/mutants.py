@@ -197,6 +197,9 @@ def main() -> None:
         shutil.rmtree(RESULTS)
     RESULTS.mkdir(parents=True)
     sources = [file for file in copy_sources() if file.startswith("src/") and file.endswith(".cs") and not file.startswith(WITHOUT_MUTANTS)]
+    for name in options.names:
+        if not any(name.lower() in file.lower() for file in sources):
+            fail(f"no path of a C# file in src contains {name}; {WITHOUT_MUTANTS[0]} is left out")
     files = [file for file in sources if any(name.lower() in file.lower() for name in options.names or [""])]
     if options.since:
         files = with_changed_lines(files, options.since)

@@ -105,8 +105,11 @@ def main() -> int:
     usage.add_argument("--part", type=part, default=slice(None), metavar="K/N", help="every Nth command, beginning with the Kth")
     usage.add_argument("texts", nargs="*", metavar="TEXT", help="only the commands that contain one of these")
     options = usage.parse_args()
-    commands = listed_commands((ROOT / "docs/HACKING.md").read_text())[options.part]
-    commands = [command for command in commands if not options.texts or any(text in command for text in options.texts)]
+    commands = listed_commands((ROOT / "docs/HACKING.md").read_text())
+    for text in options.texts:
+        if not any(text in command for command in commands):
+            usage.error(f"no command of docs/HACKING.md contains {text}; --list shows them")
+    commands = [command for command in commands[options.part] if not options.texts or any(text in command for text in options.texts)]
     if not commands:
         usage.error("no command of docs/HACKING.md matches; --list shows them")
     if options.list:
