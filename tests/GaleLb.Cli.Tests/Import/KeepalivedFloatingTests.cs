@@ -165,8 +165,18 @@ public sealed class KeepalivedFloatingTests
 
     [Theory]
     [InlineData("", "3.6s", "applies to all addresses")]
-    [InlineData("advert_int 0.55", "1.98s", "waited 1.98s")]
-    [InlineData("advert_int 0.1", "0.55s", "never stall")]
+    [InlineData("advert_int 2", "6.6s", "waited 6.6s")]
+    [InlineData("advert_int 0.1", "3.6s", "only whole seconds, so keepalived used 1s")]
+    [InlineData("advert_int 2.5", "9.6s", "only whole seconds, so keepalived used 3s")]
+    [InlineData("advert_int 2\nversion 3", "7.2s", "waited 7.2s")]
+    [InlineData("advert_int 2\nversion 4", "6.6s", "expected 2 or 3")]
+    [InlineData("advert_int 2\n}\nglobal_defs { vrrp_version 3", "7.2s", "waited 7.2s")]
+    [InlineData("advert_int 2\nversion 2\n}\nglobal_defs { vrrp_version 3", "6.6s", "waited 6.6s")]
+    [InlineData("advert_int 2\nvirtual_ipaddress_excluded { fd00::50/64 }", "6.6s", "waited 6.6s")]
+    [InlineData("}\nvrrp_instance six {\nadvert_int 2\nvirtual_ipaddress { fd00::50/64 }", "7.2s", "waited 7.2s")]
+    [InlineData("}\nvrrp_instance six {\nadvert_int 2\nnative_ipv6\nvirtual_ipaddress_excluded { fd00::50/64 }", "7.2s", "waited 7.2s")]
+    [InlineData("advert_int 0.55\nversion 3", "1.98s", "waited 1.98s")]
+    [InlineData("advert_int 0.1\nversion 3", "0.55s", "never stall")]
     [InlineData("advert_int 5", "10s", "the longest possible")]
     [InlineData("advert_int 0", "3.6s", "expected seconds")]
     [InlineData("advert_int -Infinity", "3.6s", "expected seconds")]
@@ -184,7 +194,7 @@ public sealed class KeepalivedFloatingTests
     [Fact]
     public async Task Import_FilesWithDifferentIntervals_FollowsTheLongest() =>
         (await ImportedFiles.RunAsync(["a", "b"], ("a", Instance("priority 200")), ("b", Instance("advert_int 2"))))
-            .Lines.Should().Contain("failover_time = \"7.2s\"");
+            .Lines.Should().Contain("failover_time = \"6.6s\"");
 
     [Theory]
     [InlineData("exit 0", "script FILE", "does not begin with", "stops keepalived")]
