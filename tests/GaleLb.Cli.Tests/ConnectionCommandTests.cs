@@ -26,6 +26,23 @@ public sealed class ConnectionCommandTests
             "without replica 10.0.0.2:9090, which does not answer");
     }
 
+    [Theory]
+    [InlineData("conntrack --top", "\"connections\":1")]
+    [InlineData("conntrack --top", "\"missing\":\"does not answer\"")]
+    [InlineData("disconnect --node n1", "\"missing\":\"does not answer\"")]
+    public async Task Replicas_InTheOrderOfTheirIds_AreShownByAddress(string command, string result)
+    {
+        string body = $$"""
+            {"connections":2,"replicas":[{"id":"1","address":"10.0.0.10:9090",{{result}}},{"id":"2","address":"10.0.0.9:9090",{{result}}}]}
+            """;
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("GET /api/v1/connections/top", body).Answer("DELETE /api/v1/connections?node=n1", body);
+
+        GalectlRun run = await GalectlRun.OfAsync(["--api", replica.Url, .. command.Split(' ')]);
+
+        (run.Output + run.Error).Should().Match("*10.0.0.9:9090*10.0.0.10:9090*");
+    }
+
     [Fact]
     public async Task Disconnect_ReplicaThatDoesNotAnswer_IsAFailure()
     {

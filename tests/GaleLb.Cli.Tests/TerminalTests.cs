@@ -107,6 +107,32 @@ public sealed class TerminalTests
         run.Output.Should().Contain($"belongs to member {Two}").And.Contain($"galectl cluster replace {name}\n");
     }
 
+    [Theory]
+    [InlineData("cluster", 80)]
+    [InlineData("cluster", null)]
+    [InlineData("cluster -o wide", 80)]
+    [InlineData("top --count 1", 80)]
+    public async Task Replicas_WithNumbersOfDifferentLengths_AreSortedByValue(string command, int? columns)
+    {
+        GalectlRun run = await RunAsync(command, columns, body => body != Cluster ? body : body
+            .Replace("10.0.0.1:", "10.0.0.10:", StringComparison.Ordinal).Replace("10.0.0.2:", "10.0.0.9:", StringComparison.Ordinal));
+
+        run.Output.Should().Match("*10.0.0.9:9090*10.0.0.10:9090*");
+    }
+
+    [Fact]
+    public async Task Cluster_WithWaitingReplicas_SortsThemByValue()
+    {
+        const string waiting = """
+            "waiting":[{"id":"c3","address":"10.0.0.10:9090","reason":"new"},
+                       {"id":"d4","address":"10.0.0.9:9090","reason":"new"}],"members":
+            """;
+
+        GalectlRun run = await RunAsync("cluster", 80, body => body.Replace("\"members\":", waiting, StringComparison.Ordinal));
+
+        run.Output.Should().Match("*10.0.0.9:9090*10.0.0.10:9090*");
+    }
+
     private static async Task<GalectlRun> RunAsync(string command, int? columns, Func<string, string>? change = null)
     {
         const string transferred = $$"""{"index":9,"outcome":"transferred","detail":"{{Two}} at 10.0.0.2:9090 follows {{One}}"}""";

@@ -13,6 +13,8 @@ internal static class ClusterCommand
         (call, _, cancellation) =>
             call.ShowAsync("cluster", CliJson.Default.ClusterDocument, document => Write(document, call), cancellation));
 
+    private static IEnumerable<MemberDocument> MembersOf(ClusterDocument cluster) => cluster.Members.ByAddress(m => m.Address);
+
     private static Cell Reachable(MemberDocument member) => member.Reachable ? new Cell("yes", Tone.Good) : new Cell("no", Tone.Bad);
 
     private static Cell Role(MemberDocument member) => member switch
@@ -26,7 +28,7 @@ internal static class ClusterCommand
     private static void WriteBrief(ClusterDocument cluster, TextOutput output)
     {
         TextTable table = new("ADDRESS", "ROLE", "REACHABLE", "#APPLIED", "VERSION");
-        foreach (MemberDocument m in cluster.Members.OrderBy(member => member.Address, StringComparer.Ordinal))
+        foreach (MemberDocument m in MembersOf(cluster))
         {
             table.Add(m.Address, Role(m), Reachable(m), Quantity.Number(m.AppliedIndex), Quantity.OrDash(m.Version));
         }
@@ -39,7 +41,7 @@ internal static class ClusterCommand
         TextTable table = call.IsWide
             ? new("MEMBER", "ADDRESS", "ROLE", "REACHABLE", "#MATCH", "#APPLIED", "TABLE", "CONFIG", "API", "VERSION")
             : new("MEMBER", "ADDRESS", "ROLE", "REACHABLE", "#MATCH", "#APPLIED", "TABLE");
-        foreach (MemberDocument m in cluster.Members)
+        foreach (MemberDocument m in MembersOf(cluster))
         {
             Cell[] cells =
             [
@@ -62,14 +64,14 @@ internal static class ClusterCommand
             WriteBrief(cluster, output);
         else
             WriteInFull(cluster, call);
-        foreach (MemberDocument m in cluster.Members.Where(m => m.Differences.Count > 0))
+        foreach (MemberDocument m in MembersOf(cluster).Where(m => m.Differences.Count > 0))
         {
             WriteDifferences(output, $"{m.Address} has different settings:", m.Differences);
         }
 
         ReplicaLabels labels = new(call.IsBrief ? cluster.Members : []);
         string? advice = cluster.NoQuorum ?? cluster.NoLeader;
-        foreach (string obstacle in cluster.Members.Select(m => m.Obstacle).OfType<string>())
+        foreach (string obstacle in MembersOf(cluster).Select(m => m.Obstacle).OfType<string>())
         {
             if (advice?.Contains(obstacle, StringComparison.Ordinal) != true)
             {
@@ -102,7 +104,7 @@ internal static class ClusterCommand
 
     private static void WriteNonMembers(TextOutput output, string what, IReadOnlyList<NonMemberDocument> replicas, ReplicaLabels labels)
     {
-        foreach (NonMemberDocument s in replicas)
+        foreach (NonMemberDocument s in replicas.ByAddress(replica => replica.Address))
         {
             output.WriteWrapped($"{what}: {s.Address} ({s.Id}): {labels.Apply(s.Reason)}", Tone.Attention);
             WriteDifferences(output, null, s.Differences);

@@ -57,7 +57,7 @@ internal static class ConnectionCommands
         if (ended.Replicas.Where(r => r.Missing is not null).ToArray() is [_, ..] missing)
         {
             throw new ApiException($"{missing.Length} of {ended.Replicas.Count} replicas may have further connections"
-                + string.Concat(missing.Select(r => $"\n  {r.Address} {r.Missing}")));
+                + string.Concat(missing.ByAddress(r => r.Address).Select(r => $"\n  {r.Address} {r.Missing}")));
         }
     }
 
@@ -74,7 +74,7 @@ internal static class ConnectionCommands
             WriteCounts("NODE", top.Nodes, top.Connections, output);
             WriteCounts(
                 "REPLICA",
-                top.Replicas.Where(r => r.Connections is not null)
+                top.Replicas.Where(r => r.Connections is not null).ByAddress(r => r.Address)
                     .Select(r => new ConnectionCountDocument { Name = r.Address, Connections = r.Connections!.Value }),
                 top.Connections, output);
             output.WriteLine($"connections in all: {top.Connections}");
@@ -90,7 +90,7 @@ internal static class ConnectionCommands
 
     public static void WriteMissing(IEnumerable<ReplicaConnectionsDocument> replicas, TextOutput output)
     {
-        foreach (ReplicaConnectionsDocument replica in replicas.Where(r => r.Missing is not null))
+        foreach (ReplicaConnectionsDocument replica in replicas.Where(r => r.Missing is not null).ByAddress(r => r.Address))
         {
             output.WriteLine($"without replica {replica.Address}, which {replica.Missing}", Tone.Attention);
         }

@@ -25,7 +25,7 @@ internal sealed class ConnectionLogView(ApiCall call)
             Warn($"connections that ended before {Quantity.Time(since)} may be only in the replicas' logs");
         }
 
-        if (log.Replicas.Where(replica => replica.Missing is not null).ToArray() is [_, ..] missing)
+        if (log.Replicas.Where(replica => replica.Missing is not null).ByAddress(replica => replica.Address).ToArray() is [_, ..] missing)
         {
             throw new ApiException($"{missing.Length} of {log.Replicas.Count} replicas could not be asked"
                 + string.Concat(missing.Select(replica => $"\n  {replica.Address} {replica.Missing}")));
@@ -36,7 +36,7 @@ internal sealed class ConnectionLogView(ApiCall call)
     public string ShowNext(byte[] body)
     {
         ConnectionLogDocument log = ShowRecords(body, asTable: false);
-        ShowNotes(NotesOf(log).Concat(log.Replicas.Where(replica => replica.Missing is not null)
+        ShowNotes(NotesOf(log).Concat(log.Replicas.Where(replica => replica.Missing is not null).ByAddress(replica => replica.Address)
             .Select(replica => $"without replica {replica.Address}, which {replica.Missing}")));
         long skipped = log.Omitted + log.Replicas.Sum(replica => replica.Expired);
         if (skipped > 0 && !_isFirst)
@@ -61,7 +61,7 @@ internal sealed class ConnectionLogView(ApiCall call)
 
     private static IEnumerable<string> NotesOf(ConnectionLogDocument log)
     {
-        IEnumerable<string> losses = log.Replicas.Where(replica => replica.Lost > 0)
+        IEnumerable<string> losses = log.Replicas.Where(replica => replica.Lost > 0).ByAddress(replica => replica.Address)
             .Select(replica => $"replica {replica.Address} has lost records: {replica.Lost} in all");
         return losses.Append(log.Note).OfType<string>();
     }

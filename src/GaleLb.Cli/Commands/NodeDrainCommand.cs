@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
+using GaleLb.Cli.Output;
 using GaleLb.Configuration;
 
 namespace GaleLb.Cli.Commands;
@@ -68,7 +69,8 @@ internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnviron
         if (found.State is "routable" or "probing")
             throw new ApiException($"node {node} is no longer drained");
         // The index of a node is that of its last change, so it is not before the drain.
-        string[] doubts = [.. replicas.Select(replica => DoubtAbout(replica, found.Index)).OfType<string>()];
+        string[] doubts =
+            [.. replicas.ByAddress(replica => replica.Address).Select(replica => DoubtAbout(replica, found.Index)).OfType<string>()];
         return new Remainder(open, doubts, replicas[0].CountedAt);
     }
 

@@ -4,6 +4,7 @@ using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
 using GaleLb.Configuration;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli.Commands;
 
@@ -121,7 +122,7 @@ internal static class TopCommand
     private static void Write(ClusterDocument cluster, TextOutput output)
     {
         TextTable table = new("REPLICA", "ROLE", "#APPLIED", "TABLE");
-        foreach (MemberDocument m in cluster.Members)
+        foreach (MemberDocument m in cluster.Members.ByAddress(member => member.Address))
         {
             table.Add(
                 m.Address, m.Reachable ? m.Role : new Cell("unreachable", Tone.Bad), Quantity.Number(m.AppliedIndex),
@@ -149,7 +150,7 @@ internal static class TopCommand
     private static void Write(NodesDocument nodes, Func<string, Traffic?> growth, double seconds, TextOutput output)
     {
         TextTable table = new("NODE", "STATE", "#WEIGHT", "#HEARTBEAT", "#TOTAL", "#CONN/S", "#PACKETS/S", "#BYTES/S");
-        foreach (NodeDocument n in nodes.Nodes.OrderByDescending(n => growth(n.Id)?.Bytes).ThenBy(n => n.Id, StringComparer.Ordinal))
+        foreach (NodeDocument n in nodes.Nodes.OrderByDescending(n => growth(n.Id)?.Bytes).ThenBy(n => n.Id, NaturalOrder.Instance))
         {
             table.Add(
             [

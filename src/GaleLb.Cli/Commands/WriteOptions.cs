@@ -239,7 +239,7 @@ internal sealed class WriteOptions
 
         if (answer.Missing is { Count: > 0 } missing)
         {
-            output.WriteLine($"not yet applied on {string.Join(", ", missing)}", Tone.Bad);
+            output.WriteLine($"not yet applied on {string.Join(", ", missing.ByAddress(address => address))}", Tone.Bad);
         }
     }
 }

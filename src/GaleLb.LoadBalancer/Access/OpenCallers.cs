@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Access;
@@ -66,7 +67,7 @@ internal sealed class OpenCallers(TlsIdentity tls, TimeProvider time)
             _former.Remove(gone.Key);
         report.FormerCallers = Finding.Some(
             _former.Keys.Select(one => $"{one.Address} ({Refusals.Name(one.Port)} port, {(one.IsPlain ? "no TLS" : "former key")})")
-                .Order(StringComparer.Ordinal),
+                .Order(NaturalOrder.Instance),
             most: 8);
         return report;
     }

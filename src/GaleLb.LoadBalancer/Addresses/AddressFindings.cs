@@ -2,6 +2,7 @@ using GaleLb.Configuration;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 
@@ -35,7 +36,7 @@ internal static class AddressFindings
     ];
 
     private static IEnumerable<string> AddressesOf(IEnumerable<AddressConflict> machine) =>
-        machine.Select(c => c.Address.ToString()).Order(StringComparer.Ordinal);
+        machine.Select(c => c.Address.ToString()).Order(NaturalOrder.Instance);
 
     private static string AboutProgram(string? node, ClusterState state) =>
         "remove the address there, or stop the program that adds it, such as keepalived"

@@ -32,7 +32,7 @@ internal sealed class ConfigurationDriftMonitor(
     public ImmutableArray<ConfigurationGroup> Groups =>
     [
         .. Digests.GroupBy(r => r.ConfigDigest, r => r.Address, StringComparer.Ordinal)
-            .Select(g => new ConfigurationGroup(g.Key, [.. g.Order(StringComparer.Ordinal)])).OrderBy(g => -g.Replicas.Length)
+            .Select(g => new ConfigurationGroup(g.Key, [.. g.Order(NaturalOrder.Instance)])).OrderBy(g => -g.Replicas.Length)
             .ThenBy(g => g.Digest, StringComparer.Ordinal),
     ];
 

@@ -1,5 +1,6 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 using GaleLb.Storage;
 
@@ -21,7 +22,7 @@ internal static class RunningReplicas
             $"{address} says that it is a member with a newer log, but this replica does not know it. If it was added while this replica "
             + "was away, add it to load_balancer_quorum.addresses here and restart this replica"));
         IEnumerable<RunningReplica> known = network.Directory.All.Select(peer => Judge(peer, status, network)).OfType<RunningReplica>();
-        return [.. known.Concat(unknown).DistinctBy(r => r.Address).OrderBy(r => r.Address, StringComparer.Ordinal)];
+        return [.. known.Concat(unknown).DistinctBy(r => r.Address).OrderBy(r => r.Address, NaturalOrder.Instance)];
     }
 
     /// <summary>The known obstacles as sentences that follow another one; empty if there are none.</summary>

@@ -7,6 +7,7 @@ using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Events;
@@ -115,7 +116,7 @@ internal sealed class FindingBoard(
             }
         }
 
-        return [.. merged.OrderByDescending(f => f.Severity).ThenBy(f => f.Key.ToString(), StringComparer.Ordinal)];
+        return [.. merged.OrderByDescending(f => f.Severity).ThenBy(f => f.Key.ToString(), NaturalOrder.Instance)];
     }
 
     /// <summary>Whether a finding is shown. That of a probe is hidden if a replica has refuted it.</summary>

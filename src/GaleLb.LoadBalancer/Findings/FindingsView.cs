@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
+using GaleLb.Platform;
 using GaleLb.State.Events;
 
 namespace GaleLb.LoadBalancer.Findings;
@@ -56,7 +57,7 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
 
     /// <inheritdoc cref="Finding.IsBeyondChecks"/>
     public IEnumerable<VisibleFinding> BeyondChecks =>
-        Visible.Where(finding => finding.IsBeyondChecks).OrderBy(finding => finding.Key.ToString(), StringComparer.Ordinal);
+        Visible.Where(finding => finding.IsBeyondChecks).OrderBy(finding => finding.Key.ToString(), NaturalOrder.Instance);
 
     public int Omitted => Reports.Sum(report => report.Omitted);
 

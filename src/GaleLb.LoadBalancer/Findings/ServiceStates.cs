@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Api;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;

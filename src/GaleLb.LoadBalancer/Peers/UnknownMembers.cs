@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using GaleLb.Consensus;
+using GaleLb.Platform;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Peers;
@@ -65,7 +66,7 @@ internal sealed class UnknownMembers(TimeProvider time)
     /// so the ends of their logs say nothing.
     /// </summary>
     public string[] BesideSingleVoter(ReplicaStatus own) =>
-        own.Membership.Voters.Length == 1 ? [.. ClaimsTo(own.Self).Select(claim => claim.Address).Order(StringComparer.Ordinal)] : [];
+        own.Membership.Voters.Length == 1 ? [.. ClaimsTo(own.Self).Select(claim => claim.Address).Order(NaturalOrder.Instance)] : [];
 
     private MemberClaim[] ClaimsTo(MemberId self)
     {

@@ -71,6 +71,19 @@ public sealed class FindingBoardTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Status_SameFindingOnSeveralReplicas_IsSortedByTheValuesOfTheirAddresses()
+    {
+        int[] others = [9, 10];
+        _api.Replica.Membership = new([.. others.Prepend(1).Select(n => new Member(Id(n), Address(n), MemberRole.Voter))]);
+        foreach (int other in others)
+            Report(other, [Silent], []);
+
+        await RunAsync(1);
+
+        (await _api.GetAsync("status")).Column("findings", "replica").Should().Equal(Address(9), Address(10));
+    }
+
+    [Fact]
     public async Task Status_NewKindsOfFindings_AreOnlyInTheNewFieldAndMetric()
     {
         Upgrade();

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
@@ -85,7 +86,7 @@ internal sealed class HostReader(string group, NodeSource source, HostResolver r
         .Select(same => $"{same.First().Text} at {Replicas(same)}"));
 
     private static string Replicas(IEnumerable<Found> found) =>
-        string.Join(" and ", found.Select(one => one.Replica.Address).Order(StringComparer.Ordinal));
+        string.Join(" and ", found.Select(one => one.Replica.Address).Order(NaturalOrder.Instance));
 
     private static string List(IPAddress[] addresses) =>
         string.Join(", ", addresses.Take(ShownMax)) + (addresses.Length > ShownMax ? $" and {addresses.Length - ShownMax} more" : "");

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Documents;
 using GaleLb.LoadBalancer.Findings;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 

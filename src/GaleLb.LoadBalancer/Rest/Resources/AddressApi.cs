@@ -9,6 +9,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Server;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
@@ -71,7 +72,7 @@ internal sealed class AddressApi(
 
     private IEnumerable<FloatingCheckDocument> DescribeChecks(FloatingDefinition floating, Membership members, MemberId? holder)
     {
-        foreach (Member member in members.Members.OrderBy(member => member.Address, StringComparer.Ordinal))
+        foreach (Member member in members.Members.OrderBy(member => member.Address, NaturalOrder.Instance))
         {
             if (!fitness.View.Reported(member.Id).Floating.TryGetValue(floating.Name, out FloatingOffer offer))
                 continue;

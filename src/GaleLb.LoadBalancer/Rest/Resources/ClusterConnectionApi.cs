@@ -7,6 +7,7 @@ using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Traffic;
+using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Forwarding;
 using Microsoft.Extensions.Primitives;

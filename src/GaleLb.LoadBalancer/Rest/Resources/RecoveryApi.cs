@@ -5,6 +5,7 @@ using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Server;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
@@ -107,7 +108,7 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery recovery, SlowRea
             ? DateTimeOffset.FromUnixTimeMilliseconds(newest.WallTimeMs)
                 .ToString("', with the last change at 'yyyy-MM-dd HH:mm:ss' UTC'", CultureInfo.InvariantCulture)
             : "";
-        string others = string.Join(", ", Others(status).Select(member => member.Address).Order(StringComparer.Ordinal));
+        string others = string.Join(", ", Others(status).Select(member => member.Address).Order(NaturalOrder.Instance));
         string[] lines =
         [
             $"{parts.Identity.Address} becomes the only member of a new cluster. Services: {last.Services.Count}, nodes: "

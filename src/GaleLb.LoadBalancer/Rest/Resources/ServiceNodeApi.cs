@@ -9,6 +9,7 @@ using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Responses;
 using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Traffic;
+using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Events;

@@ -2,6 +2,7 @@ using System.Text.Json;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Platform;
 using GaleLb.State.Commands;
 using Microsoft.AspNetCore.Http;
 

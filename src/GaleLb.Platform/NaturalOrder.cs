@@ -1,10 +1,10 @@
-namespace GaleLb.LoadBalancer.Findings;
+namespace GaleLb.Platform;
 
 /// <summary>
 /// Compares the numbers in texts by their value, so that node-9 comes before node-10. CompareOptions.NumericOrdering needs ICU, which
-/// gale-lb does not load.
+/// the programs do not load.
 /// </summary>
-internal sealed class NaturalOrder : IComparer<string>
+public sealed class NaturalOrder : IComparer<string>
 {
     public static NaturalOrder Instance { get; } = new();
 
