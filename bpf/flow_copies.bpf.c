@@ -200,7 +200,7 @@ static __always_inline int copy_delete(const struct flow_args *args, __u16 copie
 
 	if (!set || slot_at(set, slot_number)->copied != copied)
 		return -ENOENT;
-	return flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, 0, 0);
+	return flow_delete(FLOW_ARGS_SWEEP, GALE_CAUSE_NONE);
 }
 
 /* Whether this replica has ended the connections of the copy's service to its node. The other replica may not know that yet. */
@@ -244,7 +244,7 @@ int gale_copy(struct __sk_buff *skb)
 		/* The other replica has given this port to another flow. If that one is older, it does not know the present one yet. */
 		if (begun_later_ms(args->found.created_ms, copy->flow.created_ms, clock_ms()) >= REOPENED_MS)
 			return 0;
-		flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, 0, 0);
+		flow_delete(FLOW_ARGS_SWEEP, GALE_CAUSE_NONE);
 	}
 	if (copy->flow.state == GALE_FLOW_NONE || state_is_over(copy->flow.state) || copy_has_departed(copy))
 		return 0;
@@ -254,7 +254,7 @@ int gale_copy(struct __sk_buff *skb)
 		/* The client has opened another connection from the same port. The later one counts. */
 		if (begun_later_ms(copy->flow.created_ms, args->found.created_ms, clock_ms()) < 0)
 			return 0;
-		flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, GALE_CAUSE_EVICTED, 0);
+		flow_delete(FLOW_ARGS_SWEEP, GALE_CAUSE_EVICTED);
 	}
 	args->flow = copy->flow;
 	args->flow.last_seen_ms = copy_last_seen(copy, copy->flow.state);

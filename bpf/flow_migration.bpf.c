@@ -88,10 +88,10 @@ static __always_inline void move_changes(const struct flow_args *args)
 	if (!flow_is_half_open(flow))
 		port_set(args, GALE_PORT_HELD);
 	if (!flow_is_half_open(flow) || flow->state == GALE_FLOW_SYN_RECEIVED)
-		flow_change_from(FLOW_ARGS_SWEEP, FLOW_ADVANCE, flow->state, flow->last_seen_ms);
+		flow_advance(FLOW_ARGS_SWEEP, flow->state, 0, flow->last_seen_ms);
 	/* fin_client and fin_node are valid only in confirmed TCP flows. */
 	if (how && args->key.protocol == IPPROTO_TCP && !flow_is_half_open(flow))
-		flow_change_from(FLOW_ARGS_SWEEP, FLOW_CLOSE, how, 0);
+		flow_close(FLOW_ARGS_SWEEP, how);
 }
 
 /* Moves the flow in args. */

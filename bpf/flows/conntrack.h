@@ -80,7 +80,7 @@ maybe_unused static __noinline int flow_track_close(struct gale_flow *flow, __u8
 		how = flow->direction & GALE_FLOW_REVERSE ? CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN : CLOSE_RESET;
 	else
 		how = flow->direction & GALE_FLOW_REVERSE ? CLOSE_NODE_FIN : CLOSE_CLIENT_FIN;
-	flow_change(FLOW_CLOSE, how, 0);
+	flow_close(FLOW_ARGS_PACKET, how);
 	return 0;
 }
 
@@ -94,7 +94,7 @@ static __always_inline int flow_confirm(__u8 state, __u32 now_ms)
 	if (is_explaining())
 		return 0;
 	/* The port first: from then on no other flow takes it. */
-	return port_set(args, GALE_PORT_HELD) || flow_change(FLOW_ADVANCE, state, now_ms) ? -1 : 0;
+	return port_set(args, GALE_PORT_HELD) || flow_advance(FLOW_ARGS_PACKET, state, 0, now_ms) ? -1 : 0;
 }
 
 /* Whether a half-open UDP flow is still a brief exchange. */
@@ -116,7 +116,7 @@ static __always_inline void flow_note_datagram(const struct packet *packet, cons
 	    (flow->direction & GALE_FLOW_REVERSE ? flow->source_port : packet->key.destination_port) != bpf_htons(PORT_DNS))
 		flow_confirm(GALE_FLOW_UDP, now_ms);
 	else
-		flow_change(FLOW_DATAGRAM, flow->direction & GALE_FLOW_REVERSE, now_ms);
+		flow_count_datagram(FLOW_ARGS_PACKET, flow->direction & GALE_FLOW_REVERSE, now_ms);
 }
 
 #endif

@@ -46,7 +46,7 @@ __attribute__((noinline)) int flow_mark_ended(__u32 args_index, __u32 client_mar
 static __always_inline int flow_end(__u32 args_index, __u32 generation, __u32 client_marks, __u32 node_marks)
 {
 	if (generation != GALE_GENERATION_ENDED && !flow_mark_ended(args_index, 0, 0))
-		flow_change_from(args_index, FLOW_CLOSE, CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN, 0);
+		flow_close(args_index, CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN);
 	return flow_mark_ended(args_index, client_marks, node_marks);
 }
 
@@ -120,7 +120,7 @@ static __always_inline int flow_end_requested(const struct gale_end_request *req
 	if (request->only_idle)
 		return flow_end_idle(request, args, slot);
 	if (request->deletes || slot->protocol != IPPROTO_TCP || state_is_half_open(slot->state))
-		return flow_change_from(FLOW_ARGS_END, FLOW_DELETE, 0, 0) ? GALE_END_GONE : GALE_END_DELETED;
+		return flow_delete(FLOW_ARGS_END, GALE_CAUSE_NONE) ? GALE_END_GONE : GALE_END_DELETED;
 	return flow_end(FLOW_ARGS_END, slot->node_generation, GALE_END_ASKED, GALE_END_ASKED) ? GALE_END_GONE : GALE_END_CLOSED;
 }
 

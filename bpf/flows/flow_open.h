@@ -258,7 +258,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		return -1;
 	node = node_lookup(flow->node_index);
 	if (!node || !node_takes(node, flow->node_generation, service->service_id, packet)) {
-		flow_change(FLOW_DELETE, is_syn(packet) ? GALE_CAUSE_NONE : GALE_CAUSE_ENDED, 0);
+		flow_delete(FLOW_ARGS_PACKET, is_syn(packet) ? GALE_CAUSE_NONE : GALE_CAUSE_ENDED);
 		return is_opening(packet) ? -1 : GALE_DROP_NODE_REFUSED;
 	}
 	if (flow_leaves_port(flow))
@@ -269,14 +269,14 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		 * forgotten. The node then frees the port, and the client's next SYN uses it again.
 		 */
 		if (flow->state != GALE_FLOW_SYN_SENT)
-			flow_change(FLOW_DELETE, GALE_CAUSE_CLIENT_RESET, 0);
+			flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_CLIENT_RESET);
 		return 0;
 	}
 	if (is_syn(packet))
 		count_handshake(flow->service_id, flow->node_index, STEP_REPEATED);
 	if (has_successor(packet, service, settings, flow)) {
 		/* If the node answers a SYN at this moment, the one that changes the flow first decides. */
-		if (flow_change(packet->key.protocol == IPPROTO_TCP ? FLOW_WITHDRAW : FLOW_DELETE, GALE_CAUSE_MOVED, 0) == -EEXIST)
+		if (flow_withdraw(FLOW_ARGS_PACKET, packet->key.protocol, GALE_CAUSE_MOVED) == -EEXIST)
 			return 0;
 		return -1;
 	}
@@ -288,7 +288,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		__u32 progress = flow->state == GALE_FLOW_SYN_RECEIVED ? SYN_AGAIN : flow->node_progress;
 
 		if (progress != flow->node_progress || flow_is_stale(flow, now_ms))
-			flow_change(FLOW_ADVANCE, flow->state | progress << 8, now_ms);
+			flow_advance(FLOW_ARGS_PACKET, flow->state, progress, now_ms);
 		return 0;
 	}
 	/* A node ignores a reset without an acknowledgement. A forged packet could block a port for hours. */
@@ -297,7 +297,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 	/* Parallel handshakes have all passed the check of their SYN. */
 	reason = client_refusal(service);
 	if (reason == GALE_DROP_CLIENT_CONNECTIONS) {
-		flow_change(FLOW_DELETE, 0, 0);
+		flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_NONE);
 		count_refused(service->service_id);
 	}
 	if (reason)
@@ -308,7 +308,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		return GALE_DROP_TABLE_FULL;
 	count_handshake(flow->service_id, flow->node_index, STEP_COMPLETED);
 	if (packet->tcp_flags & TCP_FIN)
-		flow_change(FLOW_CLOSE, CLOSE_CLIENT_FIN, 0);
+		flow_close(FLOW_ARGS_PACKET, CLOSE_CLIENT_FIN);
 	return 0;
 }
 
@@ -435,7 +435,7 @@ __attribute__((noinline)) int datagram_choose(void)
 		return -1;
 	node_index = turn_choose(datagram_hash(&opening->packet));
 	if (node_index >= 0 && settings->flags & GALE_CONFIG_NO_SOURCE_NAT && flow_find(args, &opening->packet.key) >= 0)
-		flow_change(FLOW_DELETE, GALE_CAUSE_MOVED, 0);
+		flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_MOVED);
 	return node_index;
 }
 

@@ -18,13 +18,13 @@ static __always_inline void inherited_port_is_known(const struct packet *packet,
 	struct gale_node_ports *ports;
 
 	if (!(flow->syn_status & SYN_OTHER_REPLY) || ms_since(flow->created_ms, now_ms) < SYN_REPEAT_MS) {
-		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->syn_status | SYN_OTHER_REPLY) << 8, now_ms);
+		flow_advance(FLOW_ARGS_PACKET, GALE_FLOW_SYN_SENT, flow->syn_status | SYN_OTHER_REPLY, now_ms);
 		return;
 	}
 	ports = node_ports_lookup(flow->node_index);
 	if (ports && (flow->port_status & PORT_MASK) == PORT_RESET && packet->tcp_flags == TCP_ACK)
 		ports->ignored_reset_ms = now_ms | 1;
-	flow_change(FLOW_ABANDON, 0, 0);
+	flow_abandon(FLOW_ARGS_PACKET);
 }
 
 /*
@@ -40,13 +40,13 @@ __attribute__((noinline)) int inherited_port_is_left(void)
 	if (!opening)
 		return 0;
 	if (opening->packet.tcp_flags & TCP_RST) {
-		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (opening->flow.port_status | PORT_RESET) << 8, now_ms);
+		flow_advance(FLOW_ARGS_PACKET, GALE_FLOW_SYN_SENT, opening->flow.port_status | PORT_RESET, now_ms);
 		return 0;
 	}
 	ports = node_ports_lookup(opening->flow.node_index);
 	if (!(opening->packet.tcp_flags & TCP_SYN) || !ports)
 		return 0;
-	return ports->ignored_reset_ms && ms_since(ports->ignored_reset_ms, now_ms) < IGNORES_RESETS_MS && !flow_change(FLOW_ABANDON, 0, 0);
+	return ports->ignored_reset_ms && ms_since(ports->ignored_reset_ms, now_ms) < IGNORES_RESETS_MS && !flow_abandon(FLOW_ARGS_PACKET);
 }
 
 static __always_inline int flow_leaves_port(const struct gale_flow *flow)

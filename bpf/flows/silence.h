@@ -318,7 +318,7 @@ static __always_inline int syn_is_retried(struct gale_flow_key *key, const struc
 	opening->flow = *flow;
 	if (!syn_is_retried_global())
 		return 0;
-	flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->syn_status | SYN_REFUSED) << 8, clock_ms());
+	flow_advance_now(FLOW_ARGS_PACKET, GALE_FLOW_SYN_SENT, flow->syn_status | SYN_REFUSED);
 	return 1;
 }
 

@@ -129,7 +129,7 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	}
 	if (ms_since(slot->last_seen_ms, now_ms) > timeout_ms) {
 		has_port = flow_has_port(args);
-		if (!flow_change_from(args_index, FLOW_EXPIRE, timeout_ms, now_ms)) {
+		if (!flow_expire(args_index, timeout_ms, now_ms)) {
 			counts->expired += has_port;
 			counts->orphans += !has_port;
 			return 0;

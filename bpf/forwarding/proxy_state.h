@@ -54,7 +54,7 @@ static __always_inline int proxy_is_open(__u32 proxy)
 static __always_inline void proxy_change(__u32 proxy, __u32 set, __u32 clear)
 {
 	if (~proxy & set || proxy & clear)
-		flow_change(FLOW_PROXY, set | clear << 8, 0);
+		flow_change_proxy(FLOW_ARGS_PACKET, set, clear);
 }
 
 static __always_inline void proxy_note_time(struct gale_proxy_check *check)

@@ -80,7 +80,7 @@ static __noinline int public_removed(struct public_md *ctx, struct packet *packe
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	flow = &args->found;
 	if (is_opening(packet) || packet->key.protocol != IPPROTO_TCP || !flow_has_port(args)) {
-		flow_change(FLOW_DELETE, GALE_CAUSE_ENDED, 0);
+		flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_ENDED);
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	}
 	hop = next_hop_lookup(flow->node_index);
@@ -111,7 +111,7 @@ static __noinline int private_removed(struct __sk_buff *skb, struct packet *pack
 	if (service_find(&flow->source, flow->source_port, packet->key.protocol))
 		return 0;
 	if (packet->key.protocol != IPPROTO_TCP) {
-		flow_change(FLOW_DELETE, GALE_CAUSE_ENDED, 0);
+		flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_ENDED);
 		return GALE_DROP_NODE_REFUSED;
 	}
 	if (!is_for_other_end(packet, flow)) {

@@ -3,6 +3,7 @@
 #ifndef GALELB_BASE_LAYOUT_H
 #define GALELB_BASE_LAYOUT_H
 
+#include <stdbool.h>
 #include <linux/types.h>
 
 #define GALE_ASSERT_SIZE(type, size) _Static_assert(sizeof(struct type) == (size), #type)

@@ -66,7 +66,7 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 	 */
 	if (nobody) {
 		count_handshake(flow->service_id, flow->node_index, STEP_REFUSED);
-		flow_change(FLOW_DELETE, GALE_CAUSE_NODE_RESET, 0);
+		flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_NODE_RESET);
 	}
 	if (packet->traits & PACKET_IPV6)
 		bpf_csum_update(skb, csum_hop_limit_diff());

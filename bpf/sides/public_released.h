@@ -19,7 +19,7 @@ static __always_inline int released_has_flow(const struct packet *packet, struct
 	if (packet->key.protocol == IPPROTO_UDP)
 		return !flow_is_half_open(&args->found) && !lease_is_released(&args->found.source);
 	if (is_syn(packet))
-		flow_change(FLOW_DELETE, GALE_CAUSE_ENDED, 0);
+		flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_ENDED);
 	return !is_syn(packet);
 }
 
