@@ -259,8 +259,8 @@ int gale_copy(struct __sk_buff *skb)
 	args->flow = copy->flow;
 	args->flow.last_seen_ms = copy_last_seen(copy, copy->flow.state);
 	args->flow.direction = copy->proxy;
-	args->proxy_start = copy->proxy_start;
-	args->copied = copy->copied;
+	args->restore.proxy_start = copy->proxy_start;
+	args->restore.copied = copy->copied;
 	flow_set_diffs(&args->key, &args->flow);
 	if (flow_restore(args))
 		counts->refused++;

@@ -140,7 +140,7 @@ int gale_move(struct xdp_md *ctx)
 	slot_copy_key(slot, addresses, index, &args->key);
 	starts = bpf_map_lookup_elem(&former_starts, &number);
 	if (starts)
-		args->proxy_start = starts->first[index];
+		args->restore.proxy_start = starts->first[index];
 	memory_fence();
 	if (!(version & 1) && version == *(volatile __u32 *)&slot->version)
 		move_flow(counts, args);

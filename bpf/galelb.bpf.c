@@ -89,7 +89,7 @@ int gale_end(struct __sk_buff *skb)
 
 	if (!args || bpf_skb_load_bytes(skb, sizeof(struct ethhdr), &request, sizeof(request)))
 		return GALE_END_GONE;
-	args->ends_idle = request.only_idle;
+	args->change.ends_idle = request.only_idle;
 	return flow_end_requested(&request);
 }
 

@@ -133,7 +133,7 @@ static __always_inline void prefetch_for_flow(struct gale_flow_set *set, const s
 /*
  * Chooses the node for a SYN, and returns its enum syn_outlook. It fetches what the SYN will need if it fares like the last one, so that
  * the processor waits for all of that and for the ring at the same time.
- * Reads args->key, is_crowded and was_crowded_out, and opening->service. Writes opening->node_index and args->was_crowded_out.
+ * Reads args->key, is_crowded and was_crowded_out, and opening->service. Writes opening->node_index and args->crowd.was_crowded_out.
  */
 __attribute__((noinline)) int syn_prepare(__u32 ipv6)
 {
@@ -156,18 +156,18 @@ __attribute__((noinline)) int syn_prepare(__u32 ipv6)
 	set = bpf_map_lookup_elem(&flow_table, &position.set);
 	if (!set)
 		return SYN_MAY_HAVE_FLOW;
-	if (args->is_crowded)
+	if (args->crowd.is_crowded)
 		dropped = dropped_syn_place(settings, &args->key, &mark);
 	prefetch(set->tag);
 	if (dropped)
 		prefetch(dropped);
-	if (!args->was_crowded_out)
+	if (!args->crowd.was_crowded_out)
 		prefetch_for_flow(set, &position);
 	opening->node_index = ring_choose_inline(opening->service.ring, hash, ipv6);
-	args->was_crowded_out = dropped && node_is_crowded(opening, settings, args->key.destination_port);
+	args->crowd.was_crowded_out = dropped && node_is_crowded(opening, settings, args->key.destination_port);
 	if (tags_equal(set, position.pattern))
 		return SYN_MAY_HAVE_FLOW;
-	if (!dropped || !args->was_crowded_out || *dropped == mark)
+	if (!dropped || !args->crowd.was_crowded_out || *dropped == mark)
 		return SYN_HAS_NO_FLOW;
 	*dropped = mark;
 	return SYN_IS_CROWDED_OUT;

@@ -81,8 +81,9 @@ static __always_inline int syn_meets_crowd(struct flow_args *args)
 {
 	struct gale_node_ports *ports = node_ports_lookup(args->flow.node_index);
 
-	args->is_crowded = ports && ports->crowded_port == args->flow.destination_port && crowd_is_recent(ports, args->flow.last_seen_ms);
-	if (likely(!args->is_crowded))
+	args->crowd.is_crowded =
+	    ports && ports->crowded_port == args->flow.destination_port && crowd_is_recent(ports, args->flow.last_seen_ms);
+	if (likely(!args->crowd.is_crowded))
 		return 0;
 	if (syn_was_dropped(0))
 		args->syn = SYN_REPEATED;

@@ -147,8 +147,8 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 		return -1;
 	if (tcp_length <= sizeof(struct tcphdr))
 		return 0;
-	args->option_next = sizeof(struct tcphdr);
-	args->option_erased = 0;
+	args->multipath.option_next = sizeof(struct tcphdr);
+	args->multipath.option_erased = 0;
 	if ((void *)(long)ctx->data + l4_offset + (tcp_length & OPTION_OFFSET_MASK) > (void *)(long)ctx->data_end &&
 	    public_pull(ctx, l4_offset + tcp_length))
 		return -1;
@@ -161,19 +161,19 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 		barrier_var(at);
 		if (n >= tcp_length || at + 1 > end)
 			break;
-		if (n == args->option_next) {
+		if (n == args->multipath.option_next) {
 			if (at[0] == OPTION_END || n + 1 >= tcp_length || at + 2 > end)
 				break;
 			if (at[0] != OPTION_PADDING && at[1] < 2)
 				break;
-			args->option_next = n + (at[0] == OPTION_PADDING ? 1 : at[1]);
+			args->multipath.option_next = n + (at[0] == OPTION_PADDING ? 1 : at[1]);
 			if (at[0] == TCP_OPTION_MULTIPATH)
-				args->option_erased = args->option_next;
+				args->multipath.option_erased = args->multipath.option_next;
 		}
-		if (n < args->option_erased)
+		if (n < args->multipath.option_erased)
 			*at = OPTION_PADDING;
 	}
-	return !!args->option_erased;
+	return !!args->multipath.option_erased;
 }
 
 /*
