@@ -20,7 +20,10 @@ static __always_inline int client_is_excepted(const struct gale_address *client,
 	return bpf_map_lookup_elem(&allowed_clients, &key) != NULL;
 }
 
-/* Returns why the client whose flow was looked up last may not have another connection now, or 0. */
+/*
+ * Returns why the client whose flow was looked up last may not have another connection now, or 0.
+ * Reads args->key.
+ */
 __attribute__((noinline)) int client_refusal_global(__u32 service_id)
 {
 	struct gale_service_policy *policy = policy_lookup(service_id);

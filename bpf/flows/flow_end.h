@@ -9,7 +9,10 @@
 #include "flows/flow_change.h"
 #include "services/service.h"
 
-/* Marks the flow that was found last as ended, and adds enum gale_end_mark to its sides. 0, or -ENOENT. */
+/*
+ * Marks the flow that was found last as ended, and adds enum gale_end_mark to its sides. 0, or -ENOENT.
+ * Reads args->slot and version.
+ */
 __attribute__((noinline)) int flow_mark_ended(__u32 args_index, __u32 client_marks, __u32 node_marks)
 {
 	struct flow_args *args = flow_args(args_index);

@@ -27,7 +27,10 @@ static __always_inline int flow_find_by_tag(struct flow_args *args, __u32 number
 	return -1;
 }
 
-/* Reads and writes the args of the packet like flow_find_global. */
+/*
+ * Calls flow_find_by_tag with the args of the packet.
+ * Reads args->key. Writes args->found, slot, version and port_index.
+ */
 __attribute__((noinline)) int flow_find_by_tag_global(__u32 number, __u64 pattern, __u32 preferred)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
@@ -113,7 +116,10 @@ static __always_inline int port_has_tag(__u64 word, __u64 tag)
 	return word && (word & 0xffffull << PORT_TAG_SHIFT) == tag;
 }
 
-/* Finds the flow of a node's packet, by the requested key. Returns its slot or -1, like flow_find_global. */
+/*
+ * Finds the flow of a node's packet, by the requested key. Returns its slot or -1, like flow_find_global.
+ * Reads args->key. Writes args->found, slot, version and port_index.
+ */
 __attribute__((noinline)) int flow_find_reverse_global(__u32 args_index)
 {
 	struct flow_args *args = flow_args(args_index);

@@ -133,7 +133,8 @@ static __always_inline void prefetch_for_flow(struct gale_flow_set *set, const s
 /*
  * Chooses the node for a SYN, and returns its enum syn_outlook. It fetches what the SYN will need if it fares like the last one, so that
  * the processor waits for all of that and for the ring at the same time.
- * Reads args->key, is_crowded and was_crowded_out, and opening->service. Writes opening->node_index and args->crowd.was_crowded_out.
+ * Reads args->key, crowd.is_crowded and crowd.was_crowded_out, and opening->service. Writes opening->node_index and
+ * args->crowd.was_crowded_out.
  */
 __attribute__((noinline)) int syn_prepare(__u32 ipv6)
 {
@@ -314,7 +315,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 
 /*
  * Applies the policy of its service to the packet in opening, which is to open a flow. 0, or the reason to refuse it.
- * Reads opening->packet, service and moves, and args->key. Unless the hash decides, writes opening->node_index and moves.
+ * Reads opening->packet, service and moves, and args->key. Writes opening->is_kept and, unless the hash decides, node_index and moves.
  */
 __attribute__((noinline)) int flow_apply_policy(void)
 {
@@ -351,7 +352,7 @@ __attribute__((noinline)) int flow_apply_policy(void)
 
 /*
  * Returns another node for the flow in opening, whose own is full, has no free port or does not answer ARP, or -1.
- * Reads opening->packet, service and flow.
+ * Reads opening->packet, service, flow and is_kept.
  */
 __attribute__((noinline)) int flow_choose_again(__u32 reason)
 {
@@ -373,8 +374,9 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
 
 /*
  * The body of flow_open.
- * Reads all of opening, and args as flow_find has left it. Writes the result to opening->flow, and its position to args->slot, version and
- * port_index.
+ * Reads opening->packet, service, half_open, flow, node_index and moves, and args->key, slot, version and port_index as flow_find has left
+ * them. Writes the result to opening->flow, and its position to args->slot, version and port_index. Overwrites opening->node_index, moves
+ * and is_kept, and what source_choose writes.
  */
 __attribute__((noinline)) int flow_open_global(void)
 {
@@ -422,7 +424,7 @@ __attribute__((noinline)) int flow_open_global(void)
 /*
  * Chooses the node of the datagram in opening, for per_datagram. Without source NAT, a flow that was copied or opened without that key
  * would keep the sender's port from the new one.
- * Writes args->key, and what flow_find writes.
+ * Reads opening->packet and service. Overwrites args->key, found, slot, version and port_index.
  */
 __attribute__((noinline)) int datagram_choose(void)
 {

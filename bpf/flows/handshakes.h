@@ -53,7 +53,10 @@ static __always_inline __u16 *dropped_syn_place(const struct gale_config *settin
 	return set ? mark_at(set->mark, hash >> 16) : NULL;
 }
 
-/* Whether the SYN with the requested key was dropped before. With is_dropped, notes that it is dropped now. */
+/*
+ * Whether the SYN with the requested key was dropped before. With is_dropped, notes that it is dropped now.
+ * Reads args->key.
+ */
 __attribute__((noinline)) int syn_was_dropped(__u32 is_dropped)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);

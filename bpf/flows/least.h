@@ -51,7 +51,10 @@ static __always_inline __u64 least_rank(__u32 node_index, __u32 weight, __u32 fi
 	return room == ROOM_YES && !is_refusing(silence, clock_ms(), opening->service.service_id) ? rank : rank | 1ull << RANK_DOUBTFUL;
 }
 
-/* Returns the rank of the node of a try. The hash selects where the tries begin, and so decides among nodes with equal loads. */
+/*
+ * Returns the rank of the node of a try. The hash selects where the tries begin, and so decides among nodes with equal loads.
+ * Reads opening->packet and service.
+ */
 __attribute__((noinline)) __u64 least_try(__u32 service_id, __u32 hash, __u32 attempt)
 {
 	struct gale_service_policy *policy = policy_lookup(service_id);
@@ -67,7 +70,10 @@ __attribute__((noinline)) __u64 least_try(__u32 service_id, __u32 hash, __u32 at
 	return member ? least_rank(member->node_index, member->weight, policy->first_id) | attempt << RANK_TRY : RANK_NONE;
 }
 
-/* Returns the node for the packet in opening, or -1 if none has room. Without branches, like set_oldest. */
+/*
+ * Returns the node for the packet in opening, or -1 if none has room. Without branches, like set_oldest.
+ * Reads opening->packet and service.
+ */
 __attribute__((noinline)) int least_choose(__u32 service_id, __u32 hash)
 {
 	struct gale_service_policy *policy = policy_lookup(service_id);

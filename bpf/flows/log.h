@@ -80,8 +80,9 @@ static __always_inline int log_write(struct gale_log_record *record)
 }
 
 /*
- * Copies the flow at args->slot to args->record, and returns whether that worked. With has_key, the record has its key already, and the
- * slot has that of the next flow.
+ * Copies the flow in a slot to the record, and returns whether that worked. With has_key, the record has its key already, and the slot has
+ * that of the next flow.
+ * Reads args->slot. Writes args->record.
  */
 __attribute__((noinline)) int log_read_slot(__u32 args_index, __u32 has_key)
 {
@@ -133,7 +134,10 @@ static __always_inline int log_is_ours(const struct gale_log_record *record, __u
 	return !lease || lease_is_silent(lease);
 }
 
-/* Writes the record of the L4 flow in args->record. cause: enum gale_log_cause. origin: enum log_origin. */
+/*
+ * Writes the record of an L4 flow. cause: enum gale_log_cause. origin: enum log_origin.
+ * Reads args->record, and completes it.
+ */
 __attribute__((noinline)) int log_flow(__u32 args_index, __u32 cause, __u32 origin)
 {
 	struct flow_args *args = flow_args(args_index);
@@ -150,7 +154,10 @@ __attribute__((noinline)) int log_flow(__u32 args_index, __u32 cause, __u32 orig
 	return log_write(&args->record);
 }
 
-/* Writes the record of the open flow that had the reserved slot. args->record has its key, and args->key that of the new flow. */
+/*
+ * Writes the record of the open flow that had the reserved slot.
+ * Reads args->slot, args->record.key, which is the key of that flow, and args->key, which is that of the new one. Writes args->record.
+ */
 __attribute__((noinline)) int log_evicted(__u32 args_index)
 {
 	struct flow_args *args = flow_args(args_index);

@@ -12,7 +12,7 @@
 
 /*
  * Notes what is known of the flow of the packet that has arrived, before flow_node changes that. A copy counts like a word.
- * Writes args->direct.hash and direct_known.
+ * Reads the parsed packet. Writes args->direct.hash and direct_known.
  */
 __attribute__((noinline)) int log_direct_begin(__u32 kind, __u32 ring_hash)
 {
@@ -49,7 +49,10 @@ __attribute__((noinline)) int log_direct_begin(__u32 kind, __u32 ring_hash)
 	return 0;
 }
 
-/* Writes the record of the flow in args->record.flow, with the key of the packet that has arrived. */
+/*
+ * Writes the record of a flow, with the key of the packet that has arrived.
+ * Reads the parsed packet and args->record.flow. Completes args->record.
+ */
 __attribute__((noinline)) int log_direct_end(__u32 cause)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
@@ -75,6 +78,7 @@ static __always_inline __u8 direct_confirmed_state(const struct packet *packet)
 /*
  * Handles a packet without an entry. The first packet of a flow is an attempt. A later one belongs to a flow that was beyond the budget,
  * has come from another replica, or is older than the setting.
+ * Reads the parsed packet, args->direct.hash and direct_known. Overwrites args->direct.flow and record.
  */
 __attribute__((noinline)) int log_direct_open(__u32 service_id, __u32 node_index)
 {
@@ -124,7 +128,10 @@ static __always_inline void log_refund(__u32 service_id)
 		state->spent_until_ms[log_index(service_id)]--;
 }
 
-/* Follows the flow of the packet that has arrived, and that goes to this node. Reads what log_direct_begin has written. */
+/*
+ * Follows the flow of the packet that has arrived, and that goes to this node.
+ * Reads the parsed packet, and args->direct.hash and direct_known from log_direct_begin. Overwrites args->direct.flow and record.
+ */
 __attribute__((noinline)) int log_direct_packet(__u32 service_id, __u32 node_index)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);

@@ -20,7 +20,10 @@ static __always_inline int refusal_is_logged(const struct packet *packet, __u32 
 	return is_opening(packet) || reason == GALE_DROP_CLIENT_CONNECTIONS;
 }
 
-/* Writes a record for the packet that has arrived, unless it repeats one that has a record. Overwrites args->record. */
+/*
+ * Writes a record for the packet that has arrived, unless it repeats one that has a record.
+ * Reads the parsed packet. Overwrites args->record.
+ */
 __attribute__((noinline)) int log_refusal_global(struct public_md *ctx, __u32 service_id, __u32 reason)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);

@@ -79,7 +79,10 @@ static __always_inline void silence_note_syn(const struct packet *packet, __u32 
 		silence->asked_ms = now_ms;
 }
 
-/* The same for opening->packet. */
+/*
+ * The same for the packet in opening.
+ * Reads opening->packet.
+ */
 __attribute__((noinline)) int silence_note_syn_global(__u32 node_index)
 {
 	struct flow_opening *opening = flow_opening();
@@ -246,8 +249,8 @@ static __always_inline int syn_successor(const struct packet *packet, const stru
  * Returns the node for a SYN in L2 and L3, where replies do not pass this replica. It sees only whether clients go on to use their
  * connections. If a living node's answer was lost, the repeated SYN must reach the same node, which repeats its answer too: with half a
  * connection to each of two nodes, the client would be reset. So the SYN goes elsewhere only if the node has answered none of several
- * clients, or does not answer ARP. current is the node in the ring. known_node got the flow's last SYN, or is NODE_UNKNOWN. The service
- * is in opening.
+ * clients, or does not answer ARP. current is the node in the ring. known_node got the flow's last SYN, or is NODE_UNKNOWN.
+ * Reads opening->service.
  */
 __attribute__((noinline)) int syn_node(__u32 ring_number, __u32 family, __u32 hash, __u32 known_node, __u32 current)
 {

@@ -46,7 +46,10 @@ static __always_inline void sweep_count(const struct gale_flow_slot *slot, __u32
 	tally_flow(node_index, slot_number, GALE_FLOW_NONE, state, TALLY_SWEPT);
 }
 
-/* Keeps the client of an open flow with its node. A copied flow counts too, because its replica may have failed. */
+/*
+ * Keeps the client of an open flow with its node. A copied flow counts too, because its replica may have failed.
+ * Overwrites args->key of FLOW_ARGS_SWEEP.
+ */
 __attribute__((noinline)) int sweep_keep_client(__u32 slot_number)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_SWEEP);
@@ -66,7 +69,10 @@ __attribute__((noinline)) int sweep_keep_client(__u32 slot_number)
 			    CLIENT_UNKNOWN, service->persistence > CLIENT_SWEPT_TICKS ? service->persistence : CLIENT_SWEPT_TICKS);
 }
 
-/* Returns whether the flow's service is gone, or else puts its present id into the args. Not inlined, to save stack in sweep_slot. */
+/*
+ * Returns whether the flow's service is gone. Not inlined, to save stack in sweep_slot.
+ * Overwrites args->key. If the service exists, writes its present id to args->found.service_id.
+ */
 __attribute__((noinline)) int sweep_lacks_service(__u32 slot_number, __u32 args_index)
 {
 	struct flow_args *args = flow_args(args_index);
@@ -82,7 +88,10 @@ __attribute__((noinline)) int sweep_lacks_service(__u32 slot_number, __u32 args_
 	return 0;
 }
 
-/* Checks the flow in a slot. */
+/*
+ * Checks the flow in a slot.
+ * Overwrites args->key, found, slot, version, port_index, record and change, of FLOW_ARGS_SWEEP or FLOW_ARGS_UNATTENDED.
+ */
 __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 {
 	__u32 args_index = walk == SWEEP_OF_USER ? FLOW_ARGS_SWEEP : FLOW_ARGS_UNATTENDED, number = slot_number >> SLOT_BITS;

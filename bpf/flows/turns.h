@@ -15,7 +15,10 @@ struct {
 	__type(value, __u32);
 } service_turns SEC(".maps");
 
-/* Whether a node can get a new flow for the packet and the service in opening. Nodes of a former ring cannot. */
+/*
+ * Whether a node can get a new flow for the packet and the service in opening. Nodes of a former ring cannot.
+ * Reads opening->packet and service.
+ */
 __attribute__((noinline)) int node_suits(__u32 node_index)
 {
 	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
@@ -47,7 +50,10 @@ __attribute__((noinline)) int turn_take(__u32 first_id)
 	return slot;
 }
 
-/* Returns the node for the packet in opening, or -1. A hash other than 0 selects the slots, and no turn is used. */
+/*
+ * Returns the node for the packet in opening, or -1. A hash other than 0 selects the slots, and no turn is used.
+ * Reads opening->packet and service.
+ */
 __attribute__((noinline)) int turn_choose(__u64 hash)
 {
 	struct flow_opening *opening = flow_opening();

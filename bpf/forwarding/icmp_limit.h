@@ -22,6 +22,7 @@ enum {
 /*
  * Counts an error if this bucket allows another one. A global function, so that the verifier checks it once instead of on each path that
  * leads here.
+ * Reads and writes errors_until_ms of cpu_memory.
  */
 __attribute__((noinline)) int error_spend(__u32 bucket, __u32 cost_ms)
 {

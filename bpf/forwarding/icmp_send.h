@@ -175,6 +175,10 @@ static __always_inline struct error_answer *error_answer(void)
 	return memory ? (void *)memory->answer : NULL;
 }
 
+/*
+ * Returns the sum of an ICMP error that is being built, from its ICMP header on.
+ * Reads answer of cpu_memory.
+ */
 __attribute__((noinline)) int skb_error_sum(__u32 length)
 {
 	struct error_answer *answer = error_answer();

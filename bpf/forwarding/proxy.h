@@ -73,6 +73,7 @@ static __always_inline __u64 proxy_segment_sum(const __u32 *segment, const void 
 /*
  * Replaces the payload of a client's segment, whose flow was found last, by its header or by nothing. action: PROXY_OPEN, PROXY_HEADER or
  * PROXY_PROBE. Returns the IP length, or -1.
+ * Reads args->key and slot.
  */
 __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 action)
 {
@@ -136,6 +137,7 @@ __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32
 /*
  * Overwrites options of Multipath TCP, with which a client could put its data before the header. It then uses plain TCP. Returns whether
  * there were any, or -1. The checksum is not updated.
+ * Overwrites args->multipath.
  */
 __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32 l4_offset, __u32 tcp_length)
 {
@@ -179,6 +181,7 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 /*
  * Prepares a client's segment for a node that gets a header. Its flow was found last. Returns the segment's IP length, or the negative
  * reason to drop it.
+ * Reads args->key, found, slot and version. Overwrites args->multipath and change.
  */
 __attribute__((noinline)) int proxy_to_node(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 ip_length)
 {
@@ -265,7 +268,10 @@ static __always_inline __u32 proxy_translate_sack(struct tcphdr *tcp, void *end,
 	return found & 1 ? (__u16)(sum << 8 | sum >> 8) : sum;
 }
 
-/* Translates a node's segment for the client. Its flow was found last. proxy and state are those before the segment. 0, or -1. */
+/*
+ * Translates a node's segment for the client. Its flow was found last. proxy and state are those before the segment. 0, or -1.
+ * Reads args->key, slot and version. Overwrites args->change.
+ */
 __attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_offset, __u32 proxy, __u32 state)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);

@@ -131,6 +131,7 @@ static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknow
 /*
  * Follows a node's segment that is a reset, or has an acknowledgement. Its flow was found last. Returns whether the acknowledgement counts
  * the header.
+ * Reads args->key, slot and version. Overwrites args->change.
  */
 __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 acknowledged, __u32 proxy)
 {

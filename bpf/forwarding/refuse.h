@@ -49,7 +49,10 @@ static __always_inline int refuse_too_big(struct public_md *ctx, struct packet *
 	return verdict < 0 ? PUBLIC_DROP : verdict;
 }
 
-/* Refuses the packet in opening. A global function, so that the verifier checks it once instead of for each reason and state. */
+/*
+ * Refuses the packet in opening. A global function, so that the verifier checks it once instead of for each reason and state.
+ * Reads opening->packet.
+ */
 __attribute__((noinline)) int refuse_opening(struct public_md *ctx, __u32 reason)
 {
 	struct flow_opening *opening = flow_opening();

@@ -54,7 +54,10 @@ static __always_inline __u16 part_sum(struct datagram_part *part)
 	return csum_fold((__u32)bpf_csum_diff(NULL, 0, (void *)part + PART_SUM_BYTES, PART_SUM_BYTES, sum));
 }
 
-/* Copies a part of the arrived packet to datagram_parts. Returns its sum, or -1. */
+/*
+ * Copies a part of the arrived packet to datagram_parts. Returns its sum, or -1.
+ * Reads the parsed packet.
+ */
 __attribute__((noinline)) int part_save(struct __sk_buff *skb, __u32 number)
 {
 	struct datagram_part *part = bpf_map_lookup_elem(&datagram_parts, &number);
@@ -109,7 +112,10 @@ static __always_inline int part_write_headers(struct __sk_buff *skb, const struc
 	return 0;
 }
 
-/* Makes the frame a fragment of the arrived packet, and lets a copy arrive. Reads datagram_parts. 0, or -1. */
+/*
+ * Makes the frame a fragment of the arrived packet, and lets a copy arrive. 0, or -1.
+ * Reads the parsed packet and datagram_parts.
+ */
 __attribute__((noinline)) int part_send(struct __sk_buff *skb, __u32 number, __u32 id)
 {
 	struct datagram_part *part = bpf_map_lookup_elem(&datagram_parts, &number);
@@ -129,7 +135,10 @@ __attribute__((noinline)) int part_send(struct __sk_buff *skb, __u32 number, __u
 	return bpf_clone_redirect(skb, skb->ifindex, BPF_F_INGRESS) ? -1 : 0;
 }
 
-/* Lets the arrived packet arrive again in fragments. The frame is of no use afterwards. 0, or -1. */
+/*
+ * Lets the arrived packet arrive again in fragments. The frame is of no use afterwards. 0, or -1.
+ * Reads the parsed packet.
+ */
 __attribute__((noinline)) int skb_split(struct __sk_buff *skb)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);

@@ -131,7 +131,10 @@ __attribute__((noinline)) int option_filter(__u64 at)
 	return 0;
 }
 
-/* Writes the plan for the arrived packet and its mtu, and leaves the frame as it is. 0, or -1 if the packet cannot be divided. */
+/*
+ * Writes the plan for the arrived packet and its mtu, and leaves the frame as it is. 0, or -1 if the packet cannot be divided.
+ * Reads the parsed packet.
+ */
 __attribute__((noinline)) int pieces_plan(struct __sk_buff *skb)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
@@ -204,7 +207,10 @@ __attribute__((noinline)) int segment_finish(__u32 number)
 	return 0;
 }
 
-/* Copies a piece of the arrived packet to datagram_parts. Begin with the last one, because of the checksums. 0, or -1. */
+/*
+ * Copies a piece of the arrived packet to datagram_parts. Begin with the last one, because of the checksums. 0, or -1.
+ * Reads the parsed packet.
+ */
 __attribute__((noinline)) int piece_save(struct __sk_buff *skb, __u32 number)
 {
 	struct datagram_part *part = bpf_map_lookup_elem(&datagram_parts, &number);
@@ -230,7 +236,10 @@ __attribute__((noinline)) int piece_save(struct __sk_buff *skb, __u32 number)
 	return segment_finish(number);
 }
 
-/* Saves all pieces, and makes the frame an untagged one without offloads. Changes the offsets of the arrived packet. 0, or -1. */
+/*
+ * Saves all pieces, and makes the frame an untagged one without offloads. 0, or -1.
+ * Reads the parsed packet, and changes its offsets.
+ */
 __attribute__((noinline)) int pieces_save(struct __sk_buff *skb)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
@@ -258,6 +267,7 @@ __attribute__((noinline)) int pieces_save(struct __sk_buff *skb)
 /*
  * Writes the link header towards a node, and plan.outer. The kernel is not told about the encapsulation, because it would then allow no
  * other length. For the same reason, older kernels need the new room after skb_cut. 0, or -1.
+ * Reads the parsed packet.
  */
 __attribute__((noinline)) int pieces_address(struct __sk_buff *skb, __u32 node_index, __u32 hash)
 {
@@ -353,7 +363,10 @@ __attribute__((noinline)) int pieces_send(struct __sk_buff *skb, __u32 node_inde
 	return bpf_redirect(hop->ifindex, 0);
 }
 
-/* Forwards the arrived packet, which is larger than its mtu. Returns the verdict, or PUBLIC_CONTINUE if the packet must be refused. */
+/*
+ * Forwards the arrived packet, which is larger than its mtu. Returns the verdict, or PUBLIC_CONTINUE if the packet must be refused.
+ * Reads the parsed packet, and changes its offsets.
+ */
 __attribute__((noinline)) int tunnel_in_fragments(struct public_md *ctx, __u32 service_id, __u32 node_index, __u32 hash)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
@@ -372,7 +385,10 @@ __attribute__((noinline)) int tunnel_in_fragments(struct public_md *ctx, __u32 s
 
 #else
 
-/* A global function must use all its arguments, or the compiler leaves their registers unset. */
+/*
+ * A global function must use all its arguments, or the compiler leaves their registers unset.
+ * Reads the parsed packet.
+ */
 __attribute__((noinline)) int leave_fragmenting_to_tc(struct xdp_md *ctx)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);

@@ -21,7 +21,10 @@ struct {
 	__type(value, struct gale_probe);
 } probes SEC(".maps");
 
-/* Returns whether the segment that has arrived answers a probe, and stores the answer. Reads packet. */
+/*
+ * Returns whether the segment that has arrived answers a probe, and stores the answer.
+ * Reads the parsed packet.
+ */
 __attribute__((noinline)) int probe_take_answer(struct __sk_buff *skb)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);

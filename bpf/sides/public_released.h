@@ -40,7 +40,10 @@ static __always_inline int released_has_node(const struct packet *packet, __u64 
 	return 0;
 }
 
-/* Whether the TCP or UDP packet that has arrived is one for the kernel. Uses FLOW_ARGS_PACKET. */
+/*
+ * Whether the TCP or UDP packet that has arrived is one for the kernel.
+ * Reads the parsed packet. Overwrites args->key, found, slot, version, port_index, record and change.
+ */
 __attribute__((noinline)) int released_is_for_kernel(void)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
