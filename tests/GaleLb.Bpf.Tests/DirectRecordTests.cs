@@ -1,5 +1,6 @@
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Connections;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
 

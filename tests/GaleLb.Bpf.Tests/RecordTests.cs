@@ -2,6 +2,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Connections;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;

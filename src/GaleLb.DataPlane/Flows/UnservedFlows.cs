@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Runtime.InteropServices;
-using GaleLb.DataPlane.Connections;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Planning;
 using GaleLb.State.Blocks;

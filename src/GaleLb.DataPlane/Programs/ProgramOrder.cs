@@ -1,4 +1,3 @@
-using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 

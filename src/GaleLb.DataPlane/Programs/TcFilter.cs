@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Pins;

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Connections;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
 

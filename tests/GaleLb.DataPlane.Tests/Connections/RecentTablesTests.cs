@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.DataPlane.Connections;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Planning;
 using GaleLb.DataPlane.Tests.Support;

@@ -1,6 +1,7 @@
 using System.Text;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Connections;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.LoadBalancer.Records;
 using GaleLb.State;

@@ -1,4 +1,4 @@
-namespace GaleLb.DataPlane.Connections;
+namespace GaleLb.DataPlane.Flows;
 
 /// <summary>Why GaleLB has ended or refused a connection. Users see these names in snake case.</summary>
 public enum ConnectionReason : byte

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Pins;
-using GaleLb.DataPlane.Programs;
 
-namespace GaleLb.DataPlane.Machine;
+namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
 /// Attaches <see cref="MachinePrograms"/> as TC filters. A mark in the pin directory names each one for the next process. Their handle is
