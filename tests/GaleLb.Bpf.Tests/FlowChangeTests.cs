@@ -2,7 +2,7 @@ using System.Net;
 using System.Numerics;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane;
-using GaleLb.DataPlane.Copies;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 
@@ -188,11 +188,11 @@ public sealed class FlowChangeTests
     {
         using PacketRig rig = PacketRig.Load();
         World.SetUp(rig, 1, _ => 0);
-        rig.Map(FlowCopier.Changes).Info.MaxEntries.Should().Be(1);
+        rig.Map(FlowTable.Changes).Info.MaxEntries.Should().Be(1);
         for (int number = 0; number < 2_000; number++)
             Establish(rig, World.Client(ipv4: true, number));
 
-        rig.Map(FlowCopier.Changes).TryLookUp(0u, out uint marks).Should().BeTrue();
+        rig.Map(FlowTable.Changes).TryLookUp(0u, out uint marks).Should().BeTrue();
         marks.Should().Be(0);
     }
 
@@ -214,7 +214,7 @@ public sealed class FlowChangeTests
     private static List<GaleFlowState> TakeMarked(PacketRig rig)
     {
         List<GaleFlowState> states = [];
-        using BpfMappedArray changes = rig.Map(FlowCopier.Changes).MapMemory();
+        using BpfMappedArray changes = rig.Map(FlowTable.Changes).MapMemory();
         for (int set = 0; set < rig.Table.Sets; set++)
         {
             for (uint marks = BitConverter.ToUInt32(changes.Element(set)); marks != 0; marks &= marks - 1)

@@ -1,3 +1,5 @@
+using GaleLb.DataPlane.Netlink;
+
 namespace GaleLb.DataPlane.Addresses;
 
 /// <summary>
@@ -10,7 +12,7 @@ internal sealed class AnnouncementSchedule
     private static readonly TimeSpan[] First =
     [
         TimeSpan.Zero, TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(550), TimeSpan.FromMilliseconds(1050),
-        MovingAddresses.Lifetime + TimeSpan.FromSeconds(1),
+        InterfaceAddress.MovingLifetime + TimeSpan.FromSeconds(1),
     ];
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);

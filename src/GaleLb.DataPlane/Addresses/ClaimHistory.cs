@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Netlink;
 
 namespace GaleLb.DataPlane.Addresses;
 
@@ -10,7 +11,7 @@ namespace GaleLb.DataPlane.Addresses;
 internal sealed class ClaimHistory
 {
     /// <summary>A former holder that was killed has the address for its lifetime, and may still send frames about it.</summary>
-    private static readonly TimeSpan Grace = MovingAddresses.Lifetime + TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Grace = InterfaceAddress.MovingLifetime + TimeSpan.FromSeconds(1);
 
     /// <summary>A machine that only answers clients is heard here only if this replica asks.</summary>
     private static readonly TimeSpan QuestionInterval = TimeSpan.FromSeconds(10);

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane.Layout;
-using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Maps;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
@@ -17,9 +16,6 @@ namespace GaleLb.DataPlane.Addresses;
 /// </summary>
 internal sealed partial class MovingAddresses : IDisposable
 {
-    /// <summary>The packet programs stop answers much earlier, when the lease is over.</summary>
-    internal static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(4);
-
     /// <summary>
     /// After an address has come here, or routers have spread connections anew, the last copies may still be on their way. After a crash,
     /// they come from the next process of that machine. Segments without a flow are dropped for so long, and so repeated. Otherwise they
@@ -78,7 +74,7 @@ internal sealed partial class MovingAddresses : IDisposable
         bool expectsCopies, TimeSpan extension)
     {
         (_maps, _flags, _expectsCopies) = (maps, flags, expectsCopies);
-        _lifetime = Lifetime + extension;
+        _lifetime = InterfaceAddress.MovingLifetime + extension;
         _addresses = new TemporaryAddresses(_lifetime);
         try
         {
@@ -315,7 +311,7 @@ internal sealed partial class MovingAddresses : IDisposable
             {
                 GaleLeaseFlag flags = (lease.Flags & Kept) | GaleLeaseFlag.Released;
                 // During a restart, the node on this machine must neither attract clients nor take those of other nodes.
-                if (present[address.ToIPAddress()].Distinct().ToArray() is [MachineValue.LoopbackIfindex])
+                if (present[address.ToIPAddress()].Distinct().ToArray() is [Link.LoopbackIfindex])
                     flags |= GaleLeaseFlag.OnLoopback | (address.IsIPv4 && answersForLoopback ? GaleLeaseFlag.Hidden : GaleLeaseFlag.None);
                 _maps.AddressLeases.Update(address, lease with { UntilNs = 0, Flags = flags });
             }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Netlink;
 
 namespace GaleLb.DataPlane.Addresses;
 
@@ -21,8 +22,6 @@ public sealed class RoutedAddresses : IDisposable
 
     /// <summary>The time in which routers learn that the addresses are gone.</summary>
     public static readonly TimeSpan Withdrawal = TimeSpan.FromMilliseconds(500);
-
-    private const int Loopback = 1;
 
     private readonly Lock _gate = new();
     private readonly TemporaryAddresses _present;
@@ -54,7 +53,7 @@ public sealed class RoutedAddresses : IDisposable
         try
         {
             using TemporaryAddresses left = new(Lifetime);
-            if (left.RemoveAll(Loopback))
+            if (left.RemoveAll(Link.LoopbackIfindex))
                 Task.Delay(Withdrawal, time).GetAwaiter().GetResult();
         }
         catch (BpfException e)
@@ -69,7 +68,7 @@ public sealed class RoutedAddresses : IDisposable
             _present.Dispose();
     }
 
-    internal static bool MayHaveAdded(Netlink.InterfaceAddress address) => address is { Ifindex: Loopback, HasLifetime: true };
+    internal static bool MayHaveAdded(InterfaceAddress address) => address is { Ifindex: Link.LoopbackIfindex, HasLifetime: true };
 
     /// <summary>Lets the next <see cref="Apply"/> remove addresses of an earlier process, unless it has leases for them.</summary>
     internal void Abandon(IEnumerable<IPAddress> addresses)
@@ -91,12 +90,12 @@ public sealed class RoutedAddresses : IDisposable
                 {
                     if (wanted.Contains(address))
                     {
-                        _present.Keep(Loopback, address, now);
+                        _present.Keep(Link.LoopbackIfindex, address, now);
                         _inUse.Add(address);
                     }
                     else
                     {
-                        _present.Remove(Loopback, address);
+                        _present.Remove(Link.LoopbackIfindex, address);
                         _inUse.Remove(address);
                         _abandoned.Remove(address);
                     }

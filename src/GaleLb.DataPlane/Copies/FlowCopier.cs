@@ -13,7 +13,6 @@ namespace GaleLb.DataPlane.Copies;
 /// <summary>Copies flows from and to the kernel's flow table.</summary>
 internal sealed class FlowCopier : IFlowCopier, IDisposable
 {
-    public const string Changes = "flow_changes";
     private const byte Udp = 17;
 
     /// <summary>COPIES_MAX in bpf/flow_copies.bpf.c.</summary>
@@ -77,10 +76,10 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         try
         {
             FlowTable.SetSizes(obj, (uint)flows.Sets);
-            foreach (BpfMapDefinition map in ProgramSet.Pinned(obj).Where(m => m.Name != Changes))
+            foreach (BpfMapDefinition map in ProgramSet.Pinned(obj).Where(m => m.Name != FlowTable.Changes))
                 map.SetPinPath(pins.Path(map.Name));
             obj.Load();
-            using BpfMap pinned = BpfMap.OpenPinned(pins.Path(Changes));
+            using BpfMap pinned = BpfMap.OpenPinned(pins.Path(FlowTable.Changes));
             return new FlowCopier(flows, pinned.MapMemory(), obj, allSources, time);
         }
         catch

@@ -18,6 +18,9 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     public const string ProxyStarts = "proxy_starts";
     public const string ProxyChecks = "proxy_checks";
 
+    /// <summary>The map that marks changed slots for copies. It is not one of <see cref="Maps"/>.</summary>
+    public const string Changes = "flow_changes";
+
     private const double SettledShare = 0.5;
     private const double WholeShare = 0.8;
     private const int PortsPerSlot = 2;

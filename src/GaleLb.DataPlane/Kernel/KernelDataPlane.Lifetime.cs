@@ -195,7 +195,7 @@ public sealed partial class KernelDataPlane
     }
 
     private MachineFilters CreateMachineFilters(NetworkSnapshot network) =>
-        new(_setup.Programs.Machine, _setup.Pins, network.Find(MachineValue.LoopbackIfindex)!, _setup.Links.Public, _setup.Links.Private);
+        new(_setup.Programs.Machine, _setup.Pins, network.Find(Link.LoopbackIfindex)!, _setup.Links.Public, _setup.Links.Private);
 
     /// <summary>Opens the monitor of next hops. Its thread also drives two parts that are built later, so lambdas name them.</summary>
     private NextHopMonitor OpenNextHops(Takeover takeover, MapImage image)

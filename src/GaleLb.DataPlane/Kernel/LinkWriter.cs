@@ -25,7 +25,7 @@ internal sealed class LinkWriter(KernelSetup setup)
     public void Write(NetworkSnapshot network)
     {
         WriteLinks(network);
-        _onLoopback = [.. network.AddressesOf(MachineValue.LoopbackIfindex).Select(a => a.Address)];
+        _onLoopback = [.. network.AddressesOf(Link.LoopbackIfindex).Select(a => a.Address)];
     }
 
     /// <summary>

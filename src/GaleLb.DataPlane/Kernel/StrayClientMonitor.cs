@@ -1,4 +1,5 @@
 using GaleLb.DataPlane.Machine;
+using GaleLb.DataPlane.Netlink;
 
 namespace GaleLb.DataPlane.Kernel;
 
@@ -21,7 +22,7 @@ internal sealed class StrayClientMonitor(
             // A node on this machine may get packets for service addresses.
             foreach (int ifindex in _strayClients.Take(machine.IsShared ? [] : routed.InUse, table.Services))
             {
-                bool isListed = ifindex == MachineValue.LoopbackIfindex || setup.Links.Public.Any(link => link.Ifindex == ifindex);
+                bool isListed = ifindex == Link.LoopbackIfindex || setup.Links.Public.Any(link => link.Ifindex == ifindex);
                 if (!isListed && linkWriter.Network.Find(ifindex) is { } other)
                     _stray = (other.Name, now);
             }

@@ -9,12 +9,10 @@ namespace GaleLb.DataPlane.Machine;
 /// <summary>Creates the content of the maps machine and own_addresses. Pure.</summary>
 internal static class MachineValue
 {
-    public const int LoopbackIfindex = 1;
-
     /// <summary>Leaves out other interfaces: a remote client may have the same address as a bridge for containers.</summary>
     public static IPAddress[] Addresses(NetworkSnapshot network, ImmutableArray<Link> publicLinks, Link privateLink)
     {
-        IEnumerable<int> ifindexes = publicLinks.Append(privateLink).Select(link => link.Ifindex).Append(LoopbackIfindex);
+        IEnumerable<int> ifindexes = publicLinks.Append(privateLink).Select(link => link.Ifindex).Append(Link.LoopbackIfindex);
         IEnumerable<IPAddress> assigned = ifindexes.SelectMany(network.AddressesOf).Select(a => a.Address);
         return [.. assigned.Where(a => !IPAddress.IsLoopback(a) && !a.IsIPv6LinkLocal).Distinct().Take(GaleLimit.OwnAddressesMax)];
     }

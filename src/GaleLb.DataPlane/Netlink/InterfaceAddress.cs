@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Net;
-using GaleLb.DataPlane.Addresses;
 using GaleLb.State.Addresses;
 
 namespace GaleLb.DataPlane.Netlink;
@@ -13,8 +12,11 @@ public sealed record InterfaceAddress(int Ifindex, IPAddress Address, int Prefix
     private const byte Permanent = 0x80; // IFA_F_PERMANENT
     private const byte ScopeSite = 200;
 
+    /// <summary>The lifetime of an address that a replica holds. The packet programs stop answers much earlier, with the lease.</summary>
+    internal static readonly TimeSpan MovingLifetime = TimeSpan.FromSeconds(4);
+
     /// <summary>The process that has added an address may have had any failover_time.</summary>
-    private static readonly TimeSpan MovingLifetimeMax = MovingAddresses.Lifetime + FailoverTime.Longest.Extension;
+    private static readonly TimeSpan MovingLifetimeMax = MovingLifetime + FailoverTime.Longest.Extension;
 
     /// <summary>The kernel removes the address when its lifetime is over.</summary>
     public bool HasLifetime { get; init; }

@@ -24,6 +24,8 @@ public enum BondMode : byte
 /// kernel does not report it.</param>
 public sealed record Link(int Ifindex, string Name, MacAddress Mac, uint Mtu, bool IsUp, int Parent, ushort VlanId, uint MergedMax)
 {
+    public const int LoopbackIfindex = 1;
+
     private const int HeadSize = 16;
     private const uint FlagUp = 1;
     private const uint FlagLowerUp = 0x10000;

@@ -1,4 +1,3 @@
-using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Maps;
@@ -46,7 +45,7 @@ internal sealed class FlowMigration
         _maps = maps;
         _config = config;
         using BpfObject obj = GaleObject.OpenMove();
-        foreach (BpfMapDefinition map in ProgramSet.Pinned(obj).Where(m => m.Name != FlowCopier.Changes))
+        foreach (BpfMapDefinition map in ProgramSet.Pinned(obj).Where(m => m.Name != FlowTable.Changes))
             map.SetPinPath(Pin(pins, map.Name));
         FlowTable.SetSizes(obj, maps.Flows.Info.MaxEntries);
         bool isRelease = HasEntries(pins);

@@ -113,10 +113,10 @@ public static class OrphanedPrograms
     private static void RemoveMovingAddresses(PinDirectory pins, NetworkSnapshot network)
     {
         ImmutableHashSet<IPAddress> leased = KernelMaps.ReadLeasedAddresses(pins);
-        using TemporaryAddresses addresses = new(MovingAddresses.Lifetime);
+        using TemporaryAddresses addresses = new(InterfaceAddress.MovingLifetime);
         foreach (InterfaceAddress left in network.Addresses.Where(found => found.IsMoving && leased.Contains(found.Address)))
         {
-            if (left.Ifindex != MachineValue.LoopbackIfindex)
+            if (left.Ifindex != Link.LoopbackIfindex)
                 addresses.Remove(left.Ifindex, left.Address);
         }
     }

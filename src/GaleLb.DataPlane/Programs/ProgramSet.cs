@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Machine;
@@ -60,7 +59,7 @@ internal sealed class ProgramSet(
         {
             string path = pins.Path(map.Name), wanted = PinOf(map);
             // An earlier release that resizes the flow table leaves proxy_checks as it is.
-            if (map.Name == FlowCopier.Changes || (map.Name == FlowTable.ProxyChecks && !movesFlows))
+            if (map.Name == FlowTable.Changes || (map.Name == FlowTable.ProxyChecks && !movesFlows))
                 RemoveOther(map, path);
             if (PinDirectory.Has(path))
                 CheckPinned(map, path, anySize: wanted != path);
@@ -141,7 +140,7 @@ internal sealed class ProgramSet(
         uint sets = FlowTable.SetsFor(options.EstablishedFlows, options.HalfOpenFlows);
         FlowTable.SetSizes(obj, sets);
         if (options.CopyFlows)
-            obj.Map(FlowCopier.Changes).SetMaxEntries(sets);
+            obj.Map(FlowTable.Changes).SetMaxEntries(sets);
         obj.SetSection(
             GaleObject.Options,
             new GaleOptions

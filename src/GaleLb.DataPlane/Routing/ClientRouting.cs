@@ -33,10 +33,9 @@ internal sealed class ClientRouting
 
     public ClientRouting(RoutingTables tables, NetworkSnapshot network, RoutingSides sides)
     {
-        const int Loopback = 1;
         _tables = tables;
         _sides = tables.IsIPv6 ? sides : sides with { PrivateSubnet = null };
-        _working = network.Links.Where(link => link is { IsUp: true, HasCarrier: true, Ifindex: not Loopback })
+        _working = network.Links.Where(link => link is { IsUp: true, HasCarrier: true, Ifindex: not Link.LoopbackIfindex })
             .ToDictionary(link => link.Ifindex);
         AddressFamily family = IsIPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
         IEnumerable<(Prefix, int)> subnets =

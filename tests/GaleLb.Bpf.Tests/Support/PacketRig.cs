@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane;
-using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Maps;
@@ -63,7 +62,7 @@ public partial class PacketRig : IDisposable
         using BpfObject loading = open();
         FlowTable.SetSizes(loading, flowSets);
         if (options.CopyFlows != 0)
-            loading.Map(FlowCopier.Changes).SetMaxEntries(flowSets);
+            loading.Map(FlowTable.Changes).SetMaxEntries(flowSets);
         loading.SetSection(".rodata.options", options with { CoarseClock = BpfObject.HasHelper(BpfFunction.KtimeGetCoarseNs) ? 1u : 0u });
         loading.Load();
         foreach (BpfMapDefinition map in loading.Maps.Where(m => !m.IsSection))

@@ -183,7 +183,7 @@ public sealed class FlowCopierTests : IDisposable
         GaleFlow open = flow.Flow with { State = GaleFlowState.SynReceived, FinNode = SynAgain };
         // The first SYN is old. However slow this machine is, the last one is not.
         table.Put(flow.Key, open with { CreatedMs = open.CreatedMs - 3_000, LastSeenMs = plane.Copier!.NowMs + 60_000 });
-        using BpfMap map = BpfMap.OpenPinned($"{_lab.PinDirectory}/{FlowCopier.Changes}");
+        using BpfMap map = BpfMap.OpenPinned($"{_lab.PinDirectory}/{FlowTable.Changes}");
         using BpfMappedArray changes = map.MapMemory();
         MemoryMarshal.Cast<byte, ulong>(changes.Bytes)[..plane.Copier.Sets].Fill((1ul << GaleLimit.FlowSlots) - 1);
 
@@ -229,7 +229,7 @@ public sealed class FlowCopierTests : IDisposable
     {
         using KernelDataPlane plane = Start();
         using FlowTable table = Table();
-        using BpfMap map = BpfMap.OpenPinned($"{_lab.PinDirectory}/{FlowCopier.Changes}");
+        using BpfMap map = BpfMap.OpenPinned($"{_lab.PinDirectory}/{FlowTable.Changes}");
         using BpfMappedArray changes = map.MapMemory();
         IFlowCopier copier = plane.Copier!;
         FlowRecord flow = Older(Flow(copier, 1), 3_000);
@@ -515,7 +515,7 @@ public sealed class FlowCopierTests : IDisposable
             plane.Dispose();
             plane = Start(options: o => o with { CopyFlows = copies, EstablishedFlows = copies ? 32768u : 1024u });
             Lab.Exchange(connection);
-            using BpfMap changes = BpfMap.OpenPinned($"{_lab.PinDirectory}/{FlowCopier.Changes}");
+            using BpfMap changes = BpfMap.OpenPinned($"{_lab.PinDirectory}/{FlowTable.Changes}");
             changes.Info.MaxEntries.Should().Be(copies ? (uint)plane.Copier!.Sets : 1);
         }
 

@@ -105,7 +105,7 @@ public sealed class ReleasedAddressTests
                 host => new ServiceAddressLease(IPAddress.Parse($"10.71.0.{host}"), host == 80 ? until : TimeSpan.Zero))]));
         }
 
-        int seconds = (MovingAddresses.Lifetime + FailoverTime.Longest.Extension).Seconds;
+        int seconds = (InterfaceAddress.MovingLifetime + FailoverTime.Longest.Extension).Seconds;
         string brief = $"valid_lft {seconds} preferred_lft {seconds}";
         lab.Balancer.Ip("addr add 10.71.0.81 dev pub0", $"addr add 10.71.0.82 dev lo {brief}", $"addr add 10.71.0.83 dev pub0 {brief}");
 

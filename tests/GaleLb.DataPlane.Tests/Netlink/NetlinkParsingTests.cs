@@ -82,7 +82,7 @@ public sealed class NetlinkParsingTests
     [InlineData("fd73::50", 10_000u)]
     public void Address_ThatAReplicaHolds_IsMovingAtEveryFailoverTime(string address, uint failoverMs)
     {
-        TimeSpan lifetime = DataPlane.Addresses.MovingAddresses.Lifetime + new State.Addresses.FailoverTime(failoverMs).Extension;
+        TimeSpan lifetime = InterfaceAddress.MovingLifetime + new State.Addresses.FailoverTime(failoverMs).Extension;
         byte[] held = PayloadOf(lifetime);
         InterfaceAddress.Parse(held)!.IsMoving.Should().BeTrue();
 
