@@ -19,7 +19,7 @@ public interface IReplica : IStatusSource, IAsyncDisposable
     bool IsLeading { get; }
 
     /// <summary>The first entries of the log, committed or not. Empty if a snapshot has replaced them.</summary>
-    ImmutableArray<Entry> FirstEntries => [];
+    ImmutableArray<Entry> FirstEntries { get; }
 
     /// <summary>Returns all entries after an index, committed or not; null if the log no longer has that index, or not yet.</summary>
     ImmutableArray<Entry>? EntriesAfter(LogIndex index);
@@ -31,13 +31,13 @@ public interface IReplica : IStatusSource, IAsyncDisposable
     /// How long ago this replica last confirmed a leader of an earlier term than <paramref name="term"/>; null if that is unknown, or may
     /// still happen.
     /// </summary>
-    TimeSpan? SinceLeaderBefore(Term term) => null;
+    TimeSpan? SinceLeaderBefore(Term term);
 
     /// <summary>
     /// How long ago this replica, the leader of <paramref name="term"/>, sent the newest messages that a quorum has answered. So it led at
     /// that moment. Null if it does not lead in that term, or if that is unknown.
     /// </summary>
-    TimeSpan? SinceConfirmed(Term term) => null;
+    TimeSpan? SinceConfirmed(Term term);
 
     /// <summary>A counter for the watchdog. While the engine works, it grows within a quarter of a second after each read.</summary>
     long Turns { get; }
@@ -56,19 +56,16 @@ public interface IReplica : IStatusSource, IAsyncDisposable
 
     /// <summary>Handles that a replica runs but denies access or fails in TLS, so that it may have a cluster. Called each time.</summary>
     /// <param name="reason">A sentence for the operator, which begins with the address.</param>
-    void Refused(string address, string reason)
-    {
-    }
+    void Refused(string address, string reason);
 
     /// <summary>Proposes a command and completes once it is applied here. Only the leader accepts one.</summary>
     Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation);
 
     /// <summary>As <see cref="ProposeAsync"/>, but may use the space that full disks have left in their logs.</summary>
-    Task<ProposalResult> ProposeReservedAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
-        ProposeAsync(command, cancellation);
+    Task<ProposalResult> ProposeReservedAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation);
 
     /// <summary>Whether this replica's log ends before an entry, or has another one at its index.</summary>
-    bool Lacks(LogMark entry) => false;
+    bool Lacks(LogMark entry);
 
     /// <summary>Completes once this replica has applied everything that was committed when the call was made (ReadIndex).</summary>
     Task<ReadResult> ReadBarrierAsync(CancellationToken cancellation);

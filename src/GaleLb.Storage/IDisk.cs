@@ -24,7 +24,7 @@ public interface IDisk : IDisposable
     /// Returns where written data follows, at <paramref name="offset"/> or later; the file's length if only zeros do. A disk that does not
     /// know returns <paramref name="offset"/>.
     /// </summary>
-    long NextData(string file, long offset) => offset;
+    long NextData(string file, long offset);
 
     /// <exception cref="StorageException">The operation failed. It can be repeated only after <see cref="StorageFault.Full"/>.</exception>
     void Execute(in DiskOperation operation);

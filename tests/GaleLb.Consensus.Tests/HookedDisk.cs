@@ -14,6 +14,8 @@ internal sealed class HookedDisk(IDisk disk) : IDisk
 
     public long Length(string file) => disk.Length(file);
 
+    public long NextData(string file, long offset) => disk.NextData(file, offset);
+
     public int Read(string file, long offset, Span<byte> into) => disk.Read(file, offset, into);
 
     public void Execute(in DiskOperation operation)

@@ -43,6 +43,8 @@ public sealed class SimulatedDisk : IDisk
 
     public long Length(string file) => Find(file).Present.Length;
 
+    public long NextData(string file, long offset) => offset;
+
     public int Read(string file, long offset, Span<byte> into)
     {
         ReadOnlySpan<byte> bytes = Find(file).Present;

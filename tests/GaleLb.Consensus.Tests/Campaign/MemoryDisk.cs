@@ -41,6 +41,8 @@ internal sealed class MemoryDisk(string location, Func<DiskOperation, DiskOperat
             return _disk.Length(file);
     }
 
+    public long NextData(string file, long offset) => offset;
+
     public int Read(string file, long offset, Span<byte> into)
     {
         lock (_gate)

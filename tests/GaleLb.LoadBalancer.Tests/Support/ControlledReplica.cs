@@ -32,6 +32,8 @@ internal sealed class ControlledReplica(SoleReplica inner) : IReplica
         return inner.ReadBarrierAsync(CancellationToken.None);
     };
 
+    public TimeSpan? SinceLeaderBefore(Term term) => inner.SinceLeaderBefore(term);
+
     public TimeSpan? SinceConfirmed(Term term) => inner.SinceConfirmed(term);
 
     public ImmutableArray<Entry>? EntriesAfter(LogIndex index) => inner.EntriesAfter(index);
@@ -42,8 +44,15 @@ internal sealed class ControlledReplica(SoleReplica inner) : IReplica
 
     public void Introduced(PeerIntroduction peer) => inner.Introduced(peer);
 
+    public void Refused(string address, string reason) => inner.Refused(address, reason);
+
     public Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
         inner.ProposeAsync(command, cancellation);
+
+    public Task<ProposalResult> ProposeReservedAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
+        inner.ProposeReservedAsync(command, cancellation);
+
+    public bool Lacks(LogMark entry) => inner.Lacks(entry);
 
     public Task<ReadResult> ReadBarrierAsync(CancellationToken cancellation) => Barrier?.Invoke() ?? inner.ReadBarrierAsync(cancellation);
 

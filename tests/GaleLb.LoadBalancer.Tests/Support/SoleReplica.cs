@@ -102,6 +102,8 @@ internal sealed class SoleReplica(StateStore store) : IReplica
 
     public long Turns => 0;
 
+    public TimeSpan? SinceLeaderBefore(Term term) => null;
+
     /// <summary>What happens before a caller of <see cref="SinceConfirmed"/> can use the result.</summary>
     public Action? AfterConfirmation { get; set; }
 
@@ -121,6 +123,10 @@ internal sealed class SoleReplica(StateStore store) : IReplica
     public bool Receive(Message message) => false;
 
     public void Introduced(PeerIntroduction peer)
+    {
+    }
+
+    public void Refused(string address, string reason)
     {
     }
 
