@@ -51,7 +51,7 @@ struct {
 	__type(value, struct gale_copying);
 } copying SEC(".maps");
 
-static __always_inline int state_is_over(__u8 state)
+static __always_inline bool state_is_over(__u8 state)
 {
 	return state == GALE_FLOW_TIME_WAIT || state == GALE_FLOW_CLOSED;
 }
@@ -84,7 +84,7 @@ static __always_inline __u32 copy_merge_seen(const struct gale_copy *copy, const
 }
 
 /* Whether the flow that was found by its node's key has the client of the copy. */
-static __always_inline int has_client(const struct gale_flow *found, const struct gale_flow_key *key)
+static __always_inline int_bool has_client(const struct gale_flow *found, const struct gale_flow_key *key)
 {
 	int has_addresses = address_equal(&found->destination, &key->source) && address_equal(&found->source, &key->destination);
 
@@ -92,13 +92,13 @@ static __always_inline int has_client(const struct gale_flow *found, const struc
 }
 
 /* Whether a copy is a new connection at the same ports, or one that the client had reset and the node has not given up. */
-static __always_inline int copy_reopens(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later)
+static __always_inline bool copy_reopens(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later)
 {
 	if (state_is_over(slot->state) && is_later)
-		return 1;
+		return true;
 	/* A replica that sees only the client's packets has yet to learn of the node's reset. */
 	if (!copy->copied && slot->fin_node)
-		return 0;
+		return false;
 	return slot->state == GALE_FLOW_CLOSED && copy->flow.state == GALE_FLOW_ESTABLISHED;
 }
 
@@ -204,12 +204,12 @@ static __always_inline int copy_delete(const struct flow_args *args, __u16 copie
 }
 
 /* Whether this replica has ended the connections of the copy's service to its node. The other replica may not know that yet. */
-static __always_inline int copy_has_departed(const struct gale_copy *copy)
+static __always_inline bool copy_has_departed(const struct gale_copy *copy)
 {
 	struct gale_node *node = node_lookup(copy->flow.node_index);
 
 	if (!node || !(node->flags & GALE_NODE_DEPARTED))
-		return 0;
+		return false;
 	return node->generation == copy->flow.node_generation && node_has_departed(node, copy->flow.service_id);
 }
 

@@ -4,6 +4,7 @@
  * same. The kernel reports such frames in two tracepoints: if a device cannot transmit them at all, and if its driver accepted fewer than
  * it got.
  */
+#include <stdbool.h>
 #include <linux/bpf.h>
 #include <bpf/bpf_helpers.h>
 #include "maps/atomic.h"
@@ -50,7 +51,7 @@ struct {
 	__type(value, __u64);
 } errors SEC(".maps");
 
-static __always_inline int is_ours(const struct net_device *from)
+static __always_inline bool is_ours(const struct net_device *from)
 {
 	__u32 ifindex = from->ifindex;
 
@@ -59,7 +60,7 @@ static __always_inline int is_ours(const struct net_device *from)
 		if (from_ifindexes[port] == ifindex)
 			return from->nd_net.net->ns.inum == from_namespace;
 	}
-	return 0;
+	return false;
 }
 
 static __always_inline int count(__u32 kind, __u64 frames)

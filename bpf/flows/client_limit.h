@@ -9,7 +9,7 @@
 #include "flows/flow_slot.h"
 #include "services/tally.h"
 
-static __always_inline int client_is_excepted(const struct gale_address *client, __u32 first_id)
+static __always_inline bool client_is_excepted(const struct gale_address *client, __u32 first_id)
 {
 	struct gale_allowed_key key;
 

@@ -37,7 +37,7 @@ static __always_inline void flow_set_diffs(const struct gale_flow_key *key, stru
 	flow->port_csum_diff = ports + (ports >> 32);
 }
 
-static __always_inline int flow_is_stale(const struct gale_flow *flow, __u32 now_ms)
+static __always_inline bool flow_is_stale(const struct gale_flow *flow, __u32 now_ms)
 {
 	return (__u32)(now_ms - flow->last_seen_ms) >= LAST_SEEN_GRAIN_MS;
 }
@@ -56,16 +56,16 @@ static __always_inline void flow_touch_unless_syn(int slot, const struct gale_fl
 		flow_note_seen(slot, now_ms);
 }
 
-static __always_inline int flow_is_half_open(const struct gale_flow *flow)
+static __always_inline bool flow_is_half_open(const struct gale_flow *flow)
 {
 	return state_is_half_open(flow->state);
 }
 
 /* Whether both sides have closed the flow, or the node has reset it. A reset from the client may be forged, and its node may ignore it. */
-static __always_inline int flow_is_over(const struct gale_flow *flow)
+static __always_inline bool flow_is_over(const struct gale_flow *flow)
 {
 	if (flow->state == GALE_FLOW_TIME_WAIT)
-		return 1;
+		return true;
 	return flow->state == GALE_FLOW_CLOSED && flow->fin_client && flow->fin_node;
 }
 
@@ -98,7 +98,7 @@ static __always_inline int flow_confirm(__u8 state, __u32 now_ms)
 }
 
 /* Whether a half-open UDP flow is still a brief exchange. */
-static __always_inline int flow_is_brief(const struct gale_flow *flow, __u32 now_ms)
+static __always_inline int_bool flow_is_brief(const struct gale_flow *flow, __u32 now_ms)
 {
 	return 1 + flow->client_datagrams + flow->node_datagrams < BRIEF_DATAGRAMS && ms_since(flow->created_ms, now_ms) < BRIEF_MS;
 }

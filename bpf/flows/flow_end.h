@@ -62,10 +62,10 @@ static __always_inline void flow_give_up(const struct gale_flow *flow)
 }
 
 /* Whether the ends of the flow that was found last are told of its idle timeout. A half-closed one may have lost its port to another. */
-static __always_inline int flow_ends_when_idle(const struct gale_config *settings, const struct flow_args *args, __u8 state)
+static __always_inline bool flow_ends_when_idle(const struct gale_config *settings, const struct flow_args *args, __u8 state)
 {
 	if (state != GALE_FLOW_ESTABLISHED && state != GALE_FLOW_FIN)
-		return 0;
+		return false;
 	return settings->on_node_failure == GALE_REFUSE_RESET && flow_has_port(args);
 }
 

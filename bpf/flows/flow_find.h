@@ -39,7 +39,7 @@ __attribute__((noinline)) int flow_find_by_tag_global(__u32 number, __u64 patter
 }
 
 /* Whether the requested key is in the slot that its hash prefers. Most flows are, and then only one cache line is read. */
-static __always_inline int flow_find_preferred(struct flow_args *args, const struct flow_position *position)
+static __always_inline int_bool flow_find_preferred(struct flow_args *args, const struct flow_position *position)
 {
 	__u32 number = position->set;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
@@ -111,7 +111,7 @@ static __always_inline __u32 port_candidate(const struct port_candidates *candid
 	return (candidates->hash >> (number * PORT_SHIFT)) + candidates->port & candidates->mask;
 }
 
-static __always_inline int port_has_tag(__u64 word, __u64 tag)
+static __always_inline bool port_has_tag(__u64 word, __u64 tag)
 {
 	return word && (word & 0xffffull << PORT_TAG_SHIFT) == tag;
 }
@@ -156,7 +156,7 @@ static __always_inline int flow_find_reverse(struct flow_args *args, const struc
 }
 
 /* Whether the flow that was found last still has its source port. Confirmed flows always do. */
-static __always_inline int flow_has_port(const struct flow_args *args)
+static __always_inline int_bool flow_has_port(const struct flow_args *args)
 {
 	__u32 index = args->port_index;
 	__u64 *word = bpf_map_lookup_elem(&flow_ports, &index);

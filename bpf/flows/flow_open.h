@@ -19,7 +19,7 @@
  * Whether a datagram has a service as its source. Its response would come back here as a new request, in an endless loop. The kernel would
  * drop such packets, but it does not see these.
  */
-static __always_inline int is_from_service(const struct packet *packet)
+static __always_inline bool is_from_service(const struct packet *packet)
 {
 	return packet->key.protocol == IPPROTO_UDP && service_find(&packet->key.source, packet->key.source_port, IPPROTO_UDP);
 }
@@ -87,7 +87,7 @@ static __always_inline void flow_note_created(const struct packet *packet, const
 }
 
 /* Whether flow_apply_policy has a part in the new flows of a service. */
-static __always_inline int has_policy(const struct gale_service *service)
+static __always_inline bool has_policy(const struct gale_service *service)
 {
 	return (service->flags & (GALE_SERVICE_LEAST | GALE_SERVICE_CLIENT_LIMITS)) | (service->extras & EXTRAS_CHOOSING);
 }
@@ -102,19 +102,19 @@ enum syn_outlook {
  * Whether a first SYN has just found no port at the node in opening, and no policy or limit decides about this one. Other reasons to
  * refuse it, such as a lease that has ended within CROWDED_MS, apply to its repetition.
  */
-static __always_inline int node_is_crowded(const struct flow_opening *opening, const struct gale_config *settings, __be16 port)
+static __always_inline bool node_is_crowded(const struct flow_opening *opening, const struct gale_config *settings, __be16 port)
 {
 	struct gale_node_ports *ports = node_ports_lookup(opening->node_index);
 	struct gale_node *node = node_lookup(opening->node_index);
 	__u32 now_ms;
 
 	if (has_policy(&opening->service))
-		return 0;
+		return false;
 	if (!ports || !node || ports->crowded_port != service_port_at(&opening->service, node, port))
-		return 0;
+		return false;
 	now_ms = clock_ms();
 	if (!crowd_is_recent(ports, now_ms) || ms_since(ports->crowded_ms, now_ms) >= CROWDED_MS)
-		return 0;
+		return false;
 	return !limits_are_counted(settings) || !node_is_full(opening->node_index, 0);
 }
 
@@ -191,7 +191,7 @@ static __always_inline void open_at(struct flow_opening *opening, int node_index
 }
 
 /* Whether the service has another port on the flow's node by now. */
-static __always_inline int port_has_changed(const struct packet *packet, const struct gale_service *service, const struct gale_flow *flow)
+static __always_inline bool port_has_changed(const struct packet *packet, const struct gale_service *service, const struct gale_flow *flow)
 {
 	struct gale_node *node = node_lookup(flow->node_index);
 
@@ -203,7 +203,7 @@ static __always_inline int port_has_changed(const struct packet *packet, const s
  * that answers.
  * Reads opening->packet, service and flow. Writes opening->node_index and moves, unless the SYN stays or follows the ring.
  */
-__attribute__((noinline)) int syn_has_successor(void)
+__attribute__((noinline)) int_bool syn_has_successor(void)
 {
 	struct flow_opening *opening = flow_opening();
 	struct gale_config *settings = config_lookup();
@@ -212,30 +212,30 @@ __attribute__((noinline)) int syn_has_successor(void)
 	__u32 moves;
 
 	if (!opening || !settings)
-		return 0;
+		return false;
 	flow = &opening->flow;
 	moves = flow->syn_status >> SYN_MOVES_SHIFT;
 	if (port_has_changed(&opening->packet, &opening->service, flow) ||
 	    (!moves && ring_has_moved(&opening->packet, &opening->service, settings, flow->node_index)))
-		return 1;
+		return true;
 	successor = syn_successor(&opening->packet, &opening->service, settings, flow, clock_ms());
 	if (successor < 0)
-		return 0;
+		return false;
 	open_at(opening, successor, moves + 1);
-	return 1;
+	return true;
 }
 
 /*
  * Whether a flow without any response moves to another node. UDP senders such as syslog or StatsD may never get a response, and their node
  * may keep related data. So they stay until the node has left the ring, or the service has another port there.
  */
-static __always_inline int has_successor(const struct packet *packet, const struct gale_service *service,
-					 const struct gale_config *settings, const struct gale_flow *flow)
+static __always_inline int_bool has_successor(const struct packet *packet, const struct gale_service *service,
+					      const struct gale_config *settings, const struct gale_flow *flow)
 {
 	if (packet->key.protocol == IPPROTO_TCP)
 		return packet->tcp_flags & TCP_SYN && flow->state == GALE_FLOW_SYN_SENT && syn_has_successor();
 	if (flow->node_datagrams || !is_opening(packet))
-		return 0;
+		return false;
 	return (ring_lacks(service->ring, flow->node_index) || port_has_changed(packet, service, flow)) &&
 	       choose_node(packet, service, settings) >= 0;
 }

@@ -37,7 +37,7 @@ static __always_inline struct gale_node_ports *node_ports_lookup(__u32 node_inde
  * Whether a search for a port has failed lately. Nothing clears the time stamps.
  * overrun_ms is the earlier of the two, by CROWDED_MS at most.
  */
-static __always_inline int crowd_is_recent(const struct gale_node_ports *ports, __u32 now_ms)
+static __always_inline int_bool crowd_is_recent(const struct gale_node_ports *ports, __u32 now_ms)
 {
 	return ms_since_event(ports->overrun_ms, now_ms) < CROWD_MEMORY_MS;
 }
@@ -57,17 +57,17 @@ static __always_inline __u16 *dropped_syn_place(const struct gale_config *settin
  * Whether the SYN with the requested key was dropped before. With is_dropped, notes that it is dropped now.
  * Reads args->key.
  */
-__attribute__((noinline)) int syn_was_dropped(__u32 is_dropped)
+__attribute__((noinline)) int_bool syn_was_dropped(__u32 is_dropped)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
 	__u16 *stored, mark;
 
 	if (!args || !settings)
-		return 0;
+		return false;
 	stored = dropped_syn_place(settings, &args->key, &mark);
 	if (!stored)
-		return 0;
+		return false;
 	if (is_dropped)
 		*stored = mark;
 	return *stored == mark;
@@ -80,14 +80,14 @@ static __always_inline int syn_drop(void)
 }
 
 /* Finds out whether the SYN in args is a repeated one, if that matters. Returns whether a search for a port has just failed. */
-static __always_inline int syn_meets_crowd(struct flow_args *args)
+static __always_inline int_bool syn_meets_crowd(struct flow_args *args)
 {
 	struct gale_node_ports *ports = node_ports_lookup(args->flow.node_index);
 
 	args->crowd.is_crowded =
 	    ports && ports->crowded_port == args->flow.destination_port && crowd_is_recent(ports, args->flow.last_seen_ms);
 	if (likely(!args->crowd.is_crowded))
-		return 0;
+		return false;
 	if (syn_was_dropped(0))
 		args->syn = SYN_REPEATED;
 	return ms_since(args->syn == SYN_REPEATED ? ports->overrun_ms : ports->crowded_ms, args->flow.last_seen_ms) < CROWDED_MS;

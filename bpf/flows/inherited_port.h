@@ -31,29 +31,29 @@ static __always_inline void inherited_port_is_known(const struct packet *packet,
  * Handles the client's packet in opening, after such an answer. Returns whether it needs a new flow with another port.
  * Reads opening->packet and flow. May change or delete the flow at args->slot.
  */
-__attribute__((noinline)) int inherited_port_is_left(void)
+__attribute__((noinline)) int_bool inherited_port_is_left(void)
 {
 	struct flow_opening *opening = flow_opening();
 	struct gale_node_ports *ports;
 	__u32 now_ms = clock_ms();
 
 	if (!opening)
-		return 0;
+		return false;
 	if (opening->packet.tcp_flags & TCP_RST) {
 		flow_advance(FLOW_ARGS_PACKET, GALE_FLOW_SYN_SENT, opening->flow.port_status | PORT_RESET, now_ms);
-		return 0;
+		return false;
 	}
 	ports = node_ports_lookup(opening->flow.node_index);
 	if (!(opening->packet.tcp_flags & TCP_SYN) || !ports)
-		return 0;
+		return false;
 	return ports->ignored_reset_ms && ms_since(ports->ignored_reset_ms, now_ms) < IGNORES_RESETS_MS && !flow_abandon(FLOW_ARGS_PACKET);
 }
 
-static __always_inline int flow_leaves_port(const struct gale_flow *flow)
+static __always_inline bool flow_leaves_port(const struct gale_flow *flow)
 {
 	if (unlikely(flow->state == GALE_FLOW_SYN_SENT && flow->port_status & PORT_INHERITED && flow->syn_status & SYN_OTHER_REPLY))
 		return inherited_port_is_left();
-	return 0;
+	return false;
 }
 
 #endif

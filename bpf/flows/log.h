@@ -21,17 +21,17 @@ static __always_inline __u64 log_index(__u64 service_id)
 	return service_id % GALE_SERVICES_MAX;
 }
 
-static __always_inline int slot_is_logged(const struct gale_flow_slot *slot)
+static __always_inline bool slot_is_logged(const struct gale_flow_slot *slot)
 {
 	struct gale_log_state *state = log_lookup(&log_state);
 
 	return state && state->logs[log_index(slot->service_id)];
 }
 
-static __always_inline int slot_is_open(const struct gale_flow_slot *slot)
+static __always_inline int_bool slot_is_open(const struct gale_flow_slot *slot)
 {
 	if (slot->state == GALE_FLOW_TIME_WAIT || slot->state == GALE_FLOW_CLOSED)
-		return 0;
+		return false;
 	return slot->protocol && !(slot->traits & GALE_FLOW_REPLACED);
 }
 
@@ -49,13 +49,13 @@ static __always_inline int log_count_lost(__u32 index)
  * Whether the budget of a service allows another attempt, which anybody can forge. If not, this counts it, and writes nothing that CPUs
  * share. CPUs that spend at the same moment may exceed the budget a little.
  */
-static __always_inline int log_spend(__u32 service_id)
+static __always_inline bool log_spend(__u32 service_id)
 {
 	__u32 now_ms = clock_ms(), *until_ms, ahead;
 	struct gale_log_state *state = log_lookup(&log_state);
 
 	if (!state)
-		return 0;
+		return false;
 	until_ms = &state->spent_until_ms[log_index(service_id)];
 	ahead = *until_ms - now_ms;
 	if (ahead > 2 * LOG_BURST_MS)
@@ -63,11 +63,11 @@ static __always_inline int log_spend(__u32 service_id)
 	if (ahead >= LOG_BURST_MS)
 		return log_count_lost(GALE_LOG_LOST_FLOOD);
 	*until_ms = now_ms + ahead + 1;
-	return 1;
+	return true;
 }
 
 /* Returns whether the record had room. Half of the buffer is reserved for confirmed flows. */
-static __always_inline int log_write(struct gale_log_record *record)
+static __always_inline int_bool log_write(struct gale_log_record *record)
 {
 	void *buffer = log_lookup(&log_buffer);
 
@@ -76,7 +76,7 @@ static __always_inline int log_write(struct gale_log_record *record)
 	if (state_is_half_open(record->flow.state) && bpf_ringbuf_query(buffer, BPF_RB_AVAIL_DATA) >= GALE_LOG_BUFFER_BYTES / 2)
 		return log_count_lost(GALE_LOG_LOST_FULL);
 	record->ended_ms = clock_ms();
-	return bpf_ringbuf_output(buffer, record, sizeof(*record), BPF_RB_NO_WAKEUP) ? log_count_lost(GALE_LOG_LOST_FULL) : 1;
+	return bpf_ringbuf_output(buffer, record, sizeof(*record), BPF_RB_NO_WAKEUP) ? log_count_lost(GALE_LOG_LOST_FULL) : true;
 }
 
 /*
@@ -84,7 +84,7 @@ static __always_inline int log_write(struct gale_log_record *record)
  * that of the next flow.
  * Reads args->slot. Writes args->record.
  */
-__attribute__((noinline)) int log_read_slot(__u32 args_index, __u32 has_key)
+__attribute__((noinline)) int_bool log_read_slot(__u32 args_index, __u32 has_key)
 {
 	struct flow_args *args = flow_args(args_index);
 	struct gale_flow_addresses *addresses;
@@ -94,12 +94,12 @@ __attribute__((noinline)) int log_read_slot(__u32 args_index, __u32 has_key)
 	__u32 number;
 
 	if (!args)
-		return 0;
+		return false;
 	number = args->slot >> SLOT_BITS;
 	set = bpf_map_lookup_elem(&flow_table, &number);
 	addresses = bpf_map_lookup_elem(&flow_addresses, &number);
 	if (!set || !addresses)
-		return 0;
+		return false;
 	slot = slot_at(set, args->slot);
 	flow = &args->record.flow;
 	if (!has_key)
@@ -111,24 +111,24 @@ __attribute__((noinline)) int log_read_slot(__u32 args_index, __u32 has_key)
 		__builtin_memcpy(&flow->source, address_high(addresses, args->slot, END_SOURCE), 12);
 		__builtin_memcpy(&flow->destination, address_high(addresses, args->slot, END_NODE), 12);
 	}
-	return 1;
+	return true;
 }
 
 /* Whether this replica writes the record. Of all that know a flow, that is the one with its source address. */
-static __always_inline int log_is_ours(const struct gale_log_record *record, __u32 origin)
+static __always_inline int_bool log_is_ours(const struct gale_log_record *record, __u32 origin)
 {
 	struct gale_lease *lease;
 
 	/* These are never copied. */
 	if (record->flow.state == GALE_FLOW_SYN_SENT || record->flow.state == GALE_FLOW_UDP_ONE_WAY)
-		return 1;
+		return true;
 	lease = bpf_map_lookup_elem(&address_leases, &record->flow.source);
 	if (!lease || !(lease->flags & GALE_LEASE_SOURCE))
 		return !record->is_copy && origin != ORIGIN_COPY;
 	if (!lease_is_over(lease))
-		return 1;
+		return true;
 	if (origin != ORIGIN_NODE)
-		return 0;
+		return false;
 	/* The node has not heard of another holder yet, unless that one relays its packets to the holder of the service address. */
 	lease = bpf_map_lookup_elem(&address_leases, &record->key.destination);
 	return !lease || lease_is_silent(lease);

@@ -10,12 +10,12 @@
 enum { REFUSAL_REPEATED_MS = 130000 }; /* Linux repeats a SYN for so long */
 
 /* Whether a packet that is refused for this reason would have begun a connection. */
-static __always_inline int refusal_is_logged(const struct packet *packet, __u32 reason)
+static __always_inline bool refusal_is_logged(const struct packet *packet, __u32 reason)
 {
 	if (packet->key.protocol != IPPROTO_TCP && packet->key.protocol != IPPROTO_UDP)
-		return 0;
+		return false;
 	if (reason == GALE_DROP_MALFORMED || reason == GALE_DROP_REWRITE || reason == GALE_DROP_NO_FLOW)
-		return 0;
+		return false;
 	/* This limit also refuses the last packet of a handshake. */
 	return is_opening(packet) || reason == GALE_DROP_CLIENT_CONNECTIONS;
 }

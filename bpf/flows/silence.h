@@ -40,7 +40,7 @@ _Static_assert(GALE_NODES_MAX <= NODE_UNKNOWN, "a node's index fits");
 enum node_family { FAMILY_IPV4 = 0, FAMILY_IPV6 = 1, FAMILY_ANY = 2, FAMILY_L2 = 3 };
 
 /* Whether the next hop to a node is known, and suits the packet. */
-static __always_inline int node_is_reached(__u32 node_index, __u32 family)
+static __always_inline bool node_is_reached(__u32 node_index, __u32 family)
 {
 	struct gale_next_hop *hop = next_hop_lookup(node_index);
 
@@ -113,17 +113,17 @@ __attribute__((noinline)) int silence_end(__u32 node_index, __u32 service_id)
  * Whether a node has left SYNs unanswered for so long, and nobody's was answered since. Without ms_since, whose registers ring_choose_other
  * would have to save: a SYN from a moment ahead only makes another node the first choice.
  */
-static __always_inline int is_silent(const struct gale_silence *silence, __u32 now_ms, __u32 for_ms)
+static __always_inline bool is_silent(const struct gale_silence *silence, __u32 now_ms, __u32 for_ms)
 {
 	return silence->clients && (__u32)(now_ms - silence->since_ms) >= for_ms && (__u32)(now_ms - silence->asked_ms) < SILENCE_PAUSE_MS;
 }
 
-static __always_inline int is_refusing(const struct gale_silence *silence, __u32 now_ms, __u32 service_id)
+static __always_inline bool is_refusing(const struct gale_silence *silence, __u32 now_ms, __u32 service_id)
 {
 	return silence->refused_service == service_id + 1 && (__u32)(now_ms - silence->refused_ms) < SILENCE_PAUSE_MS;
 }
 
-static __always_inline int is_exhausted(const struct gale_silence *silence, __u32 now_ms)
+static __always_inline int_bool is_exhausted(const struct gale_silence *silence, __u32 now_ms)
 {
 	return silence->exhausted_ms && (__u32)(now_ms - silence->exhausted_ms) < EXHAUSTED_MS;
 }
@@ -279,7 +279,7 @@ __attribute__((noinline)) int syn_node(__u32 ring_number, __u32 family, __u32 ha
  * The body of syn_is_retried.
  * Reads opening->flow, and opening->packet.key, which is the client's key. Notes the refusal in node_silence.
  */
-__attribute__((noinline)) int syn_is_retried_global(void)
+__attribute__((noinline)) int_bool syn_is_retried_global(void)
 {
 	struct flow_opening *opening = flow_opening();
 	struct gale_config *settings = config_lookup();
@@ -290,7 +290,7 @@ __attribute__((noinline)) int syn_is_retried_global(void)
 	int other;
 
 	if (!opening || !settings)
-		return 0;
+		return false;
 	key = &opening->packet.key;
 	flow = &opening->flow;
 	silence = silence_lookup(flow->node_index);
@@ -300,7 +300,7 @@ __attribute__((noinline)) int syn_is_retried_global(void)
 	}
 	service = service_find(&key->destination, key->destination_port, key->protocol);
 	if (!service || flow->syn_status >> SYN_MOVES_SHIFT >= SYN_NODES_MAX - 1)
-		return 0;
+		return false;
 	other = choose_other(key, service, settings, flow->node_index);
 	return other >= 0 && !(other & OTHER_DOUBTFUL);
 }
@@ -309,20 +309,20 @@ __attribute__((noinline)) int syn_is_retried_global(void)
  * Handles a node's refusal of a SYN: a reset, or an ICMP error. key is that of the node's packets. Returns whether to drop the refusal,
  * because the client's next SYN can go to another node. If the nodes that are left refuse as well, the client is told at once.
  */
-static __always_inline int syn_is_retried(struct gale_flow_key *key, const struct gale_flow *flow)
+static __always_inline bool syn_is_retried(struct gale_flow_key *key, const struct gale_flow *flow)
 {
 	struct flow_opening *opening = flow_opening();
 	struct gale_flow_key *other_key;
 
 	if (!opening || flow->state != GALE_FLOW_SYN_SENT)
-		return 0;
+		return false;
 	other_key = &opening->packet.key;
 	flow_reverse_key(flow, key->protocol, other_key);
 	opening->flow = *flow;
 	if (!syn_is_retried_global())
-		return 0;
+		return false;
 	flow_advance_now(FLOW_ARGS_PACKET, GALE_FLOW_SYN_SENT, flow->syn_status | SYN_REFUSED);
-	return 1;
+	return true;
 }
 
 #endif

@@ -25,7 +25,7 @@ static __always_inline __u32 shared_ports(const struct gale_config *settings)
 /*
  * Whether the node is on this machine, and the addresses in config are the machine's own. Answers to those would never leave the kernel.
  */
-static __always_inline int needs_local_source(const struct gale_next_hop *hop)
+static __always_inline bool needs_local_source(const struct gale_next_hop *hop)
 {
 	return unlikely(hop->is_local) && !options.copy_flows;
 }
@@ -35,7 +35,7 @@ static __always_inline int needs_local_source(const struct gale_next_hop *hop)
  * their own network. Returns whether the source may be used.
  * Reads args->key. Writes the source of args->flow.
  */
-__attribute__((noinline)) int local_source_select(__u32 number)
+__attribute__((noinline)) int_bool local_source_select(__u32 number)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_machine *own = machine_lookup();
@@ -43,7 +43,7 @@ __attribute__((noinline)) int local_source_select(__u32 number)
 	struct gale_service *taken;
 
 	if (!args || !own)
-		return 0;
+		return false;
 	service = &args->key.destination;
 	args->flow.source_port = bpf_htons(GALE_PORT_LOWEST + number);
 	if (lease_is_source(service) && !machine_has(service)) {
@@ -54,7 +54,7 @@ __attribute__((noinline)) int local_source_select(__u32 number)
 			return !taken;
 	}
 	args->flow.source = address_is_ipv4(service) ? own->fixed_source_v4 : own->fixed_source_v6;
-	return 1;
+	return true;
 }
 
 /* How many pairs of source address and port there are towards a node. If its hop has an address, that is the only one. */
@@ -73,15 +73,15 @@ static __always_inline __u32 source_candidates(const struct gale_config *setting
 }
 
 /* Gives the flow the pair with this number. Those of exclusive addresses come first. Returns whether it may be used. */
-static __always_inline int source_select(const struct gale_config *settings, const struct gale_next_hop *hop, __u32 number,
-					 struct gale_flow *flow)
+static __always_inline int_bool source_select(const struct gale_config *settings, const struct gale_next_hop *hop, __u32 number,
+					      struct gale_flow *flow)
 {
 	struct gale_source_ports *ports = source_ports_lookup();
 	int ipv4 = address_is_ipv4(&flow->destination);
 	__u32 index = 0, port;
 
 	if (!ports)
-		return 0;
+		return false;
 	if (needs_local_source(hop))
 		return local_source_select(number);
 	if (!address_is_zero(&hop->source_address)) {
@@ -122,10 +122,10 @@ static __always_inline int source_index(const struct gale_config *settings, cons
 }
 
 /* Whether an address is a source that config does not list: one that moves, or one towards nodes on this machine. */
-static __always_inline int is_further_source(const struct gale_config *settings, const struct gale_address *address)
+static __always_inline bool is_further_source(const struct gale_config *settings, const struct gale_address *address)
 {
 	if (unlikely(settings->flags & GALE_CONFIG_LEASES) && lease_is_source(address))
-		return 1;
+		return true;
 	return unlikely(settings->flags & GALE_CONFIG_SHARED) && is_fixed_source(address);
 }
 
@@ -133,7 +133,7 @@ static __always_inline int is_further_source(const struct gale_config *settings,
  * Whether a packet to this address may belong to a flow as a node's. Any port will do: an earlier process, or another replica whose
  * connections this one continues, may have had other ports.
  */
-static __always_inline int is_source_address(const struct gale_config *settings, const struct gale_address *address, int ipv6)
+static __always_inline int_bool is_source_address(const struct gale_config *settings, const struct gale_address *address, int ipv6)
 {
 	return source_index(settings, address, ipv6) >= 0 || is_further_source(settings, address);
 }
@@ -142,7 +142,7 @@ static __always_inline int is_source_address(const struct gale_config *settings,
  * Whether new flows may get the destination of the requested key in args, so that the host does not use it.
  * Reads args->key, and writes nothing.
  */
-__attribute__((noinline)) int is_nat_destination_global(void)
+__attribute__((noinline)) int_bool is_nat_destination_global(void)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_source_ports *ports = source_ports_lookup();
@@ -151,22 +151,22 @@ __attribute__((noinline)) int is_nat_destination_global(void)
 	__u32 port;
 
 	if (!args || !ports || !settings)
-		return 0;
+		return false;
 	port = bpf_ntohs(args->key.destination_port);
 	if (port < GALE_PORT_LOWEST)
-		return 0;
+		return false;
 	ipv6 = !address_is_ipv4(&args->key.destination);
 	index = source_index(settings, &args->key.destination, ipv6);
 	if (index >= 0) {
 		if ((__u32)index < (ipv6 ? ports->exclusive_v6 : ports->exclusive_v4))
-			return 1;
+			return true;
 		if (port >= settings->port_first && port <= settings->port_last && !port_set_has(ports->skipped, port))
-			return 1;
+			return true;
 	}
 	return is_further_source(settings, &args->key.destination);
 }
 
-static __always_inline int is_nat_destination(struct flow_args *args, const struct gale_flow_key *key)
+static __always_inline bool is_nat_destination(struct flow_args *args, const struct gale_flow_key *key)
 {
 	args->key = *key;
 	return is_nat_destination_global();

@@ -21,7 +21,7 @@ enum {
 	IDLE_KEPT_MS = 60000, /* after the timeout of a connection, user space has so long to ask the other replicas and end it */
 };
 
-static __always_inline int set_is_empty(const struct gale_flow_set *set)
+static __always_inline bool set_is_empty(const struct gale_flow_set *set)
 {
 	const tag_word_t *words = (const tag_word_t *)set->tag;
 	__u64 all = 0;
@@ -73,19 +73,19 @@ __attribute__((noinline)) int sweep_keep_client(__u32 slot_number)
  * Returns whether the flow's service is gone. Not inlined, to save stack in sweep_slot.
  * Overwrites args->key. If the service exists, writes its present id to args->found.service_id.
  */
-__attribute__((noinline)) int sweep_lacks_service(__u32 slot_number, __u32 args_index)
+__attribute__((noinline)) int_bool sweep_lacks_service(__u32 slot_number, __u32 args_index)
 {
 	struct flow_args *args = flow_args(args_index);
 	struct gale_flow_slot *slot = tally_slot(slot_number);
 	struct gale_service *service;
 
 	if (!args || !slot)
-		return 0;
+		return false;
 	service = slot_service(slot, slot_number, args);
 	if (!service)
-		return 1;
+		return true;
 	args->found.service_id = service->service_id;
-	return 0;
+	return false;
 }
 
 /*
@@ -186,7 +186,7 @@ static __always_inline void sweep_next(void)
 }
 
 /* Whether the last sweep was long ago. Called for each new flow, with the current time. */
-static __always_inline int is_unattended(__u32 now_ms)
+static __always_inline int_bool is_unattended(__u32 now_ms)
 {
 	__u32 walk = SWEEP_OF_PACKETS;
 	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);

@@ -19,17 +19,17 @@ struct {
  * Whether a node can get a new flow for the packet and the service in opening. Nodes of a former ring cannot.
  * Reads opening->packet and service.
  */
-__attribute__((noinline)) int node_suits(__u32 node_index)
+__attribute__((noinline)) int_bool node_suits(__u32 node_index)
 {
 	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
 	struct flow_opening *opening = flow_opening();
 
 	if (!node || !opening || !node_accepts(node, node->generation))
-		return 0;
+		return false;
 	if (opening->service.ring == GALE_RING_NONE || ring_lacks(opening->service.ring, node_index))
-		return 0;
+		return false;
 	if (opening->service.forwarding == GALE_FORWARD_L4 && address_is_ipv4(&node->address) == !!(opening->packet.traits & PACKET_IPV6))
-		return 0;
+		return false;
 	return node_is_reached(node_index, opening->service.forwarding == GALE_FORWARD_L2 ? FAMILY_L2 : FAMILY_ANY);
 }
 

@@ -24,13 +24,13 @@ enum {
  * leads here.
  * Reads and writes errors_until_ms of cpu_memory.
  */
-__attribute__((noinline)) int error_spend(__u32 bucket, __u32 cost_ms)
+__attribute__((noinline)) int_bool error_spend(__u32 bucket, __u32 cost_ms)
 {
 	struct cpu_memory *memory = cpu_memory();
 	__u32 now_ms, *until_ms, ahead;
 
 	if (!memory || is_explaining())
-		return 1;
+		return true;
 	until_ms = &memory->errors_until_ms[cost_ms == TOO_BIG_COST_MS][bucket % ERROR_BUCKETS];
 	now_ms = clock_ms();
 	ahead = *until_ms - now_ms;
@@ -38,22 +38,22 @@ __attribute__((noinline)) int error_spend(__u32 bucket, __u32 cost_ms)
 		ahead = 0; /* it has been over for long */
 	ahead += cost_ms;
 	if (ahead > ERROR_BURST_MS)
-		return 0;
+		return false;
 	*until_ms = now_ms + ahead;
-	return 1;
+	return true;
 }
 
 /*
  * Whether the sender of the packet may get another error. IPv6 senders are distinguished by network, because each can use any address of
  * its network.
  */
-static __always_inline int error_is_allowed(const struct packet *packet, __u32 cost_ms)
+static __always_inline bool error_is_allowed(const struct packet *packet, __u32 cost_ms)
 {
 	struct gale_config *settings = config_lookup();
 	__u64 hash;
 
 	if (!settings)
-		return 0;
+		return false;
 	hash = hash_word(settings->flow_seed, (__u64)packet->key.source.word[0] << 32 | packet->key.source.word[1]);
 	if (!(packet->traits & PACKET_IPV6))
 		hash = hash_word(hash, packet->key.source.word[3]);

@@ -21,13 +21,13 @@ enum { PUBLIC_CONTINUE = -2 };
  */
 enum { MAC_LEFT_TO_TC = 1 };
 
-static __always_inline int frame_is_marked(struct public_md *ctx)
+static __always_inline bool frame_is_marked(struct public_md *ctx)
 {
 	struct ethhdr *eth = (void *)(long)ctx->data;
 	const __u16 *mac = (const __u16 *)eth->h_source;
 
 	if ((void *)(eth + 1) > (void *)(long)ctx->data_end || likely(mac[2]) || (mac[1] | mac[0]))
-		return 0;
+		return false;
 	return machine_is_shared() && !is_explaining();
 }
 
@@ -48,14 +48,14 @@ static __always_inline int redirect_to_l2_hop(struct __sk_buff *skb, const struc
 }
 
 /* Whether XDP has left the frame to this program. Restores its source MAC address. */
-static __always_inline int take_from_xdp(struct __sk_buff *skb)
+static __always_inline bool take_from_xdp(struct __sk_buff *skb)
 {
 	struct ethhdr *eth = (void *)(long)skb->data;
 
 	if ((void *)(eth + 1) > (void *)(long)skb->data_end || likely(!(eth->h_source[0] & MAC_LEFT_TO_TC)))
-		return 0;
+		return false;
 	eth->h_source[0] &= ~MAC_LEFT_TO_TC;
-	return 1;
+	return true;
 }
 
 /* Returns the verdict for a frame about which XDP has decided, or PUBLIC_CONTINUE. Local frames bypass native XDP. */

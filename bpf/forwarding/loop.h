@@ -18,17 +18,17 @@ enum { RECENT_TTL = 0xff };
  * Whether another replica has balanced the frame. Clients on its machine have its MAC address too. On shared machines, they send to the
  * holder or to a router. Otherwise their source address tells them apart.
  */
-static __noinline int is_from_replica(struct public_md *ctx, struct packet *packet)
+static __noinline int_bool is_from_replica(struct public_md *ctx, struct packet *packet)
 {
 	struct ethhdr *eth = (void *)(long)ctx->data;
 	struct gale_lease *lease;
 	__u64 mac = 0;
 
 	if (!packet || (void *)(eth + 1) > (void *)(long)ctx->data_end)
-		return 0;
+		return false;
 	__builtin_memcpy(&mac, eth->h_source, ETH_ALEN);
 	if (!bpf_map_lookup_elem(&replica_macs, &mac))
-		return 0;
+		return false;
 	lease = bpf_map_lookup_elem(&address_leases, &packet->key.destination);
 	if (machine_is_shared())
 		return !lease || lease_is_silent(lease);
@@ -60,22 +60,22 @@ static __always_inline __u64 packet_hash(struct public_md *ctx, const struct pac
  * sender's own repetition has the same TTL, unless its route has just become longer. The word is cleared, so that this costs only one
  * packet. If other packets have taken the word meanwhile, a later round finds the loop.
  */
-static __always_inline int has_returned(struct public_md *ctx, const struct packet *packet, __u32 flow_hash)
+static __always_inline bool has_returned(struct public_md *ctx, const struct packet *packet, __u32 flow_hash)
 {
 	__u64 hash = packet_hash(ctx, packet, flow_hash);
 	struct cpu_memory *memory = cpu_memory();
 	__u64 *word, own;
 
 	if (!memory || is_explaining())
-		return 0;
+		return false;
 	word = &memory->recent_packets[hash >> (64 - RECENT_BITS)];
 	own = (hash & ~(__u64)RECENT_TTL) | packet->ttl;
 	if (unlikely((*word ^ own) <= RECENT_TTL && *word > own)) {
 		*word = 0;
-		return 1;
+		return true;
 	}
 	*word = own;
-	return 0;
+	return false;
 }
 
 #endif

@@ -30,7 +30,7 @@ enum proxy_action {
 };
 
 /* For the flow of a client's packet: its direction is 0, so every bit that is set is one of enum gale_flow_proxy. */
-static __always_inline int flow_has_proxy_header(const struct gale_flow *flow)
+static __always_inline bool flow_has_proxy_header(const struct gale_flow *flow)
 {
 	return flow->direction;
 }
@@ -45,7 +45,7 @@ static __always_inline struct gale_proxy_check *proxy_check(__u64 slot)
 }
 
 /* Whether the node has the header, and nothing says that it has lost the connection. */
-static __always_inline int proxy_is_open(__u32 proxy)
+static __always_inline bool proxy_is_open(__u32 proxy)
 {
 	return (proxy & (GALE_PROXY_TAKEN | GALE_PROXY_DOUBTED)) == GALE_PROXY_TAKEN;
 }
@@ -64,7 +64,7 @@ static __always_inline void proxy_note_time(struct gale_proxy_check *check)
 }
 
 /* Whether a segment, or one of those that were merged, has the distance of a SYN cookie. excess is that of the first over the cookie's. */
-static __always_inline int proxy_fits_cookie(__u32 excess, __u32 payload, __u32 segment_size)
+static __always_inline int_bool proxy_fits_cookie(__u32 excess, __u32 payload, __u32 segment_size)
 {
 	excess += COOKIE_SLACK;
 	if (segment_size && excess < payload)
@@ -73,11 +73,11 @@ static __always_inline int proxy_fits_cookie(__u32 excess, __u32 payload, __u32 
 }
 
 /* Whether a client's segment has data or a FIN within its first bytes, and acknowledges only the node's SYN/ACK. */
-static __always_inline int proxy_is_first_data(const struct gale_proxy_check *check, const __u32 *start, __u32 flags, __u32 sequence,
-					       __u32 acknowledged, __u32 payload)
+static __always_inline bool proxy_is_first_data(const struct gale_proxy_check *check, const __u32 *start, __u32 flags, __u32 sequence,
+						__u32 acknowledged, __u32 payload)
 {
 	if (!payload && !(flags & TCP_FIN))
-		return 0;
+		return false;
 	return acknowledged - *start == check->distance && sequence - *start <= PROXY_EARLY_BYTES;
 }
 
@@ -133,7 +133,7 @@ static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknow
  * the header.
  * Reads args->key, slot and version. Overwrites args->change.
  */
-__attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 acknowledged, __u32 proxy)
+__attribute__((noinline)) int_bool proxy_follow(__u32 flags, __u32 sequence, __u32 acknowledged, __u32 proxy)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	__u32 set = 0, clear = 0, distance = sequence + 1 - acknowledged, *start;
@@ -141,11 +141,11 @@ __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 ac
 	int has_moved, acknowledges_start;
 
 	if (!args)
-		return 0;
+		return false;
 	start = proxy_start(args->slot);
 	check = proxy_check(args->slot);
 	if (!start || !check)
-		return 0;
+		return false;
 	if (flags & TCP_RST) {
 		proxy_note_time(check);
 		set = GALE_PROXY_DOUBTED;
@@ -159,7 +159,7 @@ __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 ac
 		/* A repeated one may be late. */
 		acknowledges_start = !set && proxy_is_open(proxy) && acknowledged == *start;
 		if (acknowledges_start && !has_moved)
-			return 0;
+			return false;
 		/* With two distances, the client may know a cookie that proxy_checks does not have. */
 		set |= GALE_PROXY_ANSWERED | (has_moved ? GALE_PROXY_NO_LATE_DATA : 0);
 		clear |= GALE_PROXY_SENT | GALE_PROXY_TAKEN | (acknowledged != *start ? GALE_PROXY_EARLY : 0);
@@ -183,17 +183,17 @@ __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 ac
  * Whether to drop a node's segment, whose flow was found last. A node that has answered with a SYN cookie and missed the header resets the
  * data behind it. The client repeats that data, and the node gets the header again. If it resets that too, the client is told.
  */
-static __always_inline int proxy_hides_reset(__u32 proxy, __u8 flags)
+static __always_inline bool proxy_hides_reset(__u32 proxy, __u8 flags)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_proxy_check *check = args ? proxy_check(args->slot) : NULL;
 
 	if (!check || (flags & (TCP_RST | TCP_ACK)) != TCP_RST)
-		return 0;
+		return false;
 	if (proxy & (GALE_PROXY_TAKEN | GALE_PROXY_DOUBTED) || ms_since_event(check->since_ms, clock_ms()) >= PROXY_EARLY_MS)
-		return 0;
+		return false;
 	proxy_change(proxy, 0, GALE_PROXY_SENT);
-	return 1;
+	return true;
 }
 
 #endif

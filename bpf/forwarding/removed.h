@@ -54,14 +54,14 @@ static __always_inline int skb_make_reset(struct __sk_buff *skb, const struct pa
 }
 
 /* Whether a packet of a removed service's connection tells the other end, instead of being refused. */
-static __always_inline int is_for_other_end(const struct packet *packet, const struct gale_flow *flow)
+static __always_inline bool is_for_other_end(const struct packet *packet, const struct gale_flow *flow)
 {
 	__u32 headers = packet->l4_offset - packet->l3_offset + packet->tcp_data_offset;
 
 	if (packet->tcp_flags & TCP_RST)
-		return 1;
+		return true;
 	if (flow->state == GALE_FLOW_CLOSED || refusal_policy(GALE_DROP_NODE_REFUSED) != GALE_REFUSE_RESET)
-		return 0;
+		return false;
 	return packet->tcp_flags & TCP_FIN || packet->ip_length > headers;
 }
 

@@ -172,16 +172,16 @@ __attribute__((noinline)) int skb_split(struct __sk_buff *skb)
 	return 0;
 }
 
-static __always_inline int skb_needs_split(const struct __sk_buff *skb, const struct packet *packet)
+static __always_inline bool skb_needs_split(const struct __sk_buff *skb, const struct packet *packet)
 {
 	struct gale_config *settings = config_lookup();
 	__u32 mtu;
 
 	if (!settings || packet->key.protocol != IPPROTO_UDP)
-		return 0;
+		return false;
 	if (skb->gso_size || packet->l3_offset != sizeof(struct ethhdr) ||
 	    packet->traits & (PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER | PACKET_OPTIONS))
-		return 0;
+		return false;
 	mtu = machine_mtu(settings, skb->ifindex);
 	return mtu && packet->ip_length > mtu;
 }

@@ -20,14 +20,14 @@ enum {
 	FRAGMENT_MTU_MIN = 256, /* the first piece must have room for the longest TCP header */
 };
 
-static __always_inline int may_fragment(struct public_md *ctx, const struct packet *packet)
+static __always_inline bool may_fragment(struct public_md *ctx, const struct packet *packet)
 {
 	struct iphdr *ip = (void *)(long)ctx->data + (packet->l3_offset & HEADER_OFFSET_MASK);
 	__u32 field;
 
 	barrier_var(ip);
 	if (packet->traits & PACKET_IPV6 || packet->mtu < FRAGMENT_MTU_MIN || (void *)(ip + 1) > (void *)(long)ctx->data_end)
-		return 0;
+		return false;
 	field = bpf_ntohs(ip->frag_off);
 	return !(field & IPV4_DONT_FRAGMENT) && (field & IPV4_FRAGMENT_OFFSET) * FRAGMENT_UNIT + packet->ip_length <= IP_LENGTH_MAX;
 }

@@ -7,21 +7,21 @@
 #include "sides/public_icmp.h"
 
 /* Whether the packet is for a service, or an ICMP error about one. With L2, netfilter may take it to a node in a container. */
-static __noinline int held_is_for_service(struct __sk_buff *skb, struct packet *packet, int is_icmp)
+static __noinline int_bool held_is_for_service(struct __sk_buff *skb, struct packet *packet, int is_icmp)
 {
 	void *data = (void *)(long)skb->data, *end = (void *)(long)skb->data_end;
 	struct packet *quoted = parsed_packet(PARSED_QUOTED);
 	__u8 type;
 
 	if (!packet || !quoted)
-		return 0;
+		return false;
 	if (!is_icmp)
 		return service_lookup(&packet->key) != NULL;
 	if (bpf_skb_load_bytes(skb, packet->l4_offset, &type, sizeof(type)) || !icmp_is_error(packet, type))
-		return 0;
+		return false;
 	quoted->traits = packet->traits & PACKET_IPV6;
 	if (parse_quote(data, end, packet, quoted) || !address_equal(&quoted->key.destination, &packet->key.destination))
-		return 0;
+		return false;
 	return service_lookup(&quoted->key) != NULL;
 }
 

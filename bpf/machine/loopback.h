@@ -8,14 +8,14 @@
 #include "sides/public_icmp.h"
 
 /* Whether a service takes the packet. A connection that the machine's own server has accepted stays with it. */
-static __always_inline int loopback_is_for_service(struct __sk_buff *skb, struct packet *packet)
+static __always_inline bool loopback_is_for_service(struct __sk_buff *skb, struct packet *packet)
 {
 	struct gale_service *service = service_lookup(&packet->key);
 
 	if (likely(!service) || service->forwarding != GALE_FORWARD_L4 || is_for_control_plane(packet, service))
-		return 0;
+		return false;
 	if (lease_is_released(&packet->key.destination))
-		return 0;
+		return false;
 	return !host_has_socket(skb, packet, service->flags & GALE_SERVICE_HOST_PORTS ? service->flags : 0);
 }
 

@@ -27,7 +27,7 @@ struct neighbour_packet {
 };
 
 /* Whether the frame belongs to a VLAN on top of this interface. */
-static __always_inline int skb_is_tagged(const struct __sk_buff *skb)
+static __always_inline bool skb_is_tagged(const struct __sk_buff *skb)
 {
 	return skb->vlan_present && skb->vlan_tci & VLAN_ID_MASK;
 }
@@ -57,7 +57,7 @@ static __always_inline int neighbour_read(struct __sk_buff *skb, struct neighbou
 }
 
 /* Whether this replica has a moving address now, and at this interface. */
-static __always_inline int is_held_at(const struct gale_config *settings, const struct gale_address *address, __u32 ifindex)
+static __always_inline bool is_held_at(const struct gale_config *settings, const struct gale_address *address, __u32 ifindex)
 {
 	struct gale_lease *lease = bpf_map_lookup_elem(&address_leases, address);
 	__u64 now = bpf_ktime_get_boot_ns(), *kept;
@@ -65,13 +65,13 @@ static __always_inline int is_held_at(const struct gale_config *settings, const 
 
 	kept = bpf_map_lookup_elem(&keep_until, &zero);
 	if (!lease || !kept || lease_is_silent(lease))
-		return 0;
+		return false;
 	/* The kernel has this one, and answers itself. */
 	if (lease->flags & GALE_LEASE_FLOATING)
-		return 0;
+		return false;
 	/* gale-lb has died. On an interface, the address would have expired. */
 	if (now > lease->until_ns && now > *kept)
-		return 0;
+		return false;
 	return ifindex == lease_ifindex(settings, lease);
 }
 

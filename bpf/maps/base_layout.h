@@ -8,6 +8,9 @@
 
 #define GALE_ASSERT_SIZE(type, size) _Static_assert(sizeof(struct type) == (size), #type)
 
+/* A truth value in an int: any value but 0 is true. "Truth values" in bpf/README.md says where it replaces bool. */
+typedef int int_bool;
+
 enum gale_limit {
 	GALE_RING_SLOTS = 65537,
 	GALE_RINGS_MAX = 1024,

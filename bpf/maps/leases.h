@@ -38,15 +38,15 @@ struct {
 	__type(value, struct gale_lease);
 } address_leases SEC(".maps");
 
-static __always_inline int lease_is_over(const struct gale_lease *lease)
+static __always_inline bool lease_is_over(const struct gale_lease *lease)
 {
 	if (bpf_ktime_get_boot_ns() <= lease->until_ns)
-		return 0;
+		return false;
 	return !lease->until_ns || lease->claimed_ns || !(lease->flags & GALE_LEASE_KEEP);
 }
 
 /* Whether this replica must not tell anybody that it has the address. */
-static __always_inline int lease_is_silent(const struct gale_lease *lease)
+static __always_inline bool lease_is_silent(const struct gale_lease *lease)
 {
 	return lease->flags & GALE_LEASE_LEAVING || lease_is_over(lease);
 }

@@ -58,7 +58,7 @@ static __always_inline int leave(const struct wrapping *w, __u32 outcome, int ve
 	return verdict;
 }
 
-static __always_inline int has_role(const struct gale_address *address, __u32 role)
+static __always_inline bool has_role(const struct gale_address *address, __u32 role)
 {
 	__u32 *roles = bpf_map_lookup_elem(&addresses, address);
 
@@ -88,12 +88,12 @@ static __always_inline int find_outer(void *data, void *end, int is_headerless, 
 }
 
 /* Whether the inner packet is within the outer one, and that within the frame, which has length bytes from the outer header on. */
-static __always_inline int fits(const struct wrapping *w, __u32 length)
+static __always_inline bool fits(const struct wrapping *w, __u32 length)
 {
 	return w->outer.ip_length <= length && w->inner_offset - w->outer_offset + w->inner.ip_length <= w->outer.ip_length;
 }
 
-static __always_inline int is_congested(const struct wrapping *w)
+static __always_inline bool is_congested(const struct wrapping *w)
 {
 	return (w->outer.traffic_class & ECN_MASK) == ECN_CONGESTION;
 }

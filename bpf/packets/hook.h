@@ -65,14 +65,14 @@ static __always_inline __u32 public_length(const struct __sk_buff *skb, const st
 }
 
 /* The kernel has already compared the frame's MAC address with that of the receiving port. The ports of a bond may have several. */
-static __always_inline int public_is_for(const struct __sk_buff *skb, const void *frame, __u64 own)
+static __always_inline int_bool public_is_for(const struct __sk_buff *skb, const void *frame, __u64 own)
 {
 	return skb->pkt_type == PACKET_HOST || frame_is_for(frame, own);
 }
 
-static __always_inline int public_is_for_tc(const struct packet *packet, const void *l4, const void *end, __u32 mtu)
+static __always_inline int_bool public_is_for_tc(const struct packet *packet, const void *l4, const void *end, __u32 mtu)
 {
-	return 0;
+	return false;
 }
 
 /* The payload of each segment if several were merged, otherwise 0. */
@@ -163,7 +163,7 @@ static __always_inline __u32 public_length(const struct xdp_md *ctx, const struc
 	return length;
 }
 
-static __always_inline int public_is_for(const struct xdp_md *ctx, const void *frame, __u64 own)
+static __always_inline int_bool public_is_for(const struct xdp_md *ctx, const void *frame, __u64 own)
 {
 	return frame_is_for(frame, own);
 }
@@ -173,27 +173,27 @@ static __always_inline int public_is_for(const struct xdp_md *ctx, const void *f
  * (CHECKSUM_PARTIAL), which is that of the pseudo header. Merged packets have one too, or are larger than any received one. One complete
  * checksum in 65,536 equals it by chance; TC knows the difference and forwards that packet as well.
  */
-static __always_inline int public_is_for_tc(const struct packet *packet, const void *l4, const void *end, __u32 mtu)
+static __always_inline int_bool public_is_for_tc(const struct packet *packet, const void *l4, const void *end, __u32 mtu)
 {
 	const struct gale_flow_key *key = &packet->key;
 	__u64 sum = bpf_htons(key->protocol) + bpf_htons(packet->ip_length - (packet->l4_offset - packet->l3_offset));
 	__u16 check;
 
 	if (!options.tc_behind || packet->traits & (PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER))
-		return 0;
+		return false;
 	if (packet->ip_length > mtu)
-		return 1;
+		return true;
 	if (key->protocol == IPPROTO_TCP) {
 		const struct tcphdr *tcp = l4;
 
 		if ((const void *)(tcp + 1) > end)
-			return 0;
+			return false;
 		check = tcp->check;
 	} else {
 		const struct udphdr *udp = l4;
 
 		if ((const void *)(udp + 1) > end)
-			return 0;
+			return false;
 		check = udp->check;
 	}
 #pragma clang loop unroll(full)

@@ -17,7 +17,7 @@ _Static_assert(offsetof(struct gale_flow_key, protocol) == sizeof(((struct bpf_s
  * datagram socket without a peer may be a server or a client. In a range of ports it counts as a client, because the kernel may have chosen
  * its port.
  */
-static __noinline int host_has_socket(struct public_md *ctx, struct packet *packet, __u32 service_flags)
+static __noinline int_bool host_has_socket(struct public_md *ctx, struct packet *packet, __u32 service_flags)
 {
 	struct bpf_sock_tuple ipv4;
 	struct bpf_sock_tuple *tuple = &ipv4;
@@ -26,7 +26,7 @@ static __noinline int host_has_socket(struct public_md *ctx, struct packet *pack
 	int found;
 
 	if (!packet)
-		return 0;
+		return false;
 	ipv4.ipv4.saddr = packet->key.source.word[3];
 	ipv4.ipv4.daddr = packet->key.destination.word[3];
 	ipv4.ipv4.sport = packet->key.source_port;
@@ -38,7 +38,7 @@ static __noinline int host_has_socket(struct public_md *ctx, struct packet *pack
 	if (packet->key.protocol == IPPROTO_TCP) {
 		socket = bpf_skc_lookup_tcp(ctx, tuple, size, BPF_F_CURRENT_NETNS, 0);
 		if (!socket)
-			return 0;
+			return false;
 		found = socket->state != BPF_TCP_LISTEN;
 		bpf_sk_release(socket);
 		/* The verifier does not allow that both branches share an instruction that uses a socket. */
@@ -47,13 +47,13 @@ static __noinline int host_has_socket(struct public_md *ctx, struct packet *pack
 	}
 	socket = bpf_sk_lookup_udp(ctx, tuple, size, BPF_F_CURRENT_NETNS, 0);
 	if (!socket)
-		return 0;
+		return false;
 	found = socket->state == BPF_TCP_ESTABLISHED || service_flags & GALE_SERVICE_RANGE;
 	bpf_sk_release(socket);
 	return found;
 }
 
-static __always_inline int is_for_host(struct public_md *ctx, struct packet *packet, const struct gale_service *service)
+static __always_inline bool is_for_host(struct public_md *ctx, struct packet *packet, const struct gale_service *service)
 {
 	return unlikely(service->flags & GALE_SERVICE_HOST_PORTS) && host_has_socket(ctx, packet, service->flags);
 }

@@ -37,19 +37,19 @@ enum {
 	ICMP_PULL_LENGTH = 192, /* Ethernet, IPv6, ICMPv6, and a quote with its TCP checksum */
 };
 
-static __always_inline int icmp_is_error(const struct packet *packet, __u8 type)
+static __always_inline int_bool icmp_is_error(const struct packet *packet, __u8 type)
 {
 	if (packet->traits & PACKET_IPV6)
 		return type >= ICMPV6_UNREACHABLE && type <= ICMPV6_PARAMETER;
 	return type == ICMP_UNREACHABLE || type == ICMP_TIME_EXCEEDED || type == ICMP_PARAMETER;
 }
 
-static __always_inline int icmp_is_echo_request(const struct packet *packet, __u8 type)
+static __always_inline bool icmp_is_echo_request(const struct packet *packet, __u8 type)
 {
 	return type == (packet->traits & PACKET_IPV6 ? ICMPV6_ECHO_REQUEST : ICMP_ECHO_REQUEST);
 }
 
-static __always_inline int icmp_is_port_unreachable(const struct packet *packet, const struct icmp_header *icmp)
+static __always_inline bool icmp_is_port_unreachable(const struct packet *packet, const struct icmp_header *icmp)
 {
 	if (packet->traits & PACKET_IPV6)
 		return icmp->type == ICMPV6_UNREACHABLE && icmp->code == ICMPV6_CODE_PORT_UNREACHABLE;
@@ -57,7 +57,7 @@ static __always_inline int icmp_is_port_unreachable(const struct packet *packet,
 }
 
 /* Whether the packet could not be delivered, for another reason than its size. */
-static __always_inline int icmp_is_unreachable(const struct packet *packet, const struct icmp_header *icmp)
+static __always_inline bool icmp_is_unreachable(const struct packet *packet, const struct icmp_header *icmp)
 {
 	if (packet->traits & PACKET_IPV6)
 		return icmp->type == ICMPV6_UNREACHABLE;
@@ -65,7 +65,7 @@ static __always_inline int icmp_is_unreachable(const struct packet *packet, cons
 }
 
 /* Whether the ICMP header is within the packet. The frame may be longer than the length in its IP header. */
-static __always_inline int icmp_is_whole(const struct packet *packet)
+static __always_inline bool icmp_is_whole(const struct packet *packet)
 {
 	return packet->ip_length >= packet->l4_offset - packet->l3_offset + sizeof(struct icmp_header);
 }

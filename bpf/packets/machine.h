@@ -19,19 +19,19 @@ static __always_inline struct gale_machine *machine_lookup(void)
 }
 
 /* Whether an address is in own_addresses. Nearly all others cost only the test of one bit. */
-static __always_inline int machine_has(const struct gale_address *address)
+static __always_inline bool machine_has(const struct gale_address *address)
 {
 	struct gale_machine *own = machine_lookup();
 	__u64 ending = bpf_ntohl(address->word[3]);
 
 	asm volatile("" : "+r"(ending)); /* older verifiers need to see the mask */
 	if (likely(!own || !(own->endings[ending >> 6 & (GALE_ENDING_WORDS - 1)] >> (ending & 63) & 1)))
-		return 0;
+		return false;
 	return bpf_map_lookup_elem(&own_addresses, address) != NULL;
 }
 
 /* Whether an address is the NAT source of last resort towards nodes on this machine. */
-static __always_inline int is_fixed_source(const struct gale_address *address)
+static __always_inline int_bool is_fixed_source(const struct gale_address *address)
 {
 	struct gale_machine *own = machine_lookup();
 
@@ -118,21 +118,21 @@ __attribute__((noinline)) __u64 public_link_mac_global(__u32 ifindex)
 }
 
 /* Whether one of several public interfaces has this MAC address. */
-__attribute__((noinline)) int is_public_mac_global(__u64 mac)
+__attribute__((noinline)) int_bool is_public_mac_global(__u64 mac)
 {
 	struct gale_machine *own = machine_lookup();
 
 	if (!options.several_public || !own || !mac)
-		return 0;
+		return false;
 #pragma clang loop unroll(disable)
 	for (int i = 0; i < GALE_PUBLIC_LINKS_MAX; i++) {
 		if (mac_as_number(own->public_links[i].mac) == mac)
-			return 1;
+			return true;
 	}
-	return 0;
+	return false;
 }
 
-static __always_inline int mac_equal(const void *one, const void *other)
+static __always_inline int_bool mac_equal(const void *one, const void *other)
 {
 	const __u16 *a = one, *b = other;
 
@@ -145,14 +145,14 @@ static __always_inline void mac_copy(void *to, const void *from)
 }
 
 /* A local frame goes from this machine to itself, so both of its MAC addresses are the same. */
-static __always_inline int frame_is_local(const void *frame, const void *end)
+static __always_inline int_bool frame_is_local(const void *frame, const void *end)
 {
 	const struct ethhdr *eth = frame;
 
 	return (const void *)(eth + 1) <= end && unlikely(mac_equal(eth->h_dest, eth->h_source));
 }
 
-static __always_inline int skb_is_local(const struct __sk_buff *skb)
+static __always_inline int_bool skb_is_local(const struct __sk_buff *skb)
 {
 	return frame_is_local((void *)(long)skb->data, (void *)(long)skb->data_end);
 }

@@ -45,7 +45,7 @@ static __always_inline int option_find(void *options, void *end, __u32 length, _
 }
 
 /* Whether the length bytes of IPv4 options at start ask for a route of their own (RFC 7126, 4.3 and 4.4: to be dropped). */
-__attribute__((noinline)) int has_source_route(struct public_md *ctx, __u32 start, __u32 length)
+__attribute__((noinline)) int_bool has_source_route(struct public_md *ctx, __u32 start, __u32 length)
 {
 	return option_find((void *)(long)ctx->data + (start & HEADER_OFFSET_MASK), (void *)(long)ctx->data_end, length,
 			   IPV4_OPTION_LOOSE_ROUTE, IPV4_OPTION_STRICT_ROUTE) >= 0;
@@ -84,8 +84,8 @@ static __always_inline void mss_words(__u32 offset, __u32 from, __u32 to, __be16
 	*new = offset & 1 ? (__be16)to : bpf_htons(to);
 }
 
-/* Lowers the MSS in a SYN, whose TCP header has length bytes. 1 if it did. */
-maybe_unused __attribute__((noinline)) int xdp_clamp_mss(struct xdp_md *ctx, __u32 l4_offset, __u32 length, __u32 mss)
+/* Lowers the MSS in a SYN, whose TCP header has length bytes. Returns whether it did. */
+maybe_unused __attribute__((noinline)) int_bool xdp_clamp_mss(struct xdp_md *ctx, __u32 l4_offset, __u32 length, __u32 mss)
 {
 	struct tcphdr *tcp = (void *)(long)ctx->data + (l4_offset & HEADER_OFFSET_MASK);
 	void *end = (void *)(long)ctx->data_end;
@@ -94,22 +94,22 @@ maybe_unused __attribute__((noinline)) int xdp_clamp_mss(struct xdp_md *ctx, __u
 	__u8 *value;
 
 	if ((void *)(tcp + 1) > end)
-		return 0;
+		return false;
 	offset = find_larger_mss(tcp + 1, end, length - sizeof(*tcp), mss, &present);
 	if (!offset)
-		return 0;
+		return false;
 	value = (void *)(tcp + 1) + (offset & OPTION_OFFSET_MASK);
 	if ((void *)(value + 2) > end)
-		return 0;
+		return false;
 	value[0] = mss >> 8;
 	value[1] = mss;
 	mss_words(offset, present, mss, &old, &new);
 	tcp->check = csum_update(tcp->check, (__u64) new + (__u16)~old);
-	return 1;
+	return true;
 }
 
 /* The same in TC, where the checksum may be half done. */
-__attribute__((noinline)) int skb_clamp_mss(struct __sk_buff *skb, __u32 l4_offset, __u32 length, __u32 mss)
+__attribute__((noinline)) int_bool skb_clamp_mss(struct __sk_buff *skb, __u32 l4_offset, __u32 length, __u32 mss)
 {
 	__u32 offset, present;
 	__be16 old, new, value;
@@ -118,19 +118,19 @@ __attribute__((noinline)) int skb_clamp_mss(struct __sk_buff *skb, __u32 l4_offs
 
 	l4_offset &= HEADER_OFFSET_MASK;
 	if (bpf_skb_pull_data(skb, l4_offset + length))
-		return 0;
+		return false;
 	tcp = (void *)(long)skb->data + l4_offset;
 	end = (void *)(long)skb->data_end;
 	if ((void *)(tcp + 1) > end)
-		return 0;
+		return false;
 	offset = find_larger_mss(tcp + 1, end, length - sizeof(*tcp), mss, &present);
 	if (!offset)
-		return 0;
+		return false;
 	value = bpf_htons(mss);
 	mss_words(offset, present, mss, &old, &new);
 	bpf_skb_store_bytes(skb, l4_offset + sizeof(*tcp) + offset, &value, sizeof(value), 0);
 	bpf_l4_csum_replace(skb, l4_offset + offsetof(struct tcphdr, check), old, new, sizeof(value));
-	return 1;
+	return true;
 }
 
 #endif

@@ -88,19 +88,19 @@ static __always_inline void address_from_ipv6(struct gale_address *address, cons
 	__builtin_memcpy(address, ipv6, sizeof(*address));
 }
 
-static __always_inline int address_is_ipv4(const struct gale_address *address)
+static __always_inline int_bool address_is_ipv4(const struct gale_address *address)
 {
 	return address->word[0] == 0 && address->word[1] == 0 && address->word[2] == bpf_htonl(0x0000ffff);
 }
 
-static __always_inline int address_equal(const struct gale_address *a, const struct gale_address *b)
+static __always_inline int_bool address_equal(const struct gale_address *a, const struct gale_address *b)
 {
 	int same_prefix = a->word[0] == b->word[0] && a->word[1] == b->word[1];
 
 	return same_prefix && a->word[2] == b->word[2] && a->word[3] == b->word[3];
 }
 
-static __always_inline int address_is_zero(const struct gale_address *address)
+static __always_inline bool address_is_zero(const struct gale_address *address)
 {
 	return (address->word[0] | address->word[1] | address->word[2] | address->word[3]) == 0;
 }
@@ -113,13 +113,13 @@ static __always_inline __u32 proxy_length(const struct gale_flow_key *key)
 	return address_is_ipv4(&key->source) ? PROXY_LENGTH_IPV4 : PROXY_LENGTH_IPV6;
 }
 
-static __always_inline int is_syn(const struct packet *packet)
+static __always_inline bool is_syn(const struct packet *packet)
 {
 	return (packet->tcp_flags & (TCP_SYN | TCP_ACK | TCP_FIN | TCP_RST)) == TCP_SYN;
 }
 
 /* Later fragments open no flow. The first one did, or was dropped. */
-static __always_inline int is_opening(const struct packet *packet)
+static __always_inline int_bool is_opening(const struct packet *packet)
 {
 	return packet->key.protocol == IPPROTO_UDP ? !(packet->traits & PACKET_FRAGMENT_LATER) : is_syn(packet);
 }
@@ -134,13 +134,13 @@ static __always_inline __be16 packet_ethertype(const struct packet *packet)
  * their port. Forwarding these would break or duplicate connections of other replicas. VRRP addresses (RFC 5798, 7.3) are accepted, because
  * an interface on top of this one may have them.
  */
-static __always_inline int frame_is_for(const void *frame, __u64 own)
+static __always_inline int_bool frame_is_for(const void *frame, __u64 own)
 {
 	const __u16 *words = frame;
 	__u64 address = words[0] | (__u64)words[1] << 16 | (__u64)words[2] << 32;
 
 	if (address == own || !own)
-		return 1;
+		return true;
 	return words[0] == 0 && words[1] == bpf_htons(0x5e00);
 }
 
@@ -301,7 +301,7 @@ static __always_inline __u32 length_before_data(const struct packet *packet)
  * Whether the lengths in the headers contradict each other or the frame, which has length bytes from the IP header on. Checked only for
  * packets to a service; others are for the kernel.
  */
-static __always_inline int is_malformed(const struct packet *packet, __u32 length)
+static __always_inline int_bool is_malformed(const struct packet *packet, __u32 length)
 {
 	return packet->ip_length > length || packet->ip_length < length_before_data(packet) ||
 	       packet->tcp_data_offset < sizeof(struct tcphdr);

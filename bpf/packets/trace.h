@@ -16,9 +16,9 @@ extern const volatile struct gale_options options;
 
 #ifndef GALE_TRACED
 
-static __always_inline int is_explaining(void)
+static __always_inline bool is_explaining(void)
 {
-	return 0;
+	return false;
 }
 
 static __always_inline void trace_reason(__u32 reason)
@@ -51,7 +51,7 @@ static __always_inline void trace_private_end(struct __sk_buff *skb, int verdict
 
 #else
 
-static __always_inline int is_explaining(void)
+static __always_inline bool is_explaining(void)
 {
 	return options.explain;
 }
@@ -94,7 +94,7 @@ static __always_inline void trace_node(__u32 node_index)
 }
 
 /* The upper half of wanted is the index of the node's second address, or 0. */
-static __always_inline int trace_has_node(__u32 wanted, __u32 node_index)
+static __always_inline bool trace_has_node(__u32 wanted, __u32 node_index)
 {
 	return (__u16)wanted == node_index || (node_index && wanted >> 16 == node_index);
 }
@@ -154,40 +154,40 @@ static __noinline int trace_private_begin(struct __sk_buff *skb)
 	return 0;
 }
 
-static __always_inline int trace_matches_address(const struct gale_trace_filter *filter, const struct gale_address *address)
+static __always_inline bool trace_matches_address(const struct gale_trace_filter *filter, const struct gale_address *address)
 {
 #pragma clang loop unroll(full)
 	for (int word = 0; word < 4; word++) {
 		if ((address->word[word] & filter->mask.word[word]) != filter->address.word[word])
-			return 0;
+			return false;
 	}
-	return 1;
+	return true;
 }
 
-static __always_inline int trace_key_has_port(const struct gale_trace_filter *filter, const struct gale_flow_key *key)
+static __always_inline bool trace_key_has_port(const struct gale_trace_filter *filter, const struct gale_flow_key *key)
 {
 	return filter->port == key->source_port || filter->port == key->destination_port;
 }
 
-static __always_inline int trace_key_has_address(const struct gale_trace_filter *filter, const struct gale_flow_key *key)
+static __always_inline bool trace_key_has_address(const struct gale_trace_filter *filter, const struct gale_flow_key *key)
 {
 	return trace_matches_address(filter, &key->source) || trace_matches_address(filter, &key->destination);
 }
 
-static __always_inline int trace_matches(const struct gale_trace_filter *filter, const struct gale_trace *packet)
+static __always_inline bool trace_matches(const struct gale_trace_filter *filter, const struct gale_trace *packet)
 {
 	const struct gale_flow_key *came = &packet->came, *left = &packet->left;
 
 	if (!(filter->reasons >> (packet->reason & 63) & 1) && !(filter->reasons >> (packet->answer & 63) & 1))
-		return 0;
+		return false;
 	if (filter->service_id != GALE_TRACE_ANY && filter->service_id != packet->service_id)
-		return 0;
+		return false;
 	if (filter->node_index != GALE_TRACE_ANY && !trace_has_node(filter->node_index, packet->node_index))
-		return 0;
+		return false;
 	if (filter->protocol && filter->protocol != came->protocol)
-		return 0;
+		return false;
 	if (filter->port && !trace_key_has_port(filter, came) && !trace_key_has_port(filter, left))
-		return 0;
+		return false;
 	return trace_key_has_address(filter, came) || trace_key_has_address(filter, left);
 }
 

@@ -44,8 +44,8 @@ static __always_inline int choose_node(const struct packet *packet, const struct
 }
 
 /* Whether the ring no longer gives a client's packet to a node. If no hash has chosen it, each node of the ring may have it. */
-static __always_inline int ring_has_moved(const struct packet *packet, const struct gale_service *service,
-					  const struct gale_config *settings, __u32 node_index)
+static __always_inline int_bool ring_has_moved(const struct packet *packet, const struct gale_service *service,
+					       const struct gale_config *settings, __u32 node_index)
 {
 	if (unlikely(service->flags & GALE_SERVICE_LEAST || service->extras & EXTRAS_CHOOSING))
 		return service->ring == GALE_RING_NONE || ring_lacks(service->ring, node_index);

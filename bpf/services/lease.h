@@ -43,18 +43,18 @@ struct neighbour_message {
 };
 
 /* Whether nodes may answer to an address, because some replica opens connections from it. */
-static __noinline int lease_is_source(const struct gale_address *address)
+static __noinline int_bool lease_is_source(const struct gale_address *address)
 {
 	struct gale_lease *lease;
 
 	if (!address)
-		return 0;
+		return false;
 	lease = bpf_map_lookup_elem(&address_leases, address);
 	return lease && lease->flags & (GALE_LEASE_SOURCE | GALE_LEASE_LOCAL_SOURCE);
 }
 
 /* Whether a clean stop has left the new connections of an address to the kernel. */
-static __always_inline int lease_is_released(const struct gale_address *address)
+static __always_inline bool lease_is_released(const struct gale_address *address)
 {
 	struct gale_lease *lease = bpf_map_lookup_elem(&address_leases, address);
 
@@ -62,13 +62,13 @@ static __always_inline int lease_is_released(const struct gale_address *address)
 }
 
 /* Whether the kernel must not be asked for an address. */
-static __always_inline int lease_is_fenced(const struct gale_address *address)
+static __always_inline int_bool lease_is_fenced(const struct gale_address *address)
 {
 	struct gale_lease *lease = bpf_map_lookup_elem(&address_leases, address);
 	struct gale_config *settings = config_lookup();
 
 	if (!lease || !settings)
-		return 0;
+		return false;
 	if (lease->flags & GALE_LEASE_RELEASED)
 		return lease->flags & GALE_LEASE_HIDDEN && !has_stopped(settings);
 	return lease_is_silent(lease);
@@ -91,12 +91,12 @@ static __always_inline __u32 service_ifindex(const struct gale_config *settings,
 }
 
 /* Whether a client's packet must not open a flow, because its destination may be another replica's by now. */
-static __noinline int lease_refuses(const struct packet *packet)
+static __noinline int_bool lease_refuses(const struct packet *packet)
 {
 	struct gale_lease *lease;
 
 	if (!packet)
-		return 0;
+		return false;
 	lease = bpf_map_lookup_elem(&address_leases, &packet->key.destination);
 	return lease && lease_is_over(lease);
 }
@@ -138,31 +138,31 @@ static __always_inline void lease_note_claim(const struct gale_address *address,
 }
 
 /* A request for the sender's own address announces it. The kernel needs it to find the new holder, and nobody answers. */
-static __always_inline int arp_is_announcement(const struct arp_packet *arp)
+static __always_inline bool arp_is_announcement(const struct arp_packet *arp)
 {
 	return arp->sender[0] == arp->target[0] && arp->sender[1] == arp->target[1];
 }
 
 /* Whether the kernel must not see a packet that is not IP and begins at l3_offset: an ARP request for an address that is not held. */
-static __always_inline int arp_is_fenced(void *data, void *end, __u32 l3_offset)
+static __always_inline int_bool arp_is_fenced(void *data, void *end, __u32 l3_offset)
 {
 	struct arp_packet *arp = data + ((l3_offset - sizeof(__be16)) & HEADER_OFFSET_MASK);
 	struct gale_address address;
 
 	if ((void *)(arp + 1) > end || arp->ethertype != bpf_htons(ETH_P_ARP))
-		return 0;
+		return false;
 	if (arp->protocol != bpf_htons(ETH_P_IP) || arp->hardware_length != 6 || arp->protocol_length != 4)
-		return 0;
+		return false;
 	address_from_ipv4(&address, arp->sender[0] | (__u32)arp->sender[1] << 16);
 	lease_note_claim(&address, arp->sender_mac);
 	if (arp->operation != bpf_htons(ARP_REQUEST) || arp_is_announcement(arp))
-		return 0;
+		return false;
 	address.word[3] = arp->target[0] | (__u32)arp->target[1] << 16;
 	return lease_is_fenced(&address);
 }
 
 /* The same for an ICMPv6 message. */
-static __always_inline int neighbour_is_fenced(void *data, void *end, __u32 l4_offset)
+static __always_inline int_bool neighbour_is_fenced(void *data, void *end, __u32 l4_offset)
 {
 	struct neighbour_message *message = data + (l4_offset & HEADER_OFFSET_MASK);
 	struct ethhdr *eth = data;
@@ -171,18 +171,18 @@ static __always_inline int neighbour_is_fenced(void *data, void *end, __u32 l4_o
 	/* Hides from the compiler that the second check implies the first, which the verifier needs. */
 	asm volatile("" : "+r"(eth));
 	if ((void *)(eth + 1) > end || (void *)(message + 1) > end)
-		return 0;
+		return false;
 	address_from_ipv6(&address, &message->target);
 	if (message->type == ICMPV6_NEIGHBOUR_ADVERTISEMENT)
 		lease_note_claim(&address, (const __u16 *)eth->h_source);
 	if (message->type != ICMPV6_NEIGHBOUR_SOLICITATION)
-		return 0;
+		return false;
 	return lease_is_fenced(&address);
 }
 
 /* Functions of their own, because both sides rarely get such packets. The context's type differs between them. */
 #define LEASE_FENCE(name, context, is_fenced) \
-	static __noinline int name(context *ctx, __u32 offset) \
+	static __noinline int_bool name(context *ctx, __u32 offset) \
 	{ \
 		return is_fenced((void *)(long)ctx->data, (void *)(long)ctx->data_end, offset); \
 	}
@@ -193,24 +193,24 @@ LEASE_FENCE(lease_fences_private_arp, struct __sk_buff, arp_is_fenced)
 LEASE_FENCE(lease_fences_private_neighbour, struct __sk_buff, neighbour_is_fenced)
 
 /* For a packet that no service can have: whether it asks for an address that this replica does not hold. */
-static __always_inline int lease_fences(struct public_md *ctx, const struct packet *packet, int protocol)
+static __always_inline bool lease_fences(struct public_md *ctx, const struct packet *packet, int protocol)
 {
 	struct gale_config *settings = config_lookup();
 
 	if (likely(!settings || !(settings->flags & GALE_CONFIG_LEASES)))
-		return 0;
+		return false;
 	if (protocol < 0)
 		return lease_fences_arp(ctx, packet->l3_offset);
 	return packet->traits & PACKET_IPV6 && protocol == IPPROTO_ICMPV6 && lease_fences_neighbour(ctx, packet->l4_offset);
 }
 
 /* The same on the private side, for NAT source addresses. */
-static __always_inline int lease_fences_private(struct __sk_buff *skb, const struct packet *packet, int protocol)
+static __always_inline bool lease_fences_private(struct __sk_buff *skb, const struct packet *packet, int protocol)
 {
 	struct gale_config *settings = config_lookup();
 
 	if (likely(!settings || !(settings->flags & GALE_CONFIG_LEASES)) || options.private_headerless)
-		return 0;
+		return false;
 	if (protocol < 0)
 		return lease_fences_private_arp(skb, packet->l3_offset);
 	return packet->traits & PACKET_IPV6 && protocol == IPPROTO_ICMPV6 && lease_fences_private_neighbour(skb, packet->l4_offset);

@@ -19,7 +19,7 @@ enum {
 	STATES_HANDSHAKE = 1 << GALE_FLOW_SYN_SENT | 1 << GALE_FLOW_SYN_RECEIVED,
 };
 
-static __always_inline int limits_are_counted(const struct gale_config *settings)
+static __always_inline bool limits_are_counted(const struct gale_config *settings)
 {
 	return (settings->flags & (GALE_CONFIG_LIMITS | GALE_CONFIG_POLICIES_ONLY)) == GALE_CONFIG_LIMITS;
 }
@@ -113,20 +113,20 @@ static __always_inline __s64 limit_free(const struct gale_node_limit *limit, __s
  * once do not exceed the limit. If they fill the rest of the limit for longer than a handshake needs, they are a flood of SYNs, and only
  * confirmed flows count.
  */
-__attribute__((noinline)) int node_is_full(__u32 node_index, __u32 own)
+__attribute__((noinline)) int_bool node_is_full(__u32 node_index, __u32 own)
 {
 	struct gale_node_limit *limit = limit_lookup(&node_index);
 	__s64 handshakes, free;
 
 	if (!limit || !limit->limit)
-		return 0;
+		return false;
 	free = limit_free(limit, &handshakes);
 	if (free <= 0)
-		return 1;
+		return true;
 	if (handshakes - own < free) {
 		if (limit->crowded_ms && !is_explaining())
 			limit->crowded_ms = 0;
-		return 0;
+		return false;
 	}
 	if (limit->crowded_ms) {
 		__u32 now_ms = clock_ms(), age = ms_since(limit->crowded_ms, now_ms);
@@ -137,17 +137,17 @@ __attribute__((noinline)) int node_is_full(__u32 node_index, __u32 own)
 	}
 	if (!is_explaining())
 		limit->crowded_ms = clock_ms() | 1;
-	return 1;
+	return true;
 }
 
 /* Whether a client must wait with its connection: during a flood of SYNs, more handshakes begin than the node has room for. */
-__attribute__((noinline)) int node_lets_wait(__u32 node_index)
+__attribute__((noinline)) int_bool node_lets_wait(__u32 node_index)
 {
 	struct gale_node_limit *limit = limit_lookup(&node_index);
 	__s64 handshakes;
 
 	if (!limit || !limit->limit || !limit->crowded_ms)
-		return 0;
+		return false;
 	return limit_free(limit, &handshakes) <= 0 && ms_since(limit->crowded_ms, clock_ms()) >= HANDSHAKES_MS;
 }
 

@@ -63,7 +63,7 @@ static __always_inline int ring_lookup(__u32 ring_number, __u32 slot)
 }
 
 /* Whether no slot of a ring names a node. */
-static __always_inline int ring_lacks(__u32 ring_number, __u32 node_index)
+static __always_inline bool ring_lacks(__u32 ring_number, __u32 node_index)
 {
 	struct gale_ring_absent *absent = bpf_map_lookup_elem(&ring_absent, &ring_number);
 

@@ -25,7 +25,7 @@ struct {
  * Returns whether the segment that has arrived answers a probe, and stores the answer.
  * Reads the parsed packet.
  */
-__attribute__((noinline)) int probe_take_answer(struct __sk_buff *skb)
+__attribute__((noinline)) int_bool probe_take_answer(struct __sk_buff *skb)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
 	struct gale_probe *probe;
@@ -33,28 +33,28 @@ __attribute__((noinline)) int probe_take_answer(struct __sk_buff *skb)
 	__be16 option[2];
 
 	if (!packet || bpf_skb_load_bytes(skb, packet->l4_offset + offsetof(struct tcphdr, ack_seq), &sequence, sizeof(sequence)))
-		return 0;
+		return false;
 	sequence = bpf_ntohl(sequence) - 1;
 	index = sequence % GALE_PROBES_MAX;
 	probe = bpf_map_lookup_elem(&probes, &index);
 	if (!probe || probe->sequence != sequence || probe->destination != packet->key.source.word[3])
-		return 0;
+		return false;
 	if (probe->destination_port != packet->key.source_port || probe->source_port != packet->key.destination_port)
-		return 0;
+		return false;
 	if (!bpf_skb_load_bytes(skb, packet->l4_offset + sizeof(struct tcphdr), option, sizeof(option)) &&
 	    option[0] == bpf_htons(MSS_KIND_AND_LENGTH))
 		*(volatile __be16 *)&probe->mss = option[1];
 	cpu_fence();
 	*(volatile __u8 *)&probe->answer_flags = packet->tcp_flags;
-	return 1;
+	return true;
 }
 
-static __always_inline int is_probe_answer(struct __sk_buff *skb, const struct packet *packet)
+static __always_inline bool is_probe_answer(struct __sk_buff *skb, const struct packet *packet)
 {
 	if (likely(!(packet->tcp_flags & (TCP_SYN | TCP_RST))) || !(packet->tcp_flags & TCP_ACK))
-		return 0;
+		return false;
 	if (!is_probe_port(packet->key.destination_port))
-		return 0;
+		return false;
 	return probe_take_answer(skb);
 }
 

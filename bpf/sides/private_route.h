@@ -18,12 +18,12 @@ struct {
 	__type(value, struct gale_route);
 } client_routes SEC(".maps");
 
-static __always_inline int is_in_private_subnet(const struct gale_address *address)
+static __always_inline bool is_in_private_subnet(const struct gale_address *address)
 {
 	__be32 difference = 0;
 
 	if (!options.private_v6_mask.word[0])
-		return 0;
+		return false;
 	for (int i = 0; i < 4; i++)
 		difference |= (address->word[i] ^ options.private_v6.word[i]) & options.private_v6_mask.word[i];
 	return !difference;
@@ -39,20 +39,20 @@ static __always_inline __u32 route_hash(const struct gale_flow *flow)
 	return hash >> 16;
 }
 
-static __always_inline int is_in_usual_network(const struct gale_address *client, __u32 is_ipv4)
+static __always_inline bool is_in_usual_network(const struct gale_address *client, __u32 is_ipv4)
 {
 	__u64 head = is_ipv4 ? client->word[3] : client->word[0] | (__u64)client->word[1] << 32;
 	struct gale_machine *own = machine_lookup();
 	const struct gale_network *networks;
 
 	if (!own)
-		return 0;
+		return false;
 	networks = is_ipv4 ? own->usual_v4 : own->usual_v6;
 	for (int i = 0; i < GALE_USUAL_NETWORKS_MAX; i++) {
 		if ((head & ~networks[i].host_mask) == networks[i].address)
-			return 1;
+			return true;
 	}
-	return 0;
+	return false;
 }
 
 static __noinline struct gale_route_hop *route_lookup(const struct gale_flow *flow, __u32 is_ipv4, __u32 flags)

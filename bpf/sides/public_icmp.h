@@ -119,7 +119,7 @@ static __noinline int public_icmp_l4(struct public_md *ctx, struct packet *packe
 	return redirect_to_hop(ctx, hop);
 }
 
-static __always_inline int is_for_control_plane(const struct packet *packet, const struct gale_service *service)
+static __always_inline bool is_for_control_plane(const struct packet *packet, const struct gale_service *service)
 {
 	return !(service->flags & GALE_SERVICE_CONTROL_PORTS) && is_control_port(packet->key.protocol, packet->key.destination_port);
 }

@@ -11,10 +11,10 @@
 #include "services/lease.h"
 
 /* Whether a packet continues an L4 flow. A SYN removes the flow at its ports, which would take the kernel's next segments. */
-static __always_inline int released_has_flow(const struct packet *packet, struct flow_args *args)
+static __always_inline bool released_has_flow(const struct packet *packet, struct flow_args *args)
 {
 	if (flow_find(args, &packet->key) < 0)
-		return 0;
+		return false;
 	/* A UDP flow has no end, so it must not stay if it cannot work: without a lease, only a confirmed one is forwarded. */
 	if (packet->key.protocol == IPPROTO_UDP)
 		return !flow_is_half_open(&args->found) && !lease_is_released(&args->found.source);
@@ -24,12 +24,12 @@ static __always_inline int released_has_flow(const struct packet *packet, struct
 }
 
 /* The same with L2 and L3, for the flow with this hash. */
-static __always_inline int released_has_node(const struct packet *packet, __u64 hash)
+static __always_inline bool released_has_node(const struct packet *packet, __u64 hash)
 {
 	struct flow_node_set *set = flow_node_set(packet, hash);
 
 	if (!set)
-		return 0;
+		return false;
 	for (int i = 0; i < FLOW_NODE_WAYS; i++) {
 		if (set->known[i] >> 32 != hash >> 32 || !(set->known[i] & KNOWN_STATE))
 			continue;
@@ -37,14 +37,14 @@ static __always_inline int released_has_node(const struct packet *packet, __u64 
 			set->known[i] = 0;
 		return !is_syn(packet);
 	}
-	return 0;
+	return false;
 }
 
 /*
  * Whether the TCP or UDP packet that has arrived is one for the kernel.
  * Reads the parsed packet. Overwrites args->key, found, slot, version, port_index, record and change.
  */
-__attribute__((noinline)) int released_is_for_kernel(void)
+__attribute__((noinline)) int_bool released_is_for_kernel(void)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
@@ -52,9 +52,9 @@ __attribute__((noinline)) int released_is_for_kernel(void)
 	struct gale_service *service;
 
 	if (!packet || !args || !settings)
-		return 0;
+		return false;
 	if (!lease_is_released(&packet->key.destination))
-		return 0;
+		return false;
 	service = service_find(&packet->key.destination, packet->key.destination_port, packet->key.protocol);
 	if (!service || service->forwarding == GALE_FORWARD_L4)
 		return !released_has_flow(packet, args);
