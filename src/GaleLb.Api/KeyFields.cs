@@ -30,8 +30,8 @@ public sealed partial record ServiceRequest
 
     /// <summary>
     /// Distribution of new connections among nodes. "maglev": by weight. "least_load": by weight, with fewer connections for busy nodes.
-    /// "least_connections": to the node with the fewest, for forwarding "l4". "first": all to the first node of the list that can take
-    /// them. "round_robin": in turns, by weight (docs/operations/scheduling.md). One of maglev, least_load, first, least_connections,
+    /// "first": all to the first node of the list that can take them. "least_connections": to the node with the fewest, for forwarding
+    /// "l4". "round_robin": in turns, by weight (docs/operations/scheduling.md). One of maglev, least_load, first, least_connections,
     /// round_robin. Default: "maglev".
     /// </summary>
     [KeyField("scheduler"), JsonPropertyOrder(-3)]

@@ -43,10 +43,10 @@ internal static class ServiceNodeRules
                     + "service in [[services]] with a check, such as { type = \"udp\" }");
             }
 
-            if (hasNodes && definition.Scheduler == Scheduler.LeastLoad)
+            if (hasNodes && definition.Scheduler.Implementation() is { UsesLoad: true } scheduler)
             {
                 service.Section.Warn(ServiceKeys.Scheduler,
-                    "\"least_load\" has no effect on the nodes in [[nodes]], because only gale-node reports load; expected "
+                    $"\"{scheduler.Name}\" has no effect on the nodes in [[nodes]], because only gale-node reports load; expected "
                     + "\"least_connections\" or \"maglev\"");
             }
         }

@@ -7,6 +7,7 @@ using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.NextHops;
 using GaleLb.DataPlane.Planning;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
 
 namespace GaleLb.DataPlane.Kernel;
 
@@ -62,7 +63,7 @@ internal sealed class TableWriter(
             replicas.UpdateNextHops(next);
             direct.UseCopier(
                 next.Services.Any(row => row.Forwarding != ForwardingMode.L4), next.Services.Any(row => row.Persistence is not null),
-                hasDirectTurns: next.Services.Any(row => row.RoundRobin && DirectFlowTracker.IsDirect(row)));
+                hasDirectTurns: next.Services.Any(row => row.Lookup == RingLookup.Turns && DirectFlowTracker.IsDirect(row)));
             bound = bound with { MovingSources = setup.Options.CopyFlows ? setup.Options.SourceAddresses : [] };
             records.SetTable(next, bound);
             _noLongerSpread.UnionWith(setup.Options.SourceNat ? [] : FindNoLongerSpread(plan));

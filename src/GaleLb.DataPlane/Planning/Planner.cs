@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
 
 namespace GaleLb.DataPlane.Planning;
 
@@ -299,7 +300,7 @@ public static class Planner
         GaleServiceExtra extras = GaleServiceExtra.None;
         if (row.LogConnections)
             extras |= GaleServiceExtra.Logs;
-        if (row.RoundRobin)
+        if (row.Lookup == RingLookup.Turns)
             extras |= GaleServiceExtra.Turns;
         if (row.Persistence is not null)
             extras |= GaleServiceExtra.Persistence;

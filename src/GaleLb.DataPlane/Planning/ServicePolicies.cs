@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
 
 namespace GaleLb.DataPlane.Planning;
 
@@ -25,7 +26,7 @@ internal sealed class ServicePolicies
             {
                 FirstId = first.Id.Value,
                 Flags = FlagsOf(first),
-                Members = first.LeastConnections ? AddMembers(first, table) : (ushort)0,
+                Members = first.Lookup == RingLookup.FewestConnections ? AddMembers(first, table) : (ushort)0,
                 ClientConnections = first.ClientLimits?.Connections ?? 0,
                 ClientIntervalNs = first.ClientLimits is { PerSecond: > 0 and var rate } ? SecondNs / rate : 0,
             };
@@ -46,7 +47,7 @@ internal sealed class ServicePolicies
     {
         if (row.Forwarding != ForwardingMode.L4)
             return GaleServiceFlag.None;
-        GaleServiceFlag flags = row.LeastConnections ? GaleServiceFlag.Least : GaleServiceFlag.None;
+        GaleServiceFlag flags = row.Lookup == RingLookup.FewestConnections ? GaleServiceFlag.Least : GaleServiceFlag.None;
         if (row is { ClientLimits: not null, Protocol: Protocol.Tcp })
             flags |= GaleServiceFlag.ClientLimits;
         return flags;

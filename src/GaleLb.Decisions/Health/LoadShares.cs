@@ -73,7 +73,7 @@ internal sealed class LoadShares
         if (now < _nextAt)
             return;
         _nextAt = now + Round(state);
-        string[] services = [.. state.Services.Values.Where(s => s.Definition.Scheduler == Scheduler.LeastLoad).Select(s => s.Name)];
+        string[] services = [.. state.Services.Values.Where(s => s.Definition.Scheduler.Implementation().UsesLoad).Select(s => s.Name)];
         if (services.Length == 0)
         {
             foreach (NodeRecord node in state.Nodes.Values.Where(node => node.LoadShare < 100))

@@ -94,7 +94,7 @@ public sealed record CommandPreview(CommandAnswer Answer, ImmutableArray<Service
                 string?[] oldSlots = owners.Of(from?.Ring), newSlots = then.Of(to?.Ring);
 
                 // With turns, no client belongs to a position in the ring. Only each node's number of slots matters.
-                compared[rings] = impact = rings.Item1 is { Scheduler: Scheduler.RoundRobin }
+                compared[rings] = impact = rings.Item1?.Scheduler.Implementation().Lookup == RingLookup.Turns
                     ? Compare(name, Surplus(oldSlots, newSlots), Surplus(newSlots, oldSlots))
                     : Compare(name, oldSlots, newSlots);
             }

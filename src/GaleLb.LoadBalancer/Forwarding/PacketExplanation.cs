@@ -4,6 +4,7 @@ using GaleLb.DataPlane;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Forwarding;
@@ -196,17 +197,10 @@ internal sealed record PacketExplanation(
             why.Add("All nodes in its ring have the other address family: the packet is answered as on_no_nodes defines.");
             return Result("refuse", found);
         }
-        if (found.LeastConnections)
+        const string EachDatagram = "Each datagram (per_datagram) takes the next slot of the ring.";
+        if ((found.PerDatagram ? EachDatagram : found.Scheduler.Implementation().Explanation) is { } choice)
         {
-            why.Add(
-                "The scheduler is least_connections: the node with the fewest connections through this replica for its weight gets the "
-                + "packet. So the choice depends on the moment and on the replica.");
-            return Result("forward", found);
-        }
-        if (found.RoundRobin || found.PerDatagram)
-        {
-            string unit = found.PerDatagram ? "datagram (per_datagram)" : "new connection (round_robin)";
-            why.Add($"Each {unit} takes the next slot of the ring. So the choice depends on the moment and on the replica.");
+            why.Add($"{choice} So the choice depends on the moment and on the replica.");
             return Result("forward", found);
         }
         string hashed = found.Hash == HashPolicy.Source ? "source address" : "addresses and ports";

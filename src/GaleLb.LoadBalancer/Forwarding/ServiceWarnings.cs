@@ -62,7 +62,8 @@ internal static class ServiceWarnings
     }
 
     private static string? UnknownLoad(ClusterState state, ServiceRecord service) =>
-        service.Definition.Scheduler == Scheduler.LeastLoad && state.Nodes.Values.Any(node => node.IsStatic && service.Includes(node))
-            ? "least_load has no effect on nodes without gale-node; least_connections works with all nodes"
+        service.Definition.Scheduler.Implementation() is { UsesLoad: true } scheduler
+        && state.Nodes.Values.Any(node => node.IsStatic && service.Includes(node))
+            ? $"{scheduler.Name} has no effect on nodes without gale-node; least_connections works with all nodes"
             : null;
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.State.Blocks;
 using GaleLb.State.Log;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.State.Forwarding;
@@ -156,11 +157,9 @@ public sealed record ServiceRow(
     /// <summary>The networks whose clients may use the service. Empty: everyone may. Packets of others are dropped.</summary>
     public ImmutableArray<ClientPrefix> Allow { get; init; } = [];
 
-    /// <summary>Whether a new connection goes to the node with the fewest, relative to <see cref="RingRow.Weights"/>.</summary>
-    public bool LeastConnections { get; init; }
+    public Scheduler Scheduler { get; init; }
 
-    /// <summary>Whether new connections take the slots of the ring one after the other.</summary>
-    public bool RoundRobin { get; init; }
+    public RingLookup Lookup => Scheduler.Implementation().Lookup;
 
     /// <summary>Whether each datagram takes the next slot.</summary>
     public bool PerDatagram { get; init; }
@@ -168,7 +167,7 @@ public sealed record ServiceRow(
     public Persistence? Persistence { get; init; }
 
     /// <summary>Whether the ring and a hash do not determine the node of a new flow.</summary>
-    public bool HasOwnChoice => this is not { LeastConnections: false, RoundRobin: false, PerDatagram: false, Persistence: null };
+    public bool HasOwnChoice => this is not { Lookup: RingLookup.Hash, PerDatagram: false, Persistence: null };
 
     /// <summary>The time without a packet after which an established flow is forgotten; 0 for the timeouts of the replica.</summary>
     public long IdleTimeoutMs { get; init; }
@@ -197,11 +196,11 @@ public sealed record ServiceRow(
     }
 }
 
-/// <summary>A Maglev ring with <see cref="ForwardingTable.RingSlots"/> slots (a prime number), each of which names a node.</summary>
+/// <summary>A ring with <see cref="ForwardingTable.RingSlots"/> slots (a prime number), each of which names a node.</summary>
 public sealed record RingRow(RingId Id, ImmutableArray<NodeIndex> Slots)
 {
     /// <summary>
-    /// The nodes of a ring for <see cref="ServiceRow.LeastConnections"/>, in the order of their names; empty for other rings.
+    /// The nodes of a ring for <see cref="RingLookup.FewestConnections"/>, in the order of their names; empty for other rings.
     /// </summary>
     public ImmutableArray<RingWeight> Weights { get; init; } = [];
 }

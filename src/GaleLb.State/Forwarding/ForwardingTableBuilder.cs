@@ -88,8 +88,7 @@ public sealed class ForwardingTableBuilder
                     TargetPortSet = knowsSetPorts && defined.TargetPortSet,
                     ProxyProtocol = defined.ProxyProtocol,
                     Allow = defined.Allow,
-                    LeastConnections = defined.Scheduler == Scheduler.LeastConnections,
-                    RoundRobin = defined.Scheduler == Scheduler.RoundRobin,
+                    Scheduler = defined.Scheduler,
                     PerDatagram = defined.PerDatagram,
                     Persistence = defined.Persistence.TimeMs == 0 ? null : defined.Persistence,
                     IdleTimeoutMs = defined.IdleTimeoutMs,
@@ -124,11 +123,7 @@ public sealed class ForwardingTableBuilder
     {
         ServiceRecord service = state.Services.Values.First(s => s.Ring == id);
         NodeRecord[] nodes = [.. records.Where(service.HasInRing)];
-        IEnumerable<RingWeight> weights = nodes.Select(node => new RingWeight(node.Place!.Index, service.RingWeightOf(node)));
-        ImmutableArray<NodeIndex> slots = input.Scheduler == Scheduler.RoundRobin
-            ? TurnRing.Build([.. weights.Where(node => node.Weight > 0)])
-            : Maglev.Build(state.HashSeed, nodes, service.RingWeightOf);
-        RingRow row = new(id, slots) { Weights = input.Scheduler == Scheduler.LeastConnections ? [.. weights] : [] };
+        RingRow row = input.Scheduler.Implementation().BuildRing(id, state.HashSeed, nodes, service.RingWeightOf);
         return new BuiltRing(input, row, ForwardingTableDigest.OfSlots(row.Slots));
     }
 

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using GaleLb.State.Blocks;
 using GaleLb.State.Formats;
+using GaleLb.State.Scheduling;
 
 namespace GaleLb.State.Forwarding;
 
@@ -97,14 +98,14 @@ internal static class ForwardingTableDigest
         Write(writer, service.Allow);
         if (!hasPolicy)
             return;
-        writer.Bool(service.LeastConnections);
+        writer.Bool(service.Lookup == RingLookup.FewestConnections);
         writer.I64(service.IdleTimeoutMs);
         writer.U32(service.ClientLimits?.Connections ?? 0);
         writer.U32(service.ClientLimits?.PerSecond ?? 0);
         Write(writer, service.ClientLimits?.Except ?? []);
-        if (service is { RoundRobin: false, PerDatagram: false, Persistence: null })
+        if (service is { Lookup: not RingLookup.Turns, PerDatagram: false, Persistence: null })
             return;
-        writer.Bool(service.RoundRobin);
+        writer.Bool(service.Lookup == RingLookup.Turns);
         writer.Bool(service.PerDatagram);
         writer.I64(service.Persistence?.TimeMs ?? 0);
         writer.U8(service.Persistence?.Prefix ?? 0);

@@ -67,9 +67,8 @@ public static class ServiceKeys
         new ChoiceKind([.. Schedulers.All.Select((kind, value) => new Choice(kind.Name, value, kind.StateVersionMin))]),
         s => (long)s.Scheduler, (s, v) => s with { Scheduler = (Scheduler)v })
     {
-        Help = "Distribution of new connections among nodes. \"maglev\": by weight. \"least_load\": by weight, with fewer connections "
-            + "for busy nodes. \"least_connections\": to the node with the fewest, for forwarding \"l4\". \"first\": all to the first "
-            + "node of the list that can take them. \"round_robin\": in turns, by weight (docs/operations/scheduling.md).",
+        Help = "Distribution of new connections among nodes. "
+            + $"{string.Join(". ", Schedulers.All.Select(kind => $"\"{kind.Name}\": {kind.Help}"))} (docs/operations/scheduling.md).",
         InDigest = InDigest.Always,
     });
 

@@ -69,15 +69,9 @@ public sealed partial record ServiceDefinition
     {
         if (Nodes.Check() is { } list)
             return ("nodes", list);
-        if (Scheduler == Scheduler.First && CheckFirst() is { } first)
-            return first;
         if (!Failback && Scheduler != Scheduler.First)
             return ("failback", "it is for the scheduler \"first\"; expected that scheduler, or nothing");
-        if (Scheduler == Scheduler.LeastConnections && Forwarding != ForwardingMode.L4)
-            return ("scheduler", "replicas see the end of connections only with forwarding \"l4\"; expected that, or another scheduler");
-        if (Scheduler == Scheduler.LeastConnections && Hash == HashPolicy.Source)
-            return ("hash", "\"least_connections\" does not keep a client with one node; expected another scheduler, or no hash");
-        if (CheckChoice() is { } choice)
+        if ((Scheduler.Implementation().Check(this) ?? CheckChoice()) is { } choice)
             return choice;
         if (BackupUse != BackupUse.All && BackupNodes.IsEmpty)
             return ("backup_use", "there are no backup_nodes; expected those too, or nothing");
@@ -92,18 +86,14 @@ public sealed partial record ServiceDefinition
 
     private (string Field, string Message)? CheckChoice() => this switch
     {
-        { Scheduler: Scheduler.RoundRobin, Hash: HashPolicy.Source } =>
-            ("hash", "\"round_robin\" uses no hash; expected persistence to keep clients with their node, or another scheduler"),
         { Persistence: { TimeMs: 0, Prefix: not 32 } } => ("persistence_prefix", "there is no persistence; expected a time in that key"),
         { Persistence: { TimeMs: 0, Prefix6: not 128 } } =>
             ("persistence_prefix6", "there is no persistence; expected a time in that key"),
-        { Persistence.TimeMs: not 0, Scheduler: Scheduler.First } =>
-            ("persistence", "the scheduler \"first\" gives all clients to one node; expected another scheduler, or nothing"),
         { PerDatagram: false } => null,
         { Protocol: not Protocol.Udp } => ("per_datagram", "TCP has no datagrams; expected the protocol \"udp\", or nothing"),
         { Persistence.TimeMs: not 0 } or { Hash: HashPolicy.Source } =>
             ("per_datagram", "persistence and the hash \"source\" keep a client with one node; expected either these or per_datagram"),
-        { Scheduler: Scheduler.First or Scheduler.LeastConnections } =>
+        _ when !Scheduler.Implementation().AllowsPerDatagram =>
             ("per_datagram", "datagrams follow the weights; expected the scheduler \"round_robin\", \"maglev\" or \"least_load\""),
         { LogConnections: true, Forwarding: not ForwardingMode.L4 } =>
             ("per_datagram", "with \"l2\" and \"l3\" there are no flows to log; expected forwarding \"l4\", or no log_connections"),
@@ -117,15 +107,5 @@ public sealed partial record ServiceDefinition
         return WithdrawAfterMs == 0 && ServiceKeys.AnnounceAfter.IsSetIn(this)
             ? ("announce_after", "there is no withdraw_after; expected that too, or nothing")
             : null;
-    }
-
-    private (string Field, string Message)? CheckFirst()
-    {
-        const string reason = "the scheduler \"first\" gives all connections to one node";
-        if (Nodes.Items.FirstOrDefault(node => node.Weight > 0) is { } weighted)
-            return ("nodes", $"{reason}; expected no weight for '{weighted.Name}', or 0");
-        if (SlowStartMs != 0)
-            return ("slow_start", $"{reason}; expected another scheduler, or nothing");
-        return MinNodes != 1 ? ("min_nodes", $"{reason}; expected another scheduler, or nothing") : null;
     }
 }

@@ -3,6 +3,7 @@ using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.DataPlane.Tests.Kernel;
@@ -47,7 +48,7 @@ public sealed class NodeLimitTests
         {
             Services = [two.Services[0] with
             {
-                LeastConnections = true,
+                Scheduler = Scheduler.LeastConnections,
                 ClientLimits = new ClientLimits(9, 0) { Except = [new ClientPrefix(Lab.NodeOne, 32)] },
             }],
             Rings = [two.Rings[0] with { Weights = [new RingWeight(new NodeIndex(0), 200), new RingWeight(new NodeIndex(1), 100)] }],

@@ -3,6 +3,7 @@ using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Planning;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
 
 namespace GaleLb.DataPlane.Tests.Planning;
 
@@ -40,7 +41,7 @@ public sealed class SecondRingsTests
     [Fact]
     public void Plan_Persistence_HasThePrefixOfEachVersion()
     {
-        ServiceRow row = Tables.Service(7, null, 80, 1) with { RoundRobin = true, Persistence = new(60_000, 24, 64) };
+        ServiceRow row = Tables.Service(7, null, 80, 1) with { Scheduler = Scheduler.RoundRobin, Persistence = new(60_000, 24, 64) };
         const GaleServiceExtra extras = GaleServiceExtra.Turns | GaleServiceExtra.Persistence;
 
         Planner.Plan(new(), Tables.Of(1, [row], [Tables.Ring(1, 1, 3)], Nodes), Self, 0, 0).OfType<WriteService>()
@@ -52,7 +53,7 @@ public sealed class SecondRingsTests
     public void Plan_LeastConnections_NamesBothAddressesOfAMember()
     {
         RingRow ring = Tables.Ring(1, 1, 3) with { Weights = [new(new(1), 100), new(new(3), 100)] };
-        ForwardingTable table = Tables.Of(1, [Tables.Service(1, null, 80, 1) with { LeastConnections = true }], [ring], Nodes);
+        ForwardingTable table = Tables.Of(1, [Tables.Service(1, null, 80, 1) with { Scheduler = Scheduler.LeastConnections }], [ring], Nodes);
 
         Planner.Plan(new(), table, Self, 0, 0).OfType<WriteMember>().Select(step => step.Value.NodeIndex).Should().Equal(0xB0001u, 3u);
     }

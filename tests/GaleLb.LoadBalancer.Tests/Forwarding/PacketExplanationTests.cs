@@ -6,6 +6,7 @@ using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
+using GaleLb.State.Scheduling;
 
 namespace GaleLb.LoadBalancer.Tests.Forwarding;
 
@@ -58,7 +59,7 @@ public sealed class PacketExplanationTests
     [Fact]
     public void WithClient_ServiceWithPersistence_ShowsTheEntryOrItsAbsence()
     {
-        ForwardingTable table = Table() with { Services = [Table().Services[0] with { RoundRobin = true, Persistence = new(60_000) }] };
+        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Scheduler = Scheduler.RoundRobin, Persistence = new(60_000) }] };
 
         Trace(table).WithClient(table, _ => new(Second.Index, TimeSpan.FromSeconds(42), IsConfirmed: true)).Why
             .Should().ContainMatch("*an entry for node-2, with 42 s left*").And.ContainMatch("*round_robin*");
@@ -69,7 +70,7 @@ public sealed class PacketExplanationTests
     [Fact]
     public void AsDecided_LeastConnections_NamesTheKernelsNodeAndSaysThatItMayChange()
     {
-        ForwardingTable table = Table() with { Services = [Table().Services[0] with { LeastConnections = true }] };
+        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Scheduler = Scheduler.LeastConnections }] };
 
         PacketExplanation trace = Trace(table)
             .AsDecided(new PacketDecision("redirect", "forwarded_l4", null, new ServiceId(1), Second.Index), table, Vip);
@@ -319,7 +320,7 @@ public sealed class PacketExplanationTests
     public void AsDecided_KernelDoesNotForward_HasItsVerdictAndNoNode(string reason, string verdict, ForwardingMode mode)
     {
         ForwardingTable table = Table();
-        table = table with { Services = [table.Services[0] with { Forwarding = mode, LeastConnections = true, ClientLimits = new(9, 9) }] };
+        table = table with { Services = [table.Services[0] with { Forwarding = mode, Scheduler = Scheduler.LeastConnections, ClientLimits = new(9, 9) }] };
 
         PacketExplanation trace = Trace(table).AsDecided(new("drop", reason, "reset", new ServiceId(1), First.Index), table, Vip);
 
@@ -350,7 +351,7 @@ public sealed class PacketExplanationTests
     [Fact]
     public void AsDecided_KnownFlowGoesToAnotherNode_SaysThatTheStateDiffers()
     {
-        ForwardingTable table = Table() with { Services = [Table().Services[0] with { LeastConnections = true }] };
+        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Scheduler = Scheduler.LeastConnections }] };
 
         PacketExplanation trace = Trace(table, flow: Flow(First))
             .AsDecided(new("redirect", "forwarded_l4", null, new ServiceId(1), Second.Index), table, Vip);

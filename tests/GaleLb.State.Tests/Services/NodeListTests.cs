@@ -92,7 +92,7 @@ public sealed class NodeListTests
         _cluster.Apply(new ReplaceService(web with { Persistence = new(60_000, 24) }));
 
         ForwardingTable table = _cluster.Table();
-        ServiceRow row = table.Services.Single(service => service.RoundRobin);
+        ServiceRow row = table.Services.Single(service => service.Lookup == RingLookup.Turns);
         table.Rings.Single(ring => ring.Id == row.Ring).Slots.Take(3).Select(slot => table.Nodes.Single(n => n.Index == slot).Name)
             .Should().Equal("node-1", "node-2", "node-1");
         table.Services.Where(service => service.Persistence is not null).Should().Equal(row);
@@ -116,7 +116,7 @@ public sealed class NodeListTests
         _cluster.Apply(new ReplaceService(Cluster.Web with { Nodes = List("node-2=5", "node-1"), Scheduler = Scheduler.LeastConnections }));
 
         ForwardingTable table = _cluster.Table();
-        ServiceRow row = table.Services.Single(service => service.LeastConnections);
+        ServiceRow row = table.Services.Single(service => service.Lookup == RingLookup.FewestConnections);
         table.Rings.Single(ring => ring.Id == row.Ring).Weights.Should().Equal(
             new RingWeight(_cluster.Node("node-1").Place!.Index, 10_000), new RingWeight(_cluster.Node("node-2").Place!.Index, 500));
     }

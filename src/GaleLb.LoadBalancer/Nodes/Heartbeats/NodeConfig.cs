@@ -90,7 +90,7 @@ internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNe
             LastPort = definition.IsRange ? definition.LastPort : 0u,
             TargetPort = definition.TargetPort,
             Forwarding = definition.Forwarding.ToString().ToLowerInvariant(),
-            UsesLoad = definition.Scheduler == Scheduler.LeastLoad,
+            UsesLoad = definition.Scheduler.Implementation().UsesLoad,
             ProxyProtocol = definition.ProxyProtocol,
             TargetPortSet = (definition.TargetPortSet || definition.IsRange) && state.StateVersion >= StateVersions.TargetPortSet,
         };
