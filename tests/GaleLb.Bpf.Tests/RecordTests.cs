@@ -161,7 +161,7 @@ public abstract class RecordTests(PacketRig rig)
     {
         using RecordRig log = new(rig);
         using BpfMappedArray state = rig.Map("log_state").MapMemory();
-        log.SetTable(log.Table with { Services = [.. log.Table.Services.Select(row => row with { LogConnections = false })] });
+        log.SetTable(log.Table with { Services = [.. log.Table.Services.Select(row => row.With(d => d with { LogConnections = false }))] });
         log.Play("SsAFf");
         log.Advance(TimeSpan.FromMinutes(1));
         log.Records.Expire();
@@ -175,7 +175,8 @@ public abstract class RecordTests(PacketRig rig)
     {
         using RecordRig log = new(rig);
         log.Play("SsA");
-        log.SetTable(log.Table with { Services = [.. log.Table.Services.Select(row => row with { Id = new ServiceId(2), Name = "www" })] });
+        ForwardingTable renamed = log.Table.With(d => d with { Name = "www" });
+        log.SetTable(renamed with { Services = [.. renamed.Services.Select(row => row with { Id = new ServiceId(2) })] });
         log.Advance(TimeSpan.FromMinutes(1));
         log.Records.Expire();
 

@@ -84,7 +84,7 @@ internal sealed class DirectRecords(BpfMap flows, Func<Protocol, ulong, bool> is
         if (tables.ServiceAt(key, nowMs) is not { Forwarding: not ForwardingMode.L4 } service)
             return GaleLogCause.Ended;
         uint idleMs = MonotonicClock.MsSince(entry.Flow.LastSeenMs, nowMs);
-        if (!service.LogConnections || (idleMs >= IntervalMs && isElsewhere((Protocol)key.Protocol, entry.Hash)))
+        if (!service.Definition.LogConnections || (idleMs >= IntervalMs && isElsewhere((Protocol)key.Protocol, entry.Hash)))
             return GaleLogCause.None;
         TimeSpan timeout = entry.Flow.State switch
         {

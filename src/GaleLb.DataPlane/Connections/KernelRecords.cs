@@ -58,7 +58,7 @@ internal sealed class KernelRecords(
     /// <summary>Takes a table before the programs get it. What fails here must not hold the table up; the next one tries again.</summary>
     public void SetTable(ForwardingTable table, LocalBinding binding)
     {
-        ServiceRow[] rows = [.. table.Services.Where(row => row.LogConnections)];
+        ServiceRow[] rows = [.. table.Services.Where(row => row.Definition.LogConnections)];
         lock (_gate)
         {
             _failure = null;

@@ -44,7 +44,7 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
                 _ => ConnectionReason.None,
             },
         };
-        return service is not { LogConnections: false };
+        return service is not { Definition.LogConnections: false };
     }
 
     /// <summary>Returns null if the flow may belong to a former service at this address, whose records the group must not read.</summary>
@@ -53,7 +53,7 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
         if (service?.LogGroup is not { } group || node is null)
             return null;
         ServiceRow first = tables.ServiceAt(raw, raw.Flow.CreatedMs) ?? service;
-        bool isSameOwner = first.LogConnections ? first.LogGroup == group : first.Name == service.Name;
+        bool isSameOwner = first.Definition.LogConnections ? first.LogGroup == group : first.Name == service.Name;
         return isSameOwner ? group : null;
     }
 

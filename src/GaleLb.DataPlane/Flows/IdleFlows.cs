@@ -40,7 +40,7 @@ internal sealed class IdleFlows(
     {
         Dictionary<int, long> timeoutsMs = [];
         foreach (ServiceRow service in Services())
-            timeoutsMs[service.Id.Value] = service.IdleTimeoutMs > 0 ? service.IdleTimeoutMs : (long)established.TotalMilliseconds;
+            timeoutsMs[service.Id.Value] = service.Definition.IdleTimeoutMs is > 0 and var own ? own : (long)established.TotalMilliseconds;
         List<IdleFlow> found = [];
         using FlowTable flows = open();
         for (int left = _marked.Length; left > 0 && found.Count <= IIdleFlows.TakenMax - (SetsInPart * GaleLimit.FlowSlots); left--)

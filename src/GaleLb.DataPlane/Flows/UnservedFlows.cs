@@ -74,8 +74,9 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
         return node.Flows == NodeFlows.Refuse || node.DepartedServices.Contains(service.Id);
     }
 
-    private bool IsAllowed(ServiceRow service, GaleAddress client) => service.Allow.IsEmpty
-        || (CollectionsMarshal.GetValueRefOrAddDefault(_allowed, service.Id, out _) ??= new Ranges(service.Allow)).Contains(client);
+    private bool IsAllowed(ServiceRow service, GaleAddress client) => service.Definition.Allow.IsEmpty
+        || (CollectionsMarshal.GetValueRefOrAddDefault(_allowed, service.Id, out _) ??= new Ranges(service.Definition.Allow))
+            .Contains(client);
 
     /// <summary>By address and port, as for packets: a service may have had another id when the flow began.</summary>
     /// <param name="isCopy">Whether another replica has opened the flow. Its destination can be that replica's own address.</param>

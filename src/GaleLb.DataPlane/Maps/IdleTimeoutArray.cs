@@ -24,7 +24,7 @@ internal sealed class IdleTimeoutArray : IDisposable
     {
         uint[] wanted = new uint[_timeouts.Count];
         foreach (ServiceRow service in services)
-            wanted[service.Id.Value] = (uint)service.IdleTimeoutMs;
+            wanted[service.Id.Value] = (uint)service.Definition.IdleTimeoutMs;
         int changed = 0;
         for (int id = 0; id < wanted.Length; id++)
         {

@@ -69,7 +69,7 @@ public static class Planner
         PlanDepartures(image, table, before, after);
 
         HashSet<GaleAllowedKey> allowed = [.. table.Services.SelectMany(
-            row => row.Allow.Select(network => GaleAllowedKey.From(row.Id, network)))];
+            row => row.Definition.Allow.Select(network => GaleAllowedKey.From(row.Id, network)))];
         ServicePolicies policies = new(table);
         allowed.UnionWith(policies.Excepted);
         before.AddRange(allowed.Where(key => !image.Allowed.Contains(key)).Select(key => new WriteAllowed(key)));
@@ -261,9 +261,9 @@ public static class Planner
         {
             Ring = RingSlotOf(row, seconds.Of(row, family), slots),
             ServiceId = row.Id.Value,
-            TargetPort = new Be16(row.IsRange ? (ushort)(row.TargetPort - row.Port) : row.TargetPort),
+            TargetPort = new Be16(row.IsRange ? (ushort)(row.Definition.TargetPort - row.Port) : row.Definition.TargetPort),
             Forwarding = row.Forwarding,
-            Hash = row.Hash,
+            Hash = row.Definition.Hash,
             Flags = FlagsOf(row),
             Extras = ExtrasOf(row),
             FirstId = ids[row.Name].FirstOrDefault(),
@@ -286,11 +286,11 @@ public static class Planner
         GaleServiceFlag flags = ServicePolicies.FlagsOf(row);
         if (row.IsRange)
             flags |= GaleServiceFlag.Range;
-        else if (row.TargetPortSet)
+        else if (row.Definition.TargetPortSet)
             flags |= GaleServiceFlag.TargetPort;
-        if (row.ProxyProtocol)
+        if (row.Definition.ProxyProtocol)
             flags |= GaleServiceFlag.Proxy;
-        if (!row.Allow.IsEmpty)
+        if (!row.Definition.Allow.IsEmpty)
             flags |= GaleServiceFlag.Allow;
         return flags;
     }
@@ -298,13 +298,13 @@ public static class Planner
     private static GaleServiceExtra ExtrasOf(ServiceRow row)
     {
         GaleServiceExtra extras = GaleServiceExtra.None;
-        if (row.LogConnections)
+        if (row.Definition.LogConnections)
             extras |= GaleServiceExtra.Logs;
         if (row.Lookup == RingLookup.Turns)
             extras |= GaleServiceExtra.Turns;
         if (row.Persistence is not null)
             extras |= GaleServiceExtra.Persistence;
-        if (row.PerDatagram)
+        if (row.Definition.PerDatagram)
             extras |= GaleServiceExtra.PerDatagram;
         return extras;
     }

@@ -27,13 +27,13 @@ internal sealed class ServicePolicies
                 FirstId = first.Id.Value,
                 Flags = FlagsOf(first),
                 Members = first.Lookup == RingLookup.FewestConnections ? AddMembers(first, table) : (ushort)0,
-                ClientConnections = first.ClientLimits?.Connections ?? 0,
-                ClientIntervalNs = first.ClientLimits is { PerSecond: > 0 and var rate } ? SecondNs / rate : 0,
+                ClientConnections = first.Definition.ClientLimits?.Connections ?? 0,
+                ClientIntervalNs = first.Definition.ClientLimits is { PerSecond: > 0 and var rate } ? SecondNs / rate : 0,
             };
             foreach (ServiceRow row in rows)
                 _policies.Add(row.Id, policy);
             ServiceId excepted = new((ushort)(first.Id.Value | GaleLimit.AllowedExcept));
-            Excepted.AddRange((first.ClientLimits?.Except ?? []).Select(network => GaleAllowedKey.From(excepted, network)));
+            Excepted.AddRange((first.Definition.ClientLimits?.Except ?? []).Select(network => GaleAllowedKey.From(excepted, network)));
         }
     }
 
@@ -48,7 +48,7 @@ internal sealed class ServicePolicies
         if (row.Forwarding != ForwardingMode.L4)
             return GaleServiceFlag.None;
         GaleServiceFlag flags = row.Lookup == RingLookup.FewestConnections ? GaleServiceFlag.Least : GaleServiceFlag.None;
-        if (row is { ClientLimits: not null, Protocol: Protocol.Tcp })
+        if (row is { Definition.ClientLimits: not null, Protocol: Protocol.Tcp })
             flags |= GaleServiceFlag.ClientLimits;
         return flags;
     }

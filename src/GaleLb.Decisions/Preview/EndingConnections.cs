@@ -41,7 +41,7 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
                 return false;
             if (idle > IdleTimeoutOf(next) && IdleTimeoutOf(next) < IdleTimeoutOf(service))
                 return false;
-            return next.Allow.IsEmpty || next.Allow.Any(allowed => Contains(allowed, client));
+            return next.Definition.Allow.IsEmpty || next.Definition.Allow.Any(allowed => Contains(allowed, client));
         }
     }
 
@@ -63,7 +63,7 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
     private static bool Contains(ClientPrefix prefix, IPAddress address) =>
         new IPNetwork(prefix.Normalize().Address, prefix.Length).Contains(address);
 
-    private static bool AdmitsAllOf(ServiceRow next, ServiceRow service)
+    private static bool AdmitsAllOf(ServiceDefinition next, ServiceDefinition service)
     {
         if (next.Allow.IsEmpty || service.Allow.IsEmpty)
             return next.Allow.IsEmpty;
@@ -76,10 +76,10 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
         List<ServiceRow> successors = [];
         for (int port = service.Port; port <= service.LastPort; port = successors[^1].LastPort + 1)
         {
-            if (rows.Find(service.Protocol, service.Address, port) is not { } next || !AdmitsAllOf(next, service))
+            if (rows.Find(service.Protocol, service.Address, port) is not { } next || !AdmitsAllOf(next.Definition, service.Definition))
                 return null;
             // Replicas remember the node of a flow by its hash.
-            if (next.Forwarding != service.Forwarding || next.Hash != service.Hash)
+            if (next.Forwarding != service.Forwarding || next.Definition.Hash != service.Definition.Hash)
                 return null;
             successors.Add(next);
         }
@@ -88,8 +88,8 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
 
     private TimeSpan IdleTimeoutOf(ServiceRow service)
     {
-        if (service.IdleTimeoutMs > 0)
-            return TimeSpan.FromMilliseconds(service.IdleTimeoutMs);
+        if (service.Definition.IdleTimeoutMs > 0)
+            return TimeSpan.FromMilliseconds(service.Definition.IdleTimeoutMs);
         return service.Protocol == Protocol.Tcp ? Timeouts.Established : Timeouts.Udp;
     }
 

@@ -44,7 +44,7 @@ internal sealed record PacketExplanation(
             return this with { Why = Why.Add(asked) };
         if (verdict == Verdict && !KnownFlow && service is { HasOwnChoice: true })
             return this with { Node = node, NodePort = port, Why = Why.Add(asked) };
-        if (decision.Reason is "drop_client_connections" or "drop_client_rate" && service?.ClientLimits is { } limits)
+        if (decision.Reason is "drop_client_connections" or "drop_client_rate" && service?.Definition.ClientLimits is { } limits)
         {
             string limit = decision.Reason == "drop_client_rate"
                 ? $"has opened its {limits.PerSecond} connections in the last second: the packet is dropped, and the client repeats it"
@@ -133,7 +133,8 @@ internal sealed record PacketExplanation(
             why.Add($"{source.Address} is blocked by {range}.");
             return Result("block", found);
         }
-        if (!found.Allow.IsEmpty && !found.Allow.Any(network => new IPNetwork(network.Address, network.Length).Contains(source.Address)))
+        ServiceDefinition defined = found.Definition;
+        if (!defined.Allow.IsEmpty && !defined.Allow.Any(net => new IPNetwork(net.Address, net.Length).Contains(source.Address)))
         {
             why.Add($"{source.Address} is in none of the networks that the service allows.");
             return Result("block", found);
@@ -165,7 +166,7 @@ internal sealed record PacketExplanation(
             return Result("refuse", found);
         }
         RingRow ring = table.Rings.First(row => row.Id == id);
-        IEnumerable<(int Slot, NodeRow Node)> choices = FlowHash.Slots(source, destination, protocol, found.Hash, table.HashSeed)
+        IEnumerable<(int Slot, NodeRow Node)> choices = FlowHash.Slots(source, destination, protocol, defined.Hash, table.HashSeed)
             .Select(slot => (slot, table.Nodes.First(row => row.Index == ring.Slots[slot])));
         if (found.Forwarding == ForwardingMode.L2)
         {
@@ -198,19 +199,19 @@ internal sealed record PacketExplanation(
             return Result("refuse", found);
         }
         const string EachDatagram = "Each datagram (per_datagram) takes the next slot of the ring.";
-        if ((found.PerDatagram ? EachDatagram : found.Scheduler.Implementation().Explanation) is { } choice)
+        if ((defined.PerDatagram ? EachDatagram : defined.Scheduler.Implementation().Explanation) is { } choice)
         {
             why.Add($"{choice} So the choice depends on the moment and on the replica.");
             return Result("forward", found);
         }
-        string hashed = found.Hash == HashPolicy.Source ? "source address" : "addresses and ports";
+        string hashed = defined.Hash == HashPolicy.Source ? "source address" : "addresses and ports";
         why.Add(
             $"Hash of {hashed}: slot {slot} of {ForwardingTable.RingSlots} in ring {id.Value}, held by {node.Name} "
             + $"({new IPEndPoint(node.Address, found.PortAt(node, (ushort)destination.Port))}).");
-        if (found is { Forwarding: ForwardingMode.L4, TargetPortSet: true, IsRange: false } && node.Port != 0
-            && node.Port != found.TargetPort)
+        if (defined is { Forwarding: ForwardingMode.L4, TargetPortSet: true, IsRange: false } && node.Port != 0
+            && node.Port != defined.TargetPort)
         {
-            why.Add($"The service's target_port {found.TargetPort} was set: it wins over {node.Name}'s service_port {node.Port}.");
+            why.Add($"The service's target_port {defined.TargetPort} was set: it wins over {node.Name}'s service_port {node.Port}.");
         }
         NextHopStatus? hop = nextHops.FirstOrDefault(h => h.Node == (node.SecondOf ?? node.Index));
         if (hop is not null && node.SecondOf is not null)

@@ -34,7 +34,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         Readiness = new Readiness(Options.Forwards, context.Facts.CatchUp);
         ConnectionLogOptions records = context.File.Started.ConnectionLog;
         Records = new ConnectionLog(
-            () => DataPlane.ConnectionRecords, () => Tables.View.Table.Services.Any(service => service.LogConnections), records,
+            () => DataPlane.ConnectionRecords, () => Tables.View.Table.Services.Any(service => service.Definition.LogConnections), records,
             RecordSinks.Of(records.Output), time, context.Log<ConnectionLog>());
 
         FindingSources findings = context.Facts.Sources;

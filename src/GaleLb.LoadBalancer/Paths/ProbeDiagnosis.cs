@@ -71,7 +71,7 @@ internal sealed class ProbeDiagnosis(PathProber prober, bool hasSourceNat)
     private ImmutableArray<NodeProbe> ProbesOf(ServiceRow service, NodeProbe direct, bool isOfGroup)
     {
         // kube-proxy takes packets for a service address only with the service's protocol, and only from its allowed clients.
-        bool isFiltered = isOfGroup && (service.Protocol == Protocol.Udp || !service.Allow.IsEmpty);
+        bool isFiltered = isOfGroup && (service.Protocol == Protocol.Udp || !service.Definition.Allow.IsEmpty);
         return isFiltered && service.Forwarding != ForwardingMode.L4 ? [] : prober.ClientProbesOf(service, direct);
     }
 

@@ -131,54 +131,34 @@ public static class NodeRows
 /// One address of a service, with its protocol and its port or range of ports. If <paramref name="Address"/> is null (<em>self</em>), each
 /// replica uses its own public address, which is therefore not part of the table.
 /// </summary>
-public sealed record ServiceRow(
-    ServiceId Id, string Name, IPAddress? Address, ushort Port, Protocol Protocol, ForwardingMode Forwarding, HashPolicy Hash,
-    ushort TargetPort, RingId? Ring)
+/// <param name="Definition">
+/// The <see cref="ServiceRecord.Forwarded"/> definition. Packets may depend only on the keys that the digest of the table has.
+/// </param>
+public sealed record ServiceRow(ServiceId Id, IPAddress? Address, ServiceDefinition Definition, RingId? Ring)
 {
-    private readonly ushort? _lastPort;
+    public string Name => Definition.Name;
 
-    /// <summary>The last port; equal to <see cref="Port"/> if there is only one.</summary>
-    public ushort LastPort
-    {
-        get => _lastPort ?? Port;
+    public ushort Port => Definition.Port;
 
-        // A single port is always stored as null, so that equal rows are equal.
-        init => _lastPort = value == Port ? null : value;
-    }
+    /// <inheritdoc cref="ServiceDefinition.LastPort"/>
+    public ushort LastPort => Definition.LastPort;
 
-    public bool IsRange => LastPort != Port;
+    public bool IsRange => Definition.IsRange;
 
-    /// <summary>Whether the target port was set explicitly. If so, it takes precedence over a port that a node reports.</summary>
-    public bool TargetPortSet { get; init; }
+    public Protocol Protocol => Definition.Protocol;
 
-    /// <summary>Whether nodes get a PROXY protocol header with the client's address.</summary>
-    public bool ProxyProtocol { get; init; }
+    public ForwardingMode Forwarding => Definition.Forwarding;
 
-    /// <summary>The networks whose clients may use the service. Empty: everyone may. Packets of others are dropped.</summary>
-    public ImmutableArray<ClientPrefix> Allow { get; init; } = [];
+    public RingLookup Lookup => Definition.Scheduler.Implementation().Lookup;
 
-    public Scheduler Scheduler { get; init; }
-
-    public RingLookup Lookup => Scheduler.Implementation().Lookup;
-
-    /// <summary>Whether each datagram takes the next slot.</summary>
-    public bool PerDatagram { get; init; }
-
-    public Persistence? Persistence { get; init; }
+    /// <summary>Null if no client is remembered.</summary>
+    public Persistence? Persistence => Definition.Persistence.TimeMs == 0 ? null : Definition.Persistence;
 
     /// <summary>Whether the ring and a hash do not determine the node of a new flow.</summary>
-    public bool HasOwnChoice => this is not { Lookup: RingLookup.Hash, PerDatagram: false, Persistence: null };
+    public bool HasOwnChoice => this is not { Lookup: RingLookup.Hash, Definition.PerDatagram: false, Persistence: null };
 
-    /// <summary>The time without a packet after which an established flow is forgotten; 0 for the timeouts of the replica.</summary>
-    public long IdleTimeoutMs { get; init; }
-
-    public ClientLimits? ClientLimits { get; init; }
-
-    /// <summary>Whether replicas write a record of each connection.</summary>
-    public bool LogConnections { get; init; }
-
-    /// <summary>The group that may read these records; null for none. It is not a part of the digest.</summary>
-    public string? LogGroup { get; init; }
+    /// <summary>The group that may read the records of connections; null for none. It is not a part of the digest.</summary>
+    public string? LogGroup => Definition is { LogConnections: true, Group.Length: > 0 } ? Definition.Group : null;
 
     public bool Has(int port) => port >= Port && port <= LastPort;
 
@@ -190,9 +170,7 @@ public sealed record ServiceRow(
     {
         if (Forwarding != ForwardingMode.L4)
             return port;
-        if (IsRange)
-            return (ushort)(TargetPort + (port - Port));
-        return TargetPortSet || node.Port == 0 ? TargetPort : node.Port;
+        return IsRange ? (ushort)(Definition.TargetPort + (port - Port)) : Definition.PortOn(node.Port);
     }
 }
 

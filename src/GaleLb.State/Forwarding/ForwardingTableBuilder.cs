@@ -77,26 +77,10 @@ public sealed class ForwardingTableBuilder
         foreach (ServiceRecord service in state.Services.Values)
         {
             ServiceDefinition defined = service.Forwarded;
+            if (!knowsSetPorts && defined.TargetPortSet)
+                defined = defined with { TargetPortSet = false };
             foreach (ServiceEndpoint endpoint in service.Endpoints)
-            {
-                rows.Add(new ServiceRow(
-                    endpoint.Id, defined.Name, endpoint.Address, defined.Port, defined.Protocol, defined.Forwarding, defined.Hash,
-                    defined.TargetPort,
-                    service.Ring)
-                {
-                    LastPort = defined.LastPort,
-                    TargetPortSet = knowsSetPorts && defined.TargetPortSet,
-                    ProxyProtocol = defined.ProxyProtocol,
-                    Allow = defined.Allow,
-                    Scheduler = defined.Scheduler,
-                    PerDatagram = defined.PerDatagram,
-                    Persistence = defined.Persistence.TimeMs == 0 ? null : defined.Persistence,
-                    IdleTimeoutMs = defined.IdleTimeoutMs,
-                    ClientLimits = defined.ClientLimits,
-                    LogConnections = defined.LogConnections,
-                    LogGroup = defined is { LogConnections: true, Group.Length: > 0 } ? defined.Group : null,
-                });
-            }
+                rows.Add(new ServiceRow(endpoint.Id, endpoint.Address, defined, service.Ring));
         }
 
         return [.. rows.OrderBy(r => r.Id.Value)];

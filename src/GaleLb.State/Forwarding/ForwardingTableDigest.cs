@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using GaleLb.State.Blocks;
 using GaleLb.State.Formats;
 using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
 
 namespace GaleLb.State.Forwarding;
 
@@ -80,33 +81,34 @@ internal static class ForwardingTableDigest
 
     private static void Write(CanonicalWriter writer, ServiceRow service)
     {
-        bool hasPolicy = service.HasOwnChoice || service.IdleTimeoutMs != 0 || service.ClientLimits is not null;
+        ServiceDefinition defined = service.Definition;
+        bool hasPolicy = service.HasOwnChoice || defined.IdleTimeoutMs != 0 || defined.ClientLimits is not null;
         writer.U16(service.Id.Value);
         writer.Text(service.Name);
         writer.OptionalAddress(service.Address);
         writer.U16(service.Port);
         writer.U8((byte)service.Protocol);
-        writer.U8((byte)((byte)service.Forwarding | (service.TargetPortSet ? TargetPortSet : 0) | (service.IsRange ? Range : 0)
-            | (service.ProxyProtocol ? ProxyProtocol : 0) | (service.Allow.IsEmpty ? 0 : Allow) | (hasPolicy ? Policy : 0)
-            | (service.LogConnections ? LogConnections : 0)));
-        writer.U8((byte)service.Hash);
-        writer.U16(service.TargetPort);
+        writer.U8((byte)((byte)service.Forwarding | (defined.TargetPortSet ? TargetPortSet : 0) | (service.IsRange ? Range : 0)
+            | (defined.ProxyProtocol ? ProxyProtocol : 0) | (defined.Allow.IsEmpty ? 0 : Allow) | (hasPolicy ? Policy : 0)
+            | (defined.LogConnections ? LogConnections : 0)));
+        writer.U8((byte)defined.Hash);
+        writer.U16(defined.TargetPort);
         writer.Bool(service.Ring is not null);
         writer.U32(service.Ring?.Value ?? 0);
         if (service.IsRange)
             writer.U16(service.LastPort);
-        Write(writer, service.Allow);
+        Write(writer, defined.Allow);
         if (!hasPolicy)
             return;
         writer.Bool(service.Lookup == RingLookup.FewestConnections);
-        writer.I64(service.IdleTimeoutMs);
-        writer.U32(service.ClientLimits?.Connections ?? 0);
-        writer.U32(service.ClientLimits?.PerSecond ?? 0);
-        Write(writer, service.ClientLimits?.Except ?? []);
-        if (service is { Lookup: not RingLookup.Turns, PerDatagram: false, Persistence: null })
+        writer.I64(defined.IdleTimeoutMs);
+        writer.U32(defined.ClientLimits?.Connections ?? 0);
+        writer.U32(defined.ClientLimits?.PerSecond ?? 0);
+        Write(writer, defined.ClientLimits?.Except ?? []);
+        if (service is { Lookup: not RingLookup.Turns, Definition.PerDatagram: false, Persistence: null })
             return;
         writer.Bool(service.Lookup == RingLookup.Turns);
-        writer.Bool(service.PerDatagram);
+        writer.Bool(defined.PerDatagram);
         writer.I64(service.Persistence?.TimeMs ?? 0);
         writer.U8(service.Persistence?.Prefix ?? 0);
         writer.U8(service.Persistence?.Prefix6 ?? 0);

@@ -24,9 +24,10 @@ internal sealed class RecordRig : IDisposable
         IEnumerable<ServiceRow> services =
             from address in (IPAddress[])[World.VipFour.Address, World.VipSix.Address]
             from protocol in Enum.GetValues<Protocol>()
-            select new ServiceRow(new ServiceId(1), "web", address, 80, protocol, forwarding, default, 8080, null);
+            select ServiceRows.Tcp(1, "web", address, 80, 8080, ring: null)
+                .With(d => d with { Protocol = protocol, Forwarding = forwarding, LogConnections = true });
         Table = new ForwardingTable(
-            default, [.. services.Select(row => row with { LogConnections = true })], [],
+            default, [.. services], [],
             [Node(0, World.NodeFour(0)), Node(1, World.NodeFour(1)), Node(World.FirstSix, World.NodeSix(0))])
         { Digest = "" };
         Records = new KernelRecords(name => BpfMap.OpenById(rig.Map(name).Info.Id), pins: null, (_, _) => IsElsewhere, new(), _time);

@@ -15,7 +15,7 @@ namespace GaleLb.DataPlane.Tests.Connections;
 /// <summary>Records of real connections and of copies, with the tables and pins of a whole data plane.</summary>
 public sealed class KernelRecordsTests : IDisposable
 {
-    private static readonly ServiceRow Service = Tables.Service(1, null, Lab.ServicePort, 0) with { LogConnections = true };
+    private static readonly ServiceRow Service = Tables.Service(1, null, Lab.ServicePort, 0).With(d => d with { LogConnections = true });
     private static readonly NodeRow Node = Tables.Node(0, Lab.NodeOne);
     private static readonly ForwardingTable Open = Tables.Of(1, [Service], [Tables.Ring(0, 0)], [Node]);
 
@@ -37,7 +37,7 @@ public sealed class KernelRecordsTests : IDisposable
             (ConnectionReason.NodeRemoved, Open with { Nodes = [Node with { Generation = new Generation(9) }] }),
             (ConnectionReason.ServiceRemoved, Open with { Services = [] }),
             (ConnectionReason.ClientBlocked, Open with { Blocks = [new ClientPrefix(Lab.ClientOne, 32)] }),
-            (ConnectionReason.ClientNotAllowed, Open with { Services = [Service with { Allow = [others] }] }),
+            (ConnectionReason.ClientNotAllowed, Open with { Services = [Service.With(d => d with { Allow = [others] })] }),
             (ConnectionReason.Disconnect, null),
         ];
         foreach ((ConnectionReason reason, ForwardingTable? table) in cases)
@@ -79,8 +79,9 @@ public sealed class KernelRecordsTests : IDisposable
     {
         using KernelDataPlane plane = _lab.StartDataPlane(_lab.Options() with { CopyFlows = true });
         using BpfMap leases = BpfMap.OpenPinned($"{_lab.PinDirectory}/address_leases");
-        Apply(plane, Open with { Services = [Service with { LogConnections = formerGroup is not null, LogGroup = formerGroup }] });
-        Apply(plane, Open with { Services = [Service with { LogGroup = "shop" }] });
+        ServiceRow former = Service.With(d => d with { LogConnections = formerGroup is not null, Group = formerGroup ?? "" });
+        Apply(plane, Open with { Services = [former] });
+        Apply(plane, Open with { Services = [Service.With(d => d with { Group = "shop" })] });
         leases.Update(GaleAddress.From(Lab.PrivateOne), new GaleLease { Flags = GaleLeaseFlag.Source, UntilNs = ulong.MaxValue });
         (GaleFlowKey key, GaleFlow flow) = Flow(10_000, plane.Copier!.NowMs);
         flow.Destination = GaleAddress.From(isNodeUnknown ? Lab.NodeTwo : Lab.NodeOne);
@@ -97,7 +98,7 @@ public sealed class KernelRecordsTests : IDisposable
         _lab.StartServers();
         using (KernelDataPlane first = _lab.StartDataPlane())
         {
-            Apply(first, Open with { Services = [Service with { LogConnections = false }] });
+            Apply(first, Open with { Services = [Service.With(d => d with { LogConnections = false })] });
             Directory.GetFiles(_lab.PinDirectory, "log_*_1").Should().BeEmpty("no service needs the memory");
             Apply(first, Open);
             _lab.Open().Dispose();

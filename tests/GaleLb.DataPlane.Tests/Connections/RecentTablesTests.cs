@@ -17,8 +17,8 @@ public sealed class RecentTablesTests
     public void Record_WithAnAddressThatThisReplicaLacks_HasTheServiceWithoutAddressesOnlyAsACopy(
         string destination, string source, string? service, ConnectionReason reason)
     {
-        ServiceRow own = Tables.Service(0, null, Lab.ServicePort, 0) with { Name = "own" };
-        ServiceRow removed = own with { Name = "removed", Address = IPAddress.Parse("192.0.2.80") };
+        ServiceRow own = Tables.Service(0, null, Lab.ServicePort, 0).With(d => d with { Name = "own" });
+        ServiceRow removed = own.With(d => d with { Name = "removed" }) with { Address = IPAddress.Parse("192.0.2.80") };
         LocalBinding binding = new([IPAddress.Parse("192.0.2.1")]) { MovingSources = [IPAddress.Parse("10.0.0.51")] };
         RecentTables tables = new();
         tables.Add(Tables.TwoNodes() with { Services = [own, removed] }, binding, 0);

@@ -532,7 +532,7 @@ public sealed class FlowCopierTests : IDisposable
         if (family == AddressFamily.InterNetworkV6)
             table = table with { Nodes = [Tables.Node(0, Lab.NodeOneSix), Tables.Node(1, Lab.NodeTwoSix)] };
         if (proxyProtocol)
-            table = table with { Services = [.. table.Services.Select(service => service with { ProxyProtocol = true })] };
+            table = table.With(d => d with { ProxyProtocol = true });
         _lab.Balancer.Do(() => plane.Apply(table));
         Wait.Until(() => _lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "both nodes resolved");
         return plane;

@@ -119,7 +119,7 @@ public sealed class DecapsulatorTests
         lab.Nodes[0].Ip(isSix ? "route add fd71::/64 via fd72::1" : $"route add 10.71.0.0/24 via {Lab.PrivateOne}");
         using KernelDataPlane plane = lab.StartDataPlane(lab.Options(isInTc ? XdpMode.Tc : XdpMode.Native));
         lab.Balancer.Do(() => plane.Apply(Tables.Of(
-            1, [Tables.Service(0, vip, Lab.ServicePort, 0) with { Forwarding = ForwardingMode.L3 }], [Tables.Ring(0, 0)],
+            1, [Tables.Service(0, vip, Lab.ServicePort, 0).With(d => d with { Forwarding = ForwardingMode.L3 })], [Tables.Ring(0, 0)],
             [Tables.Node(0, Lab.NodeOne)])));
         Wait.Until(() => lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "the node resolved");
         Decapsulator program = lab.Nodes[0].Do(

@@ -48,8 +48,9 @@ public sealed class LargePacketTests
         lab.Balancer.Do(() => plane.Apply(Tables.Of(
             1,
             [
-                Tables.Service(0, Service.Address, Lab.ServicePort, 0) with { Forwarding = ForwardingMode.L3 },
-                Tables.Service(1, Service.Address, Lab.ServicePort, 0) with { Forwarding = ForwardingMode.L3, Protocol = Protocol.Udp },
+                Tables.Service(0, Service.Address, Lab.ServicePort, 0).With(d => d with { Forwarding = ForwardingMode.L3 }),
+                Tables.Service(1, Service.Address, Lab.ServicePort, 0)
+                    .With(d => d with { Forwarding = ForwardingMode.L3, Protocol = Protocol.Udp }),
             ],
             [Tables.Ring(0, 0)], [Tables.Node(0, node)])));
         Wait.Until(() => lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "the node resolved");

@@ -50,6 +50,6 @@ public sealed class AllowTests
     private static ForwardingTable Table(ulong index, params ImmutableArray<ClientPrefix> allow)
     {
         ForwardingTable table = Tables.TwoNodes(index);
-        return table with { Services = [.. table.Services.Select(service => service with { Allow = allow })] };
+        return table.With(d => d with { Allow = allow });
     }
 }

@@ -35,7 +35,8 @@ public sealed class EndedConnectionTests : IDisposable
             ["node replaced"] = () => Apply(plane, open with { Nodes = [node with { Generation = new Generation(9) }] }),
             ["service removed"] = () => Apply(plane, open with { Services = [open.Services[1]] }),
             ["block"] = () => Apply(plane, open with { Blocks = [new ClientPrefix(client, ipv6 ? (byte)128 : (byte)32)] }),
-            ["not allowed"] = () => Apply(plane, open with { Services = [open.Services[0] with { Allow = [others] }, open.Services[1]] }),
+            ["not allowed"] = () =>
+                Apply(plane, open with { Services = [open.Services[0].With(d => d with { Allow = [others] }), open.Services[1]] }),
             ["request"] = () => plane.EndFlows(FlowFilter.Everything with { Node = node.Index }).Should().Be(1),
         };
 

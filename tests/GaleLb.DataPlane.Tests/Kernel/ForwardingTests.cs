@@ -21,7 +21,7 @@ public sealed class ForwardingTests
         using Lab lab = new();
         lab.LeaveChecksumsToTheCard();
         using KernelDataPlane plane = Start(lab, lab.Options(XdpMode.Tc), Tables.Of(
-            1, [Tables.Service(0, null, Lab.ServicePort, 0) with { Forwarding = ForwardingMode.L3 }], [Tables.Ring(0, 0)],
+            1, [Tables.Service(0, null, Lab.ServicePort, 0).With(d => d with { Forwarding = ForwardingMode.L3 })], [Tables.Ring(0, 0)],
             [Tables.Node(0, Lab.NodeOne)]));
 
         Frames.SendMerged(lab, length, segment: 1400);
@@ -60,9 +60,8 @@ public sealed class ForwardingTests
         using Lab lab = new();
         lab.StartServers();
         using KernelDataPlane plane = lab.StartDataPlane(lab.Options());
-        ServiceRow web = Tables.Service(0, Lab.VipOne, Lab.ServicePort, 0) with { Name = "web" }, other = Tables.Service(
-            0, IPAddress.Parse("192.0.2.77"), Lab.ServicePort, 0) with
-        { Name = "other" };
+        ServiceRow web = Tables.Service(0, Lab.VipOne, Lab.ServicePort, 0).With(d => d with { Name = "web" });
+        ServiceRow other = Tables.Service(0, IPAddress.Parse("192.0.2.77"), Lab.ServicePort, 0).With(d => d with { Name = "other" });
         Apply(1, web);
         Wait.Until(() => lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "both nodes resolved");
         lab.Connect(Lab.VipOne, 5);
@@ -291,7 +290,7 @@ public sealed class ForwardingTests
         using Lab lab = new();
         lab.StartDatagramServers();
         lab.Nodes[0].Ip($"route replace {Lab.ClientOne} via {Lab.PrivateOne}");
-        ServiceRow service = Tables.Service(0, null, Lab.ServicePort, 0) with { Protocol = Protocol.Udp };
+        ServiceRow service = Tables.Service(0, null, Lab.ServicePort, 0).With(d => d with { Protocol = Protocol.Udp });
         using KernelDataPlane plane = Start(lab, lab.Options() with { SourceNat = false }, Table(perDatagram: true));
         using var client = lab.Client.Do(() => new System.Net.Sockets.UdpClient { Client = { ReceiveTimeout = 30_000 } });
         IPEndPoint? peer = new(Lab.VipOne, Lab.ServicePort);
@@ -304,7 +303,7 @@ public sealed class ForwardingTests
         client.Receive(ref peer).Should().Equal(2);
 
         ForwardingTable Table(bool perDatagram) =>
-            Tables.Of(1, [service with { PerDatagram = perDatagram }], [Tables.Ring(0, 0)], [Tables.Node(0, Lab.NodeOne)]);
+            Tables.Of(1, [service.With(d => d with { PerDatagram = perDatagram })], [Tables.Ring(0, 0)], [Tables.Node(0, Lab.NodeOne)]);
     }
 
     [RootFact]

@@ -82,7 +82,8 @@ public sealed class HeaderlessTests
         using Lab lab = new();
         lab.ReplaceSwitchByTun();
         lab.StartDatagramServers();
-        using KernelDataPlane plane = Start(lab, Service() with { Protocol = Protocol.Udp }, isSix ? Lab.NodeOneSix : Lab.NodeOne);
+        using KernelDataPlane plane = Start(
+            lab, Service().With(d => d with { Protocol = Protocol.Udp }), isSix ? Lab.NodeOneSix : Lab.NodeOne);
 
         lab.Client.Run("/usr/bin/python3", "-c", DatagramClient, (isSix ? Lab.VipSix : Lab.VipOne).ToString(), $"{Lab.ServicePort}").Trim()
             .Should().Be($"{Lab.TunMtu}");
@@ -146,7 +147,8 @@ public sealed class HeaderlessTests
         lab.Balancer.Run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1");
         lab.Nodes[0].Ip($"addr add {vip} dev lo");
         lab.Nodes[0].Ip(isSix ? "route add fd71::/64 dev eth0" : "route add 10.71.0.0/24 dev eth0");
-        using KernelDataPlane plane = Start(lab, Service() with { Address = vip, Forwarding = ForwardingMode.L3 }, Lab.NodeOne);
+        using KernelDataPlane plane = Start(
+            lab, Service().With(d => d with { Forwarding = ForwardingMode.L3 }) with { Address = vip }, Lab.NodeOne);
         using Decapsulator program = lab.Nodes[0].Do(() =>
         {
             using NetlinkSocket netlink = NetlinkSocket.Open();
@@ -170,7 +172,7 @@ public sealed class HeaderlessTests
         start.Should().Throw<DataPlaneException>().WithMessage($"service web: {Cause}");
 
         // The cluster may still have such a service. Its clients are refused as without nodes.
-        using KernelDataPlane plane = Start(lab, Service() with { Forwarding = ForwardingMode.L2 }, Lab.NodeOne);
+        using KernelDataPlane plane = Start(lab, Service().With(d => d with { Forwarding = ForwardingMode.L2 }), Lab.NodeOne);
         plane.L2Obstacle.Should().Match(Cause);
         lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().ContainSingle().Which
             .Should().Match($"service service-0 receives no packets on this replica: {Cause}");

@@ -18,7 +18,7 @@ public sealed class IdleTimeoutTests
 
         foreach (uint wanted in (uint[])[30_000, 0])
         {
-            lab.Balancer.Do(() => plane.Apply(Tables.Of(1, [service with { IdleTimeoutMs = wanted }], [], [])));
+            lab.Balancer.Do(() => plane.Apply(Tables.Of(1, [service.With(d => d with { IdleTimeoutMs = wanted })], [], [])));
 
             timeouts.TryLookUp(3u, out uint found).Should().BeTrue();
             found.Should().Be(wanted);

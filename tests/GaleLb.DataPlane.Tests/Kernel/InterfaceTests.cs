@@ -49,10 +49,8 @@ public sealed class InterfaceTests
             PublicInterface = onPublic == Plain ? "pub0" : "public",
             PrivateInterface = onPrivate == Plain ? "priv0" : "private",
         });
-        ServiceRow stream = Tables.Service(0, null, Lab.ServicePort, 0), datagrams = Tables.Service(1, null, Lab.ServicePort, 0) with
-        {
-            Protocol = Protocol.Udp,
-        };
+        ServiceRow stream = Tables.Service(0, null, Lab.ServicePort, 0);
+        ServiceRow datagrams = Tables.Service(1, null, Lab.ServicePort, 0).With(d => d with { Protocol = Protocol.Udp });
         ulong index = 0;
         foreach ((IPAddress service, IPAddress node) in ((IPAddress, IPAddress)[])[(Lab.VipOne, Lab.NodeOne), (Lab.VipSix, Lab.NodeOneSix)])
         {

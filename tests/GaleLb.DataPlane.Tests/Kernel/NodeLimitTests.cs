@@ -46,11 +46,11 @@ public sealed class NodeLimitTests
         ForwardingTable two = Tables.TwoNodes();
         ForwardingTable table = two with
         {
-            Services = [two.Services[0] with
+            Services = [two.Services[0].With(d => d with
             {
                 Scheduler = Scheduler.LeastConnections,
                 ClientLimits = new ClientLimits(9, 0) { Except = [new ClientPrefix(Lab.NodeOne, 32)] },
-            }],
+            })],
             Rings = [two.Rings[0] with { Weights = [new RingWeight(new NodeIndex(0), 200), new RingWeight(new NodeIndex(1), 100)] }],
         };
         KernelDataPlane first = lab.StartAndApply(lab.Options());

@@ -59,7 +59,7 @@ public sealed class ProgramOrderTests
         lab.Start();
         lab.Stop();
         lab.Hold(true);
-        lab.Start(change: row => row with { Forwarding = ForwardingMode.L2 });
+        lab.Start(change: row => row.With(d => d with { Forwarding = ForwardingMode.L2 }));
         lab.Machine.Ip($"addr add {lab.Addresses[0]} dev lo");
 
         using GreetedClient client = new(lab.Lab.Client, lab.Addresses[0], SharedLab.Native);

@@ -118,7 +118,7 @@ public sealed class ProxyProtocolTests
         lab.StartServers(proxyProtocol: true);
         KernelDataPlane plane = lab.StartDataPlane(lab.Options(mode));
         lab.Balancer.Do(() => plane.Apply(Tables.Of(
-            1, [Tables.Service(0, null, Lab.ServicePort, 0) with { ProxyProtocol = true }], [Tables.Ring(0, 0, 1)],
+            1, [Tables.Service(0, null, Lab.ServicePort, 0).With(d => d with { ProxyProtocol = true })], [Tables.Ring(0, 0, 1)],
             [Tables.Node(0, six ? Lab.NodeOneSix : Lab.NodeOne), Tables.Node(1, six ? Lab.NodeTwoSix : Lab.NodeTwo)])));
         Wait.Until(() => lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "every node resolved");
         return plane;

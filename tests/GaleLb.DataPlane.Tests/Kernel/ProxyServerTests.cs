@@ -151,7 +151,8 @@ public sealed class ProxyServerTests : IDisposable
         Wait.Until(() => lab.Nodes[0].Run("ss", "-Hltn", $"sport = :{Lab.TargetPort}").Length > 0, "the server listens");
         KernelDataPlane plane = lab.StartDataPlane(lab.Options(mode));
         lab.Balancer.Do(() => plane.Apply(Tables.Of(
-            1, [Tables.Service(0, null, Lab.ServicePort, 0) with { ProxyProtocol = true }], [Tables.Ring(0, 0)], [Tables.Node(0, node)])));
+            1, [Tables.Service(0, null, Lab.ServicePort, 0).With(d => d with { ProxyProtocol = true })], [Tables.Ring(0, 0)],
+            [Tables.Node(0, node)])));
         Wait.Until(() => lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "the node resolved");
         return plane;
     }

@@ -23,7 +23,7 @@ public sealed class RenamedRowTests
 
         ForwardingTable[] tables =
         [
-            Tables.Of(2, [service with { Name = "renamed" }], [Tables.Ring(0, 0)], [renamed]),
+            Tables.Of(2, [service.With(d => d with { Name = "renamed" })], [Tables.Ring(0, 0)], [renamed]),
             Tables.Of(3, [service], [Tables.Ring(0, 1, 2)], [renamed, sameName, sameAddress]),
             Tables.Of(4, [service with { Ring = null }], [], [renamed]),
         ];

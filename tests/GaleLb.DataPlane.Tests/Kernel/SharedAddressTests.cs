@@ -104,6 +104,6 @@ public sealed class SharedAddressTests
     }
 
     private static ForwardingTable Table(ulong index, Protocol protocol, params int[] nodes) => Tables.Of(
-        index, [Tables.Service(0, null, Lab.ServicePort, 0) with { Protocol = protocol }], [Tables.Ring(0, nodes)],
+        index, [Tables.Service(0, null, Lab.ServicePort, 0).With(d => d with { Protocol = protocol })], [Tables.Ring(0, nodes)],
         nodes.Select(node => Tables.Node(node, Lab.NodeOne, port: (ushort)(Lab.TargetPort + node))));
 }

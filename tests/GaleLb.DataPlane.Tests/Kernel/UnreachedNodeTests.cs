@@ -23,7 +23,8 @@ public sealed class UnreachedNodeTests
         OtherReplicas replicas = new([new ReplicaAddress("two", IPAddress.Parse(other), IsIntroduced: true)], []);
         plane.SetReplicaSource(() => Volatile.Read(ref replicas));
         ForwardingTable table = Tables.Of(
-            1, [Tables.Service(0, null, Lab.ServicePort, 0) with { Forwarding = ForwardingMode.L2 }], [Tables.Ring(0, 0, 1, 2, 3)],
+            1, [Tables.Service(0, null, Lab.ServicePort, 0).With(d => d with { Forwarding = ForwardingMode.L2 })],
+            [Tables.Ring(0, 0, 1, 2, 3)],
             [Tables.Node(0, Lab.NodeOne), Tables.Node(1, IPAddress.Parse(second)), Tables.Node(2, IPAddress.Parse(far)),
                 Tables.Node(3, Lab.PrivateOne)]);
 

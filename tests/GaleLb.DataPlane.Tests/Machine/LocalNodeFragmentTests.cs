@@ -18,7 +18,7 @@ public sealed class LocalNodeFragmentTests
     public void Datagrams_LargerThanTheMtu_ArriveWhole(XdpMode mode, bool oneInterface)
     {
         using SharedLab lab = new(mode, oneInterface);
-        lab.Start(change: row => row.Port == SharedLab.Published ? row with { Forwarding = ForwardingMode.L2 } : row);
+        lab.Start(change: row => row.Port == SharedLab.Published ? row.With(d => d with { Forwarding = ForwardingMode.L2 }) : row);
         Ask(lab, SharedLab.Native, "L4");
 
         // As on any node whose answers leave through another interface.

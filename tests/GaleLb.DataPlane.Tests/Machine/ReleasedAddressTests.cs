@@ -46,7 +46,7 @@ public sealed class ReleasedAddressTests
         lab.Machine.Run("nft", "delete table inet host");
         lab.Machine.Run("sysctl", "-qw", $"net.ipv4.conf.all.arp_ignore={arpIgnore}", "net.ipv4.conf.priv0.arp_ignore=0");
         lab.Lab.Nodes[0].Run("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1", "net.ipv4.conf.all.arp_announce=2");
-        lab.Start(change: row => row with { Forwarding = ForwardingMode.L2 });
+        lab.Start(change: row => row.With(d => d with { Forwarding = ForwardingMode.L2 }));
         foreach (NetworkNamespace node in new[] { lab.Machine, lab.Lab.Nodes[0] })
             node.Ip([.. lab.Addresses.Select(address => $"addr add {address} dev lo")]);
         Link link = lab.Machine.Do(() => ReadLink("priv0"));

@@ -53,7 +53,7 @@ public sealed class SharedMachineTests
     public void L2_ToANodeOnThisMachine_IsBalancedOnce(XdpMode mode, bool oneInterface)
     {
         using SharedLab lab = new(mode, oneInterface);
-        lab.Start(change: row => row with { Forwarding = ForwardingMode.L2 });
+        lab.Start(change: row => row.With(d => d with { Forwarding = ForwardingMode.L2 }));
         lab.Machine.Ip([.. lab.Addresses.Select(address => $"addr add {address} dev lo")]);
         // As on any node whose answers leave through another interface.
         if (!oneInterface)
@@ -102,7 +102,7 @@ public sealed class SharedMachineTests
     public void ProxyHeader_ForALocalClientAndNode_HasTheClientsAddress()
     {
         using SharedLab lab = new();
-        lab.Start(change: row => row with { ProxyProtocol = row.Protocol == Protocol.Tcp });
+        lab.Start(change: row => row.With(d => d with { ProxyProtocol = row.Protocol == Protocol.Tcp }));
 
         using GreetedClient client = new(lab.Machine, lab.Addresses[0], SharedLab.Native);
 

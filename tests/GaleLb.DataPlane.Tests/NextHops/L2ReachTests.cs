@@ -71,7 +71,8 @@ public sealed class L2ReachTests
     [Fact]
     public void Warnings_NameOnlyTheNodesOfL2Services()
     {
-        ServiceRow L2(int id, uint? ring) => Tables.Service(id, null, (ushort)id, ring) with { Forwarding = ForwardingMode.L2 };
+        ServiceRow L2(int id, uint? ring) =>
+            Tables.Service(id, null, (ushort)id, ring).With(d => d with { Forwarding = ForwardingMode.L2 });
         NextHopStatus Far(int node) => new(new NodeIndex((ushort)node), $"n{node}", Resolved: true, null) { L2Obstacle = "it is far" };
         ForwardingTable table = Tables.Of(
             1, [L2(1, 1), L2(2, 2), L2(3, 3), L2(4, null), Tables.Service(5, null, 5, 1)],

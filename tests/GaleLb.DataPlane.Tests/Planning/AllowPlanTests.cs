@@ -32,7 +32,7 @@ public sealed class AllowPlanTests
 
     private IEnumerable<string> Apply(ulong index, params ImmutableArray<ClientPrefix> allow)
     {
-        ForwardingTable table = Of(index, [Service(1, null, 80, null) with { Allow = allow }], [], []);
+        ForwardingTable table = Of(index, [Service(1, null, 80, null).With(d => d with { Allow = allow })], [], []);
         ImmutableArray<MapOperation> plan = Planner.Plan(
             _image, table, new LocalBinding([IPAddress.Parse("192.0.2.1")]), nowMs: 0, graceMs: 0);
         foreach (MapOperation operation in plan)

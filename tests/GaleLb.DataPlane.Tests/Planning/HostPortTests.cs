@@ -33,7 +33,7 @@ public sealed class HostPortTests
 
     private static GaleServiceFlag Flags(IPAddress? address, int first, int last)
     {
-        ServiceRow service = Service(1, address, (ushort)first, null) with { LastPort = (ushort)last };
+        ServiceRow service = Service(1, address, (ushort)first, null).With(d => d with { LastPort = (ushort)last });
         return Planner.Plan(new MapImage(), Of(1, [service], [], []), Binding, nowMs: 0, graceMs: 0)
             .OfType<WriteService>().Single(written => written.Key.Port.Host == first).Value.Flags;
     }

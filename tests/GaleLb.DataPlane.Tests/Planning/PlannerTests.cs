@@ -42,9 +42,9 @@ public sealed class PlannerTests
     [InlineData(ForwardingMode.L2)]
     public void Plan_NodeIsRenamedOrReplacedButKeepsItsRow_LeavesItsEntries(ForwardingMode mode)
     {
-        ServiceRow service = Service(0, VipOne, 80, 0) with { Forwarding = mode };
+        ServiceRow service = Service(0, VipOne, 80, 0).With(d => d with { Forwarding = mode });
         NodeRow node = Node(0, Addresses[0]), twin = Node(1, Addresses[0], generation: 2) with { Name = node.Name };
-        Apply(Of(1, [service with { Name = "former" }], [Ring(0, 0)], [node with { Name = "former" }]));
+        Apply(Of(1, [service.With(d => d with { Name = "former" })], [Ring(0, 0)], [node with { Name = "former" }]));
 
         Apply(Of(2, [service], [Ring(0, 0)], [node])).Should().BeEmpty();
         ImmutableArray<MapOperation> plan = Apply(Of(3, [service], [Ring(0, 1)], [node, twin]));
@@ -301,7 +301,7 @@ public sealed class PlannerTests
             {
                 ServiceRow service = Service(
                     i, null, (ushort)(80 + i), rings.Count > 0 && random.Next(5) > 0 ? (uint)random.Next(rings.Count) : null);
-                services.Add(service with { Forwarding = i == 0 ? ForwardingMode.L3 : ForwardingMode.L4 });
+                services.Add(service.With(d => d with { Forwarding = i == 0 ? ForwardingMode.L3 : ForwardingMode.L4 }));
             }
         }
 

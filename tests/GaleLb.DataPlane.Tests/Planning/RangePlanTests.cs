@@ -122,7 +122,7 @@ public sealed class RangePlanTests
     }
 
     private static ServiceRow Range(int id, IPAddress? address, ushort first, ushort last, uint? ring = null) =>
-        Service(id, address, first, ring, first) with { LastPort = last };
+        Service(id, address, first, ring, first).With(d => d with { LastPort = last });
 
     private ImmutableArray<MapOperation> Apply(ForwardingTable table)
     {

@@ -28,7 +28,7 @@ public sealed class SecondRingsTests
     {
         MapImage image = new();
         ForwardingTable table =
-            Tables.Of(1, [Tables.Service(id, null, 80, 1) with { Forwarding = mode }], [Tables.Ring(1, 1, 2, 3)], Nodes);
+            Tables.Of(1, [Tables.Service(id, null, 80, 1).With(d => d with { Forwarding = mode })], [Tables.Ring(1, 1, 2, 3)], Nodes);
 
         foreach (MapOperation step in Planner.Plan(image, table, Self, 0, 0))
             image.Record(step, 0);
@@ -41,7 +41,8 @@ public sealed class SecondRingsTests
     [Fact]
     public void Plan_Persistence_HasThePrefixOfEachVersion()
     {
-        ServiceRow row = Tables.Service(7, null, 80, 1) with { Scheduler = Scheduler.RoundRobin, Persistence = new(60_000, 24, 64) };
+        ServiceRow row = Tables.Service(7, null, 80, 1)
+            .With(d => d with { Scheduler = Scheduler.RoundRobin, Persistence = new(60_000, 24, 64) });
         const GaleServiceExtra extras = GaleServiceExtra.Turns | GaleServiceExtra.Persistence;
 
         Planner.Plan(new(), Tables.Of(1, [row], [Tables.Ring(1, 1, 3)], Nodes), Self, 0, 0).OfType<WriteService>()
@@ -53,7 +54,8 @@ public sealed class SecondRingsTests
     public void Plan_LeastConnections_NamesBothAddressesOfAMember()
     {
         RingRow ring = Tables.Ring(1, 1, 3) with { Weights = [new(new(1), 100), new(new(3), 100)] };
-        ForwardingTable table = Tables.Of(1, [Tables.Service(1, null, 80, 1) with { Scheduler = Scheduler.LeastConnections }], [ring], Nodes);
+        ForwardingTable table = Tables.Of(
+            1, [Tables.Service(1, null, 80, 1).With(d => d with { Scheduler = Scheduler.LeastConnections })], [ring], Nodes);
 
         Planner.Plan(new(), table, Self, 0, 0).OfType<WriteMember>().Select(step => step.Value.NodeIndex).Should().Equal(0xB0001u, 3u);
     }

@@ -19,7 +19,8 @@ public sealed class HandshakeCountTests
     public void Take_WithL4_CountsEachStepOnce(XdpMode mode)
     {
         using Lab lab = new();
-        using KernelDataPlane plane = Start(lab, mode, Web, Web with { Id = new ServiceId(8), Protocol = Protocol.Udp });
+        using KernelDataPlane plane = Start(
+            lab, mode, Web, Web.With(d => d with { Protocol = Protocol.Udp }) with { Id = new ServiceId(8) });
 
         lab.Connect(Lab.VipOne, 2).Should().AllBe("ConnectionRefused");
         Take(plane).Should().Be(new Handshakes(Begun: 2, Refused: 2));
@@ -53,7 +54,8 @@ public sealed class HandshakeCountTests
         lab.StartServers(Lab.ServicePort);
         lab.Client.Ip($"route add {address} via {Lab.VipOne}");
         lab.Balancer.Run("sysctl", "-qw", "net.ipv4.ip_forward=1");
-        using KernelDataPlane plane = Start(lab, XdpMode.Tc, Web with { Address = address, Forwarding = ForwardingMode.L2 });
+        using KernelDataPlane plane = Start(
+            lab, XdpMode.Tc, Web.With(d => d with { Forwarding = ForwardingMode.L2 }) with { Address = address });
 
         using SegmentSender moved = new(device: null);
         for (int attempt = 0; attempt < 2; attempt++)

@@ -64,7 +64,7 @@ internal sealed class RoutedLab : IDisposable
             1,
             [
                 Tables.Service(0, null, Lab.ServicePort, 0), Tables.Service(1, Routed, Lab.ServicePort, 0),
-                Tables.Service(2, Routed, Lab.ServicePort, 0) with { Protocol = State.Forwarding.Protocol.Udp },
+                Tables.Service(2, Routed, Lab.ServicePort, 0).With(d => d with { Protocol = State.Forwarding.Protocol.Udp }),
             ],
             [Tables.Ring(0, 0)], [Tables.Node(0, Address(72, 11))])));
         Wait.Until(() => Lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "the node resolved");

@@ -115,7 +115,7 @@ internal sealed class SharedLab : IDisposable
             from service in new (ushort Port, uint? Ring)[] { (Native, 0), (Published, 0), (Remote, 2), (WithoutNodes, null) }
             select (Addresses[version], protocol, service.Port, service.Ring + (uint)version);
         IEnumerable<ServiceRow> rows = services
-            .Select((s, id) => Tables.Service(id, s.Address, s.Port, s.Ring, s.Port) with { Protocol = s.Protocol });
+            .Select((s, id) => Tables.Service(id, s.Address, s.Port, s.Ring, s.Port).With(d => d with { Protocol = s.Protocol }));
         IPAddress[] nodes = [Lab.PrivateOne, Lab.PrivateOneSix, Lab.NodeOne, Lab.NodeOneSix];
         Machine.Do(() => Plane.Apply(Tables.Of(
             1, rows.Select(change ?? (row => row)), nodes.Select((_, n) => Tables.Ring((uint)n, n)),

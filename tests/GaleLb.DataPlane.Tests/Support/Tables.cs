@@ -15,9 +15,8 @@ internal static class Tables
     public static NodeRow Node(int index, IPAddress address, uint generation = 1, NodeFlows flows = NodeFlows.Keep, ushort port = 0) =>
         new(new NodeIndex((ushort)index), new Generation(generation), $"node-{index}", address, port, flows);
 
-    public static ServiceRow Service(int id, IPAddress? address, ushort port, uint? ring, ushort targetPort = Lab.TargetPort) => new(
-        new ServiceId((ushort)id), $"service-{id}", address, port, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, targetPort,
-        ring is null ? null : new RingId(ring.Value));
+    public static ServiceRow Service(int id, IPAddress? address, ushort port, uint? ring, ushort targetPort = Lab.TargetPort) =>
+        ServiceRows.Tcp(id, $"service-{id}", address, port, targetPort, ring);
 
     /// <summary>Creates a ring whose slots repeat the given nodes in turn.</summary>
     public static RingRow Ring(uint id, params int[] nodes)

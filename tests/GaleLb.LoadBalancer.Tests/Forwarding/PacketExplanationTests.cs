@@ -21,9 +21,7 @@ public sealed class PacketExplanationTests
 
     private static ForwardingTable Table(bool withRing = true, IPAddress? address = null) => new(
         new LogIndex(7),
-        [new ServiceRow(
-            new ServiceId(1), "web", address ?? Vip.Address, 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 8080,
-            withRing ? new RingId(3) : null)],
+        [ServiceRows.Tcp(1, "web", address ?? Vip.Address, 80, 8080, withRing ? 3u : null)],
         withRing
             ? [new RingRow(
                 new RingId(3), [.. Enumerable.Range(0, ForwardingTable.RingSlots).Select(slot => new NodeIndex((ushort)(1 + (slot & 1))))])]
@@ -59,7 +57,7 @@ public sealed class PacketExplanationTests
     [Fact]
     public void WithClient_ServiceWithPersistence_ShowsTheEntryOrItsAbsence()
     {
-        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Scheduler = Scheduler.RoundRobin, Persistence = new(60_000) }] };
+        ForwardingTable table = Table().With(d => d with { Scheduler = Scheduler.RoundRobin, Persistence = new(60_000) });
 
         Trace(table).WithClient(table, _ => new(Second.Index, TimeSpan.FromSeconds(42), IsConfirmed: true)).Why
             .Should().ContainMatch("*an entry for node-2, with 42 s left*").And.ContainMatch("*round_robin*");
@@ -70,7 +68,7 @@ public sealed class PacketExplanationTests
     [Fact]
     public void AsDecided_LeastConnections_NamesTheKernelsNodeAndSaysThatItMayChange()
     {
-        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Scheduler = Scheduler.LeastConnections }] };
+        ForwardingTable table = Table().With(d => d with { Scheduler = Scheduler.LeastConnections });
 
         PacketExplanation trace = Trace(table)
             .AsDecided(new PacketDecision("redirect", "forwarded_l4", null, new ServiceId(1), Second.Index), table, Vip);
@@ -84,7 +82,7 @@ public sealed class PacketExplanationTests
     [InlineData("drop_client_rate", "*has opened its 50 connections*")]
     public void AsDecided_ClientOverItsLimit_NamesTheLimit(string reason, string sentence)
     {
-        ForwardingTable table = Table() with { Services = [Table().Services[0] with { ClientLimits = new(1000, 50) }] };
+        ForwardingTable table = Table().With(d => d with { ClientLimits = new(1000, 50) });
 
         PacketExplanation trace = Trace(table).AsDecided(new PacketDecision("drop", reason, null, new ServiceId(1), null), table, Vip);
 
@@ -102,7 +100,8 @@ public sealed class PacketExplanationTests
         IPEndPoint own = IPEndPoint.Parse("192.0.2.1:80");
         ServiceRow web = Table(address: own.Address).Services.Single();
 
-        Trace(Table() with { Services = [web with { Name = "self", Address = null }, web] }, own).Service.Should().Be("web");
+        Trace(Table() with { Services = [web.With(d => d with { Name = "self" }) with { Address = null }, web] }, own)
+            .Service.Should().Be("web");
     }
 
     [Fact]
@@ -150,7 +149,7 @@ public sealed class PacketExplanationTests
         ForwardingTable table = Table();
         table = table with
         {
-            Services = [table.Services[0] with { TargetPort = 8000, TargetPortSet = isSet }],
+            Services = [table.Services[0].With(d => d with { TargetPort = 8000, TargetPortSet = isSet })],
             Nodes = [First with { Port = nodePort }, Second with { Port = nodePort }],
         };
 
@@ -177,7 +176,7 @@ public sealed class PacketExplanationTests
         ForwardingTable table = Table();
         table = table with
         {
-            Services = [table.Services[0] with { Protocol = protocol }],
+            Services = [table.Services[0].With(d => d with { Protocol = protocol })],
             Rings = [table.Rings[0] with { Slots = [.. table.Rings[0].Slots.Select(_ => Second.Index)] }],
             Nodes = [First with { Flows = NodeFlows.KeepConnections }, Second],
         };
@@ -191,7 +190,7 @@ public sealed class PacketExplanationTests
         ForwardingTable table = Table();
         table = table with
         {
-            Services = [table.Services[0] with { Protocol = Protocol.Udp }],
+            Services = [table.Services[0].With(d => d with { Protocol = Protocol.Udp })],
             Rings = [table.Rings[0] with { Slots = [.. table.Rings[0].Slots.Select(_ => Second.Index)] }],
             Nodes = [First with { DepartedServices = [table.Services[0].Id] }, Second],
         };
@@ -206,7 +205,7 @@ public sealed class PacketExplanationTests
     public void AsDecided_ForAnotherNodeThanTheRings_IsARememberedFlowWhereTheModelKnowsOfNone(ForwardingMode forwarding, bool known)
     {
         ForwardingTable table = Table();
-        table = table with { Services = [table.Services[0] with { Forwarding = forwarding }] };
+        table = table.With(d => d with { Forwarding = forwarding });
         PacketExplanation model = Trace(table);
         NodeRow other = model.Node == First ? Second : First;
 
@@ -230,7 +229,7 @@ public sealed class PacketExplanationTests
     public void Of_ProtectedPort_PassesThoughAServiceHasIt()
     {
         ForwardingTable table = Table();
-        table = table with { Services = [table.Services[0] with { Port = 22 }] };
+        table = table.With(d => d with { Port = 22 });
 
         Trace(table, new IPEndPoint(Vip.Address, 22)).Verdict.Should().Be("pass");
     }
@@ -265,7 +264,7 @@ public sealed class PacketExplanationTests
 
         Trace(table with
         {
-            Services = [table.Services[0] with { Allow = [new ClientPrefix(IPAddress.Parse(address), length)] }],
+            Services = [table.Services[0].With(d => d with { Allow = [new ClientPrefix(IPAddress.Parse(address), length)] })],
         }).Verdict.Should().Be(verdict);
     }
 
@@ -278,7 +277,7 @@ public sealed class PacketExplanationTests
     [InlineData(ForwardingMode.L4, false)]
     public void Of_NodeThatL2CannotReach_IsSkippedOnlyByL2(ForwardingMode mode, bool isSkipped)
     {
-        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Forwarding = mode }] };
+        ForwardingTable table = Table().With(d => d with { Forwarding = mode });
         NodeRow chosen = Trace(table).Node!, other = chosen == First ? Second : First;
 
         PacketExplanation trace = Trace(table, hops: [BehindRouter(chosen)]);
@@ -291,7 +290,7 @@ public sealed class PacketExplanationTests
     [Fact]
     public void Of_L2ReachesNoNode_IsRefused()
     {
-        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Forwarding = ForwardingMode.L2 }] };
+        ForwardingTable table = Table().With(d => d with { Forwarding = ForwardingMode.L2 });
 
         PacketExplanation trace = Trace(table, hops: [BehindRouter(First), BehindRouter(Second)]);
 
@@ -320,7 +319,7 @@ public sealed class PacketExplanationTests
     public void AsDecided_KernelDoesNotForward_HasItsVerdictAndNoNode(string reason, string verdict, ForwardingMode mode)
     {
         ForwardingTable table = Table();
-        table = table with { Services = [table.Services[0] with { Forwarding = mode, Scheduler = Scheduler.LeastConnections, ClientLimits = new(9, 9) }] };
+        table = table.With(d => d with { Forwarding = mode, Scheduler = Scheduler.LeastConnections, ClientLimits = new(9, 9) });
 
         PacketExplanation trace = Trace(table).AsDecided(new("drop", reason, "reset", new ServiceId(1), First.Index), table, Vip);
 
@@ -351,7 +350,7 @@ public sealed class PacketExplanationTests
     [Fact]
     public void AsDecided_KnownFlowGoesToAnotherNode_SaysThatTheStateDiffers()
     {
-        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Scheduler = Scheduler.LeastConnections }] };
+        ForwardingTable table = Table().With(d => d with { Scheduler = Scheduler.LeastConnections });
 
         PacketExplanation trace = Trace(table, flow: Flow(First))
             .AsDecided(new("redirect", "forwarded_l4", null, new ServiceId(1), Second.Index), table, Vip);
@@ -364,7 +363,7 @@ public sealed class PacketExplanationTests
     public void Of_DatagramFlowOfANodeThatStays_KeepsItsNode()
     {
         ForwardingTable table = Table(withRing: false);
-        table = table with { Services = [table.Services[0] with { Protocol = Protocol.Udp }] };
+        table = table.With(d => d with { Protocol = Protocol.Udp });
 
         Trace(table, protocol: Protocol.Udp, flow: Flow(First)).Node.Should().Be(First);
         Trace(table, protocol: Protocol.Udp).Verdict.Should().Be("refuse");
@@ -377,7 +376,7 @@ public sealed class PacketExplanationTests
     public void Of_TargetPortOverridesNoPortOfTheNode_NamesOnlyServiceAndHash(ushort nodePort, ushort lastPort, string service)
     {
         ForwardingTable table = Table() with { Nodes = [First with { Port = nodePort }, Second with { Port = nodePort }] };
-        table = table with { Services = [table.Services[0] with { TargetPortSet = true, LastPort = lastPort, Hash = HashPolicy.Source }] };
+        table = table.With(d => d with { TargetPortSet = true, LastPort = lastPort, Hash = HashPolicy.Source });
 
         Trace(table).Why.Should().SatisfyRespectively(
             first => first.Should().EndWith(service), last => last.Should().StartWith("Hash of source address:"));

@@ -38,7 +38,7 @@ public sealed class LifeDiagnosisTests : IDisposable
     public async Task FindAnswering_NodeUnknownOrWithoutTcp_IsGivenTheBenefitOfTheDoubt()
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("node", "127.0.0.2"));
-        LifeDiagnosis probe = ProbeOf(table with { Services = [.. table.Services.Select(s => s with { Protocol = Protocol.Udp })] });
+        LifeDiagnosis probe = ProbeOf(table.With(d => d with { Protocol = Protocol.Udp }));
 
         (await probe.FindAnsweringAsync(["node", "unknown"], CancellationToken.None)).Should().BeEquivalentTo("node", "unknown");
     }
@@ -56,7 +56,7 @@ public sealed class LifeDiagnosisTests : IDisposable
     public async Task FindAnswering_NodeAlsoServesUdp_TakesARefusalForAnAnswer()
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
-        ServiceRow dns = table.Services[0] with { Id = new ServiceId(2), Name = "dns", Protocol = Protocol.Udp };
+        ServiceRow dns = table.Services[0].With(d => d with { Name = "dns", Protocol = Protocol.Udp }) with { Id = new ServiceId(2) };
         LifeDiagnosis probe = ProbeOf(table with { Services = table.Services.Add(dns) });
 
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Should().BeEquivalentTo("refusing");
@@ -69,7 +69,7 @@ public sealed class LifeDiagnosisTests : IDisposable
     public async Task FindAnswering_ListeningServer_DoesNotSeeTheConnection(bool proxyProtocol)
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"));
-        LifeDiagnosis probe = ProbeOf(table with { Services = [table.Services[0] with { ProxyProtocol = proxyProtocol }] });
+        LifeDiagnosis probe = ProbeOf(table with { Services = [table.Services[0].With(d => d with { ProxyProtocol = proxyProtocol })] });
         int unseen = 0;
 
         for (int n = 0; n < 20; n++)
@@ -93,7 +93,8 @@ public sealed class LifeDiagnosisTests : IDisposable
         int services, int furtherPorts, bool areOfTheNode, bool answers)
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
-        ServiceRow other = table.Services[0] with { LastPort = (ushort)(Port + furtherPorts), Ring = new RingId(areOfTheNode ? 1u : 2u) };
+        ServiceRow other = (table.Services[0] with { Ring = new RingId(areOfTheNode ? 1u : 2u) })
+            .With(d => d with { LastPort = (ushort)(Port + furtherPorts) });
         LifeDiagnosis probe = ProbeOf(table with { Services = [table.Services[0], .. Enumerable.Repeat(other, services - 1)] });
 
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Contains("refusing").Should().Be(answers);
@@ -162,7 +163,7 @@ public sealed class LifeDiagnosisTests : IDisposable
     /// <summary>A table with one TCP service and these nodes.</summary>
     internal static ForwardingTable TableOf(ushort port, ForwardingMode mode, params (string Name, string Address)[] nodes) => new(
         new LogIndex(1),
-        [new ServiceRow(new ServiceId(1), "web", null, port, Protocol.Tcp, mode, HashPolicy.FiveTuple, port, new RingId(1))],
+        [ServiceRows.Tcp(1, "web", null, port, port, ring: 1).With(d => d with { Forwarding = mode })],
         [new RingRow(new RingId(1), [.. nodes.Select((_, index) => new NodeIndex((ushort)index))])],
         [.. nodes.Select(
             (node, index) => new NodeRow(

@@ -46,7 +46,7 @@ public sealed class PortProberTests
     {
         ushort port = (ushort)((IPEndPoint)server.LocalEndPoint!).Port;
         side.Apply(new NodeRegister(address, LogIndex.Zero, NodeSide.Heartbeat(address, address).Description, Serving: true));
-        ServiceRow service = new(new ServiceId(1), "web", null, port, protocol, ForwardingMode.L4, HashPolicy.FiveTuple, port, null);
+        ServiceRow service = ServiceRows.Tcp(1, "web", null, port, port, ring: null).With(d => d with { Protocol = protocol });
         return new PortProber(side.Plane.DataPlane, side.Time).ProbeAsync(service, side.Node(address), CancellationToken.None);
     }
 }

@@ -39,15 +39,12 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
     {
         ServiceDefinition web = new("web", [Address], 80, Protocol.Tcp, mode, HashPolicy.FiveTuple, 8080);
         web = change?.Invoke(web) ?? web;
-        ServiceRow row = new(new ServiceId(1), "web", Address, 80, web.Protocol, mode, web.Hash, 8080, new RingId(1))
-        {
-            LastPort = web.LastPort,
-            Allow = web.Allow,
-        };
+        ServiceRow row = new(new ServiceId(1), Address, web with { TargetPortSet = false }, new RingId(1));
         NodeRow[] rows = [.. Enumerable.Range(1, nodes).Select(n => new NodeRow(
             new NodeIndex((ushort)n), new Generation(1), $"n{n}", IPAddress.Parse($"10.0.{n / 256}.{n % 256}"), 0, NodeFlows.Keep))];
         IEnumerable<ServiceRow> all = Enumerable.Range(2, services - 1)
-            .Select(n => row with { Id = new((ushort)n), Name = $"web{n}", TargetPort = (ushort)(8080 + n) }).Prepend(row);
+            .Select(n => row.With(d => d with { Name = $"web{n}", TargetPort = (ushort)(8080 + n) }) with { Id = new((ushort)n) })
+            .Prepend(row);
         RingRow ring = new(new RingId(1), [.. rows.Select(node => node.Index)]);
         _table = new ForwardingTable(LogIndex.Zero, [.. all], [ring], [.. rows]) { Digest = "" };
         ServiceRecord service = new() { Definition = web, Endpoints = [new ServiceEndpoint(row.Id, Address)], LastChange = LogIndex.Zero };

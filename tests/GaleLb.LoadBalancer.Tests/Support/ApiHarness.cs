@@ -244,7 +244,7 @@ internal sealed class ApiHarness : IAsyncDisposable
                 {
                     ServiceRow service = table.Services.First(row => row.Name == count.Service);
                     NodeRow node = table.Nodes.Single(row => row.Name == count.Node);
-                    return new FlowTarget(service.Id, node.Index, node.Generation, Protocol.Tcp, service.TargetPort);
+                    return new FlowTarget(service.Id, node.Index, node.Generation, Protocol.Tcp, service.Definition.TargetPort);
                 },
                 count => new FlowCount(count.Connections, count.Connections)),
         };

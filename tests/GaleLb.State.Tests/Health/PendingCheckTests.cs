@@ -191,7 +191,7 @@ public sealed class PendingCheckTests
         cluster.Table().Digest.Should().Be(before);
 
         cluster.Apply(new ServiceChecked("web", change, [cluster.Node("node-1").Place!.Index])).IsOk.Should().BeTrue();
-        cluster.Table().Services.Single().Should().Match<ServiceRow>(row => row.TargetPort == 9000 && row.Ring != null);
+        cluster.Table().Services.Single().Should().Match<ServiceRow>(row => row.Definition.TargetPort == 9000 && row.Ring != null);
         cluster.State.Services["web"].LastChange.Should().Be(change, "the definition has the same ETag");
         cluster.State.Events[^1].Cause.Should().Be("1 of 1 nodes pass its check");
     }

@@ -43,7 +43,7 @@ public sealed class AllowTests
         ForwardingTable both = cluster.Table();
         cluster.Apply(new ReplaceService(Restricted with { Allow = [Restricted.Allow[0]] })).IsOk.Should().BeTrue();
 
-        both.Services.Single(s => s.Name == "db").Allow.Should().Equal(Restricted.Allow);
+        both.Services.Single(s => s.Name == "db").Definition.Allow.Should().Equal(Restricted.Allow);
         new[] { before.Digest, both.Digest, cluster.Table().Digest }.Should().OnlyHaveUniqueItems();
         cluster.State.Events[^1].Cause.ToString().Should().Contain("allow 198.51.100.0/24");
     }

@@ -38,7 +38,7 @@ public sealed class ProxyProtocolTests
 
         cluster.Apply(new ReplaceService(Mail)).IsOk.Should().BeTrue();
 
-        cluster.Table().Services.Single(s => s.Name == "mail").ProxyProtocol.Should().BeTrue();
+        cluster.Table().Services.Single(s => s.Name == "mail").Definition.ProxyProtocol.Should().BeTrue();
         cluster.Table().Digest.Should().NotBe(before.Digest);
         cluster.State.Events[^1].Cause.ToString().Should().Contain("proxy_protocol");
     }

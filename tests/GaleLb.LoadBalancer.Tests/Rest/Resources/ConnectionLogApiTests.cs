@@ -127,7 +127,7 @@ public sealed class ConnectionLogApiTests
         (await api.SendAsync("PUT", "services/default", service)).Being(200);
 
         api.Tables.Reconcile();
-        api.Tables.View.Table.Services.Single().LogConnections.Should().BeTrue();
+        api.Tables.View.Table.Services.Single().Definition.LogConnections.Should().BeTrue();
         api.Tables.View.Table.Digest.Should().NotBe(digest);
         (await api.GetAsync("connections/log"))["note"].Should().Be("null");
     }

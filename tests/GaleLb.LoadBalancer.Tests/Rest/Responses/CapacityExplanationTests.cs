@@ -18,7 +18,8 @@ public sealed class CapacityExplanationTests
     {
         NodeRow node = new(new NodeIndex(1), new Generation(1), "n", IPAddress.Parse("10.98.2.21"), 0, default);
         RingRow ring = new(new RingId(1), [node.Index]);
-        ServiceRow range = new(new(1), "web", null, 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.Source, 80, ring.Id) { LastPort = 90 };
+        ServiceRow range = ServiceRows.Tcp(1, "web", null, 80, 80, ring.Id.Value)
+            .With(d => d with { Hash = HashPolicy.Source, LastPort = 90 });
         ForwardingTable table = new(LogIndex.Zero, [range], [ring], [node]) { Digest = "" };
         PacketExplanation found = new("forward", "web", node, NodePort: 85, Slot: 0, isKnown, []);
         Capacity capacity = new(1000, 100_000, [new PortUse(node, protocol, port, Used: 1000, Taken: 1000, Ports: 1000)]);
