@@ -52,35 +52,19 @@ public sealed class ProjectSampleTests
         result.Warnings.Should().BeEmpty();
     }
 
-    public static TheoryData<string, string> KeysOfSamples()
-    {
-        TheoryData<string, string> keys = [];
-        foreach (ConfigurationSection section in LoadBalancerSchema.Sections.Where(s => s.Name != "local"))
-        {
-            section.Keys.Except(OlderKeys).ToList().ForEach(k => keys.Add("lb.toml", $"{section.Name} {k.Name}"));
-        }
-
-        foreach (ConfigurationSection section in NodeSchema.Sections)
-        {
-            section.Keys.ToList().ForEach(k => keys.Add("node.toml", $"{section.Name} {k.Name}"));
-        }
-
-        return keys;
-    }
-
     [Theory]
-    [MemberData(nameof(KeysOfSamples))]
-    public void Sample_EveryKey_StandsInItsSection(string file, string key)
+    [InlineData("lb.toml")]
+    [InlineData("node.toml")]
+    public void Sample_EveryKey_StandsInItsSection(string file)
     {
-        string[] parts = key.Split(' ');
-        TomlTable? table = Uncommented(file);
-        foreach (string part in parts[0].Split('.'))
+        if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable("GALELB_WRITE_DOCS")))
         {
-            TomlValue value = Entry(table!, part).Value;
-            table = value as TomlTable ?? (TomlTable)((TomlArray)value).Items[0];
+            foreach ((ConfigurationSection section, ConfigurationKey key) in MissingIn(file).Where(one => one.Key.HasLiteralDefault))
+                Append(Path.Combine(Configs, file), section, key);
         }
 
-        Entry(table!, parts[1]);
+        MissingIn(file).Select(one => $"{one.Section.Name}.{one.Key.Name}").Should().BeEmpty(
+            "GALELB_WRITE_DOCS=1 ./build.sh test Configuration adds keys with their default; one without a default needs an example");
     }
 
     [Theory]
@@ -96,6 +80,38 @@ public sealed class ProjectSampleTests
             select $"# {key.Name} = {key.DefaultText}";
 
         expected.Should().NotBeEmpty().And.BeSubsetOf(lines);
+    }
+
+    private static List<(ConfigurationSection Section, ConfigurationKey Key)> MissingIn(string file)
+    {
+        List<(ConfigurationSection, ConfigurationKey)> missing = [];
+        IReadOnlyList<ConfigurationSection> sections = file == "node.toml" ? NodeSchema.Sections : LoadBalancerSchema.Sections;
+        foreach (ConfigurationSection section in sections.Where(s => file == "node.toml" || s.Name != "local"))
+        {
+            TomlTable table = Uncommented(file);
+            foreach (string part in section.Name.Split('.'))
+            {
+                TomlValue value = Entry(table, part).Value;
+                table = value as TomlTable ?? (TomlTable)((TomlArray)value).Items[0];
+            }
+
+            missing.AddRange(section.Keys.Except(OlderKeys).Where(key => !table.TryGet(key.Name, out _)).Select(key => (section, key)));
+        }
+
+        return missing;
+    }
+
+    /// <summary>Adds the description and the default of a key as comments at the end of its section, which is an empty line.</summary>
+    private static void Append(string path, ConfigurationSection section, ConfigurationKey key)
+    {
+        List<string> lines = [.. File.ReadLines(path)];
+        int header = lines.FindIndex(line => line.EndsWith(']') && line.Trim('#', ' ', '[', ']') == section.Name);
+        int end = lines.IndexOf("", header);
+        IEnumerable<string> description = Regex
+            .Matches(key.Description, @"\S.{0,137}(?= |$)", RegexOptions.None, Regex.InfiniteMatchTimeout)
+            .Select(line => $"# {line.Value}");
+        lines.InsertRange(end < 0 ? lines.Count : end, [.. description, $"# {key.Name} = {key.DefaultText}"]);
+        File.WriteAllLines(path, lines);
     }
 
     /// <summary>Returns the sample with every "# key = …" and "# [section]" enabled.</summary>

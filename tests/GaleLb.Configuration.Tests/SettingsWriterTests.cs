@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Collections.Immutable;
 using System.Net;
 using System.Reflection;
 using System.Text;
@@ -8,6 +9,7 @@ using GaleLb.Configuration.Writing;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Keys;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Rules;
@@ -16,7 +18,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.Configuration.Tests;
 
-/// <summary>A new key or property fails here until <see cref="Everything"/> sets it and <see cref="SettingsEntries"/> writes it.</summary>
+/// <summary>A new key or property fails here until <see cref="Sample"/> sets it and <see cref="SettingsEntries"/> writes it.</summary>
 public sealed class SettingsWriterTests
 {
     private const string Own = """
@@ -35,7 +37,7 @@ public sealed class SettingsWriterTests
 
         """;
 
-    /// <summary>Gives each key a value other than its default.</summary>
+    /// <summary>Gives keys a value other than their default. <see cref="WithOtherKeys"/> sets the remaining ones.</summary>
     private const string Everything = """
         [node_health]
         checks_before_routing = 2
@@ -65,8 +67,6 @@ public sealed class SettingsWriterTests
         idle_timeout = "90s"
         withdraw_after = "10s"
         announce_after = "1m"
-        log_connections = true
-        probes = false
         persistence = "10m"
         persistence_prefix = 24
         persistence_prefix6 = 64
@@ -174,7 +174,7 @@ public sealed class SettingsWriterTests
         addresses = ["203.0.113.10-203.0.113.50", "2001:db8::100/120", "198.51.100.7"]
         """;
 
-    private static readonly LoadBalancerOptions Sample = Read(Own + Everything);
+    private static readonly LoadBalancerOptions Sample = WithOtherKeys(Read(Own + Everything));
 
     public static TheoryData<Type> Definitions =>
         [typeof(NodeHealthSettings), typeof(ServiceDefinition), typeof(ServiceCheck), typeof(NodeDefinition), typeof(NodeSource)];
@@ -291,6 +291,43 @@ public sealed class SettingsWriterTests
 
         ConfigurationFile.ReadSettings("f", Encoding.UTF8.GetBytes(added), Sample).Warnings.Should().ContainSingle().Which.ToString()
             .Should().StartWith("f:5:19: nodes[0].max_connections: has no effect, because no service of the node has forwarding \"l4\"");
+    }
+
+    /// <summary>Sets the keys of services, checks and nodes that the file leaves out.</summary>
+    private static LoadBalancerOptions WithOtherKeys(LoadBalancerOptions file)
+    {
+        ImmutableArray<ServiceDefinition> services = Complete(file.Services, ServiceKeys.All, s => s, (_, changed) => changed);
+        services = Complete(services, CheckKeys.All, s => s.HealthCheck, (s, check) => s with { HealthCheck = check });
+        return file with
+        {
+            Services = Complete(services, ClientLimitKeys.All, s => s.ClientLimits, (s, limits) => s with { ClientLimits = limits }),
+            Nodes = Complete(file.Nodes, NodeKeys.Parameters, node => node, (_, changed) => (NodeDefinition)changed),
+            NodeSources = Complete(file.NodeSources, NodeKeys.Parameters, source => source, (_, changed) => (NodeSource)changed),
+        };
+    }
+
+    /// <summary>Gives each key that no item has to the first item that is valid with one of its samples.</summary>
+    private static ImmutableArray<TItem> Complete<TItem, TOwner>(
+        ImmutableArray<TItem> items, KeyTable<TOwner> table, Func<TItem, TOwner?> get, Func<TItem, TOwner, TItem> set)
+        where TOwner : class
+    {
+        foreach (Key<TOwner> key in table.Keys.Where(key => !items.Select(get).OfType<TOwner>().Any(key.IsSetIn)))
+        {
+            (TItem Before, TItem After)[] changes =
+            [
+                .. from item in items
+                   let owner = get(item)
+                   where owner is not null && key.Applies(owner)
+                   from changed in KeySamples.Changes(key, owner)
+                   let after = set(item, changed)
+                   where (after as ServiceDefinition)?.Check() is null
+                   select (item, after),
+            ];
+            changes.Should().NotBeEmpty("no sample of {0} fits, so {1} must set it", key.Name, nameof(Everything));
+            items = items.Replace(changes[0].Before, changes[0].After);
+        }
+
+        return items;
     }
 
     /// <summary>Returns a command, which the state may refuse. Some have values that no file can have.</summary>
