@@ -132,7 +132,8 @@ public static class NodeRows
 /// replica uses its own public address, which is therefore not part of the table.
 /// </summary>
 /// <param name="Definition">
-/// The <see cref="ServiceRecord.Forwarded"/> definition. Packets may depend only on the keys that the digest of the table has.
+/// The <see cref="ServiceRecord.Forwarded"/> definition. Packets may depend only on its keys with
+/// <see cref="Keys.Key{TOwner}.ReachesPackets"/>, because the digest of the table has no others.
 /// </param>
 public sealed record ServiceRow(ServiceId Id, IPAddress? Address, ServiceDefinition Definition, RingId? Ring)
 {

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using GaleLb.State.Blocks;
 using GaleLb.State.Formats;
+using GaleLb.State.Keys;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
@@ -14,6 +15,12 @@ namespace GaleLb.State.Forwarding;
 /// </summary>
 internal static class ForwardingTableDigest
 {
+    /// <summary>The keys and values of services up to this state version have fixed places. Later ones follow by their tags.</summary>
+    private const uint FixedLayoutVersion = 10;
+
+    private static readonly ImmutableArray<Key<ServiceDefinition>> TaggedKeys =
+        [.. ServiceKeys.All.Stored.Where(key => key.ReachesPackets && HasLaterValues(key))];
+
     /// <summary>Encodes the rows for the digest, except for the blocks, which change most often.</summary>
     public static byte[] Encode(ImmutableArray<ServiceRow> services, ImmutableArray<BuiltRing> rings, ImmutableArray<NodeRow> nodes)
     {
@@ -66,6 +73,14 @@ internal static class ForwardingTableDigest
         return ImmutableCollectionsMarshal.AsImmutableArray(SHA256.HashData(MemoryMarshal.AsBytes(values)));
     }
 
+    /// <summary>Whether the key, one of its choices or one of its own keys is too new for the fixed places.</summary>
+    private static bool HasLaterValues(Key<ServiceDefinition> key) => key.Since > FixedLayoutVersion || key.Kind switch
+    {
+        ChoiceKind kind => kind.Choices.Any(choice => choice.Since > FixedLayoutVersion),
+        TableKind<ClientLimits> kind => kind.Table.Stored.Any(limit => limit.Since > FixedLayoutVersion),
+        _ => false,
+    };
+
     // Added to the forwarding mode of a row. Rows without these flags have the same digests as in earlier state versions.
     private const byte TargetPortSet = 0x80;
     private const byte Range = 0x40;
@@ -74,12 +89,37 @@ internal static class ForwardingTableDigest
     private const byte Policy = 0x08;
     private const byte LogConnections = 0x04;
 
+    /// <summary>Added to the hash policy of a row that ends with tagged keys.</summary>
+    private const byte Tagged = 0x80;
+
     /// <summary>Added to the flows of a node in the same way.</summary>
     private const byte MaxConnections = 0x80;
     private const byte Departed = 0x40;
     private const byte Second = 0x20;
 
     private static void Write(CanonicalWriter writer, ServiceRow service)
+    {
+        ImmutableArray<Key<ServiceDefinition>> later = [];
+        foreach (Key<ServiceDefinition> key in TaggedKeys)
+        {
+            if (key.StateVersionMinOf(service.Definition) > FixedLayoutVersion)
+                later = later.Add(key);
+        }
+
+        WriteFixed(writer, service, hasTagged: !later.IsEmpty);
+        if (later.IsEmpty)
+            return;
+        writer.Count(later.Length);
+        FieldCodec codec = new(writer, ClusterState.StateVersionMax);
+        foreach (Key<ServiceDefinition> key in later)
+        {
+            writer.U8(key.Tag);
+            key.Write(ref codec, service.Definition);
+        }
+    }
+
+    /// <summary>Released digests depend on these bytes, so they never change.</summary>
+    private static void WriteFixed(CanonicalWriter writer, ServiceRow service, bool hasTagged)
     {
         ServiceDefinition defined = service.Definition;
         bool hasPolicy = service.HasOwnChoice || defined.IdleTimeoutMs != 0 || defined.ClientLimits is not null;
@@ -91,7 +131,7 @@ internal static class ForwardingTableDigest
         writer.U8((byte)((byte)service.Forwarding | (defined.TargetPortSet ? TargetPortSet : 0) | (service.IsRange ? Range : 0)
             | (defined.ProxyProtocol ? ProxyProtocol : 0) | (defined.Allow.IsEmpty ? 0 : Allow) | (hasPolicy ? Policy : 0)
             | (defined.LogConnections ? LogConnections : 0)));
-        writer.U8((byte)defined.Hash);
+        writer.U8((byte)((byte)defined.Hash | (hasTagged ? Tagged : 0)));
         writer.U16(defined.TargetPort);
         writer.Bool(service.Ring is not null);
         writer.U32(service.Ring?.Value ?? 0);

@@ -53,6 +53,12 @@ public abstract class Key<TOwner>(byte tag, string name) : INamedKey
     /// <summary>Replaces the usual text in the digest. It returns null to leave the key out.</summary>
     public Func<TOwner, string?>? DigestText { get; init; }
 
+    /// <summary>
+    /// For a key of a service: whether the data plane reads it from <see cref="Forwarding.ServiceRow.Definition"/>. The digest of the
+    /// forwarding table has exactly these keys. A key that only changes rings or the rows of nodes does not need it.
+    /// </summary>
+    public bool ReachesPackets { get; init; }
+
     /// <summary>The option of galectl.</summary>
     public string Option { get; init; } = "--" + name.Replace('_', '-');
 

@@ -21,6 +21,7 @@ public static class ServiceKeys
         IsRequired = true,
         InDigest = InDigest.Never,
         ValueSince = s => s.Name.Length > NameRules.ShortNameMax ? StateVersions.LongNames : 1,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> Addresses = All.Add<ImmutableArray<IPAddress>>(new(
@@ -30,6 +31,7 @@ public static class ServiceKeys
             + "\"l3\" and \"l2\".",
         InDigest = InDigest.Never,
         Option = "--address",
+        ReachesPackets = true,
     });
 
     /// <summary>It also sets the target port, so it precedes <see cref="TargetPort"/>.</summary>
@@ -41,6 +43,7 @@ public static class ServiceKeys
         IsRequired = true,
         InDigest = InDigest.Always,
         ValueSince = s => s.IsRange ? StateVersions.PortRanges : 1,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> Protocol = All.Add<long>(new(
@@ -50,6 +53,7 @@ public static class ServiceKeys
     {
         Help = "Protocol of the service.",
         InDigest = InDigest.Always,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> Forwarding = All.Add<long>(new(
@@ -60,6 +64,7 @@ public static class ServiceKeys
         Help = "Path of packets to nodes. \"l4\": by NAT. \"l3\": in a tunnel. \"l2\": by their MAC addresses. With \"l3\" and "
             + "\"l2\", nodes answer clients directly.",
         InDigest = InDigest.Always,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> Scheduler = All.Add<long>(new(
@@ -70,6 +75,7 @@ public static class ServiceKeys
         Help = "Distribution of new connections among nodes. "
             + $"{string.Join(". ", Schedulers.All.Select(kind => $"\"{kind.Name}\": {kind.Help}"))} (docs/operations/scheduling.md).",
         InDigest = InDigest.Always,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> Nodes = All.Add<ImmutableArray<ListedNode>>(new(
@@ -100,6 +106,7 @@ public static class ServiceKeys
             + "connections of one client reach different nodes. \"source\": only the client's address, so that a client stays with its "
             + "node. Use \"source\" for QUIC and HTTP/3, where a client can change its port.",
         InDigest = InDigest.Always,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> TargetPort = All.Add<long>(new(
@@ -110,6 +117,7 @@ public static class ServiceKeys
             + "port on the nodes. Without it, a range has the same ports on the nodes.",
         WhenOmitted = "the service's own port",
         DigestText = s => $"{s.TargetPort}",
+        ReachesPackets = true,
     });
 
     /// <summary>Earlier state versions lose this key without a refusal; see <see cref="ServiceDefinition.For"/>.</summary>
@@ -119,6 +127,7 @@ public static class ServiceKeys
     {
         Help = "With false, target_port is only for nodes without a port of their own.",
         InDigest = InDigest.Never,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> ProxyProtocol = All.Add<bool>(new(
@@ -127,6 +136,7 @@ public static class ServiceKeys
         Help = "Sends each node a PROXY protocol header (version 2) with the client's address before the data of a connection. For TCP "
             + "with forwarding \"l4\". The servers on the nodes must expect it (docs/operations/client-addresses.md).",
         Since = StateVersions.ProxyProtocol,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> Allow = All.Add<ImmutableArray<ClientPrefix>>(new(
@@ -137,6 +147,7 @@ public static class ServiceKeys
         Since = StateVersions.AllowedClients,
         DigestText = s => s.Allow.IsEmpty ? null : string.Join(',', s.Allow.Order()),
         ResetWord = "all",
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> BackupNodes = All.Add<ImmutableArray<string>>(new(
@@ -197,6 +208,7 @@ public static class ServiceKeys
         Since = StateVersions.ServicePolicy,
         WhenOmitted = "that of [data_plane.timeouts]",
         ResetWord = "default",
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> Check = All.Add<ServiceCheck?>(new(
@@ -215,6 +227,7 @@ public static class ServiceKeys
         Since = StateVersions.ServicePolicy,
         WhenOmitted = "no limits",
         Option = "--client-limit",
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> WithdrawAfter = All.Add<long>(new(
@@ -240,6 +253,7 @@ public static class ServiceKeys
     {
         Help = "Writes a record of each connection (docs/operations/connection-log.md).",
         Since = StateVersions.ConnectionLog,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> Probes = All.Add<bool>(new(
@@ -258,6 +272,7 @@ public static class ServiceKeys
         Since = StateVersions.Turns,
         WhenOmitted = "none",
         ResetWord = "0s",
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> PersistencePrefix = All.Add<long>(new(
@@ -267,6 +282,7 @@ public static class ServiceKeys
         Help = "With persistence: IPv4 clients in a network with this prefix length share their node.",
         Since = StateVersions.Turns,
         AppliesTo = s => s.Persistence.TimeMs > 0,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> PersistencePrefix6 = All.Add<long>(new(
@@ -276,6 +292,7 @@ public static class ServiceKeys
         Help = "With persistence: IPv6 clients in a network with this prefix length share their node.",
         Since = StateVersions.Turns,
         AppliesTo = s => s.Persistence.TimeMs > 0,
+        ReachesPackets = true,
     });
 
     public static readonly Key<ServiceDefinition> PerDatagram = All.Add<bool>(new(
@@ -284,6 +301,7 @@ public static class ServiceKeys
         Help = "Whether each UDP datagram gets a node by itself, as for syslog. Answers return with every forwarding.",
         Since = StateVersions.Turns,
         AppliesTo = s => s.Protocol == State.Forwarding.Protocol.Udp,
+        ReachesPackets = true,
     });
 
     private static DurationKind RouteHold => new(ServiceDefinition.RouteHoldMsMin, ServiceDefinition.RouteHoldMsMax);
