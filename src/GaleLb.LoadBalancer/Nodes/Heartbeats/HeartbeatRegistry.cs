@@ -7,7 +7,6 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes.Checks;
 using GaleLb.LoadBalancer.Nodes.Leader;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Rpc;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
@@ -138,19 +137,14 @@ internal sealed partial class HeartbeatRegistry(
         heartbeat = new Heartbeat(
             observation.Node, description, (Decisions.Health.ServingStatus)observation.Status, notServing, observation.Detail)
         {
-            MayBeOtherRole = observation.HasMayBeOtherRole ? observation.MayBeOtherRole : null,
-            Load = observation.HasLoad ? observation.Load : null,
-            ChecksIndex = observation.HasChecksIndex ? observation.ChecksIndex : null,
-            PassedTrials = observation.RunsTrials ? [.. observation.PassedTrials] : null,
             Second = SecondAddresses.Read(observation.SecondAddress, observation.SecondNotServing),
-            Logins = LoginMessages.Read(observation.Logins, store.State),
             IsCheck = observation.Check,
             Serial = observation.Serial,
             Unreached = [.. observation.Unreached],
             Silent = [.. observation.Silent],
             ForwardsNothing = observation.ForwardsNothing || isWitness,
-            Draining = [.. notServing.Intersect(observation.Draining)],
         };
+        heartbeat = HeartbeatFacts.Read(heartbeat, ObservedFacts.Of(observation), store.State);
         return null;
     }
 

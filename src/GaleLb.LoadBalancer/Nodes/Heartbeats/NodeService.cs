@@ -5,7 +5,6 @@ using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
-using GaleLb.Rpc;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Nodes;
@@ -141,16 +140,11 @@ internal sealed class NodeService(
             throw Invalid("address", obstacle);
         string warning = Admit(request.Node, description.Address, source);
         string detail = Cut(request.Detail.Length > 0 ? request.Detail : warning);
-        return new Heartbeat(request.Node, description, (Decisions.Health.ServingStatus)request.Status, notServing, detail)
+        Heartbeat heartbeat = new(request.Node, description, (Decisions.Health.ServingStatus)request.Status, notServing, detail)
         {
             Second = ReadSecond(request),
-            Logins = LoginMessages.Read(request.Logins, store.State),
-            MayBeOtherRole = request.HasMayBeOtherRole ? request.MayBeOtherRole : null,
-            Load = request.HasLoad ? request.Load : null,
-            ChecksIndex = request.HasChecksIndex ? request.ChecksIndex : null,
-            PassedTrials = request.Trials is { } trials ? [.. trials.Passed.Where(store.State.Services.ContainsKey).Distinct()] : null,
-            Draining = notServing.IsEmpty ? [] : [.. notServing.Intersect(request.Draining)],
         };
+        return HeartbeatFacts.Read(heartbeat, request, store.State);
     }
 
     /// <summary>

@@ -4,7 +4,6 @@ using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Nodes.Leader;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.Rpc;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
@@ -164,25 +163,16 @@ internal sealed class ObservationForwarder(
             AgeMs = (uint)registry.AgeOf(heard).TotalMilliseconds,
             Count = 1,
             Serial = heard.Heartbeat.Serial,
-            RunsTrials = heard.Heartbeat.PassedTrials is not null,
-            PassedTrials = { heard.Heartbeat.PassedTrials ?? [] },
             SecondAddress = heard.Heartbeat.Second?.Address.ToString() ?? "",
             SecondNotServing = { heard.Heartbeat.Second?.NotServing ?? [] },
             Check = heard.Heartbeat.IsCheck,
             ForwardsNothing = heard.Heartbeat.ForwardsNothing,
         };
-        if (heard.Heartbeat.Load is { } load)
-            observation.Load = load;
-        if (heard.Heartbeat.ChecksIndex is { } checksIndex)
-            observation.ChecksIndex = checksIndex;
         observation.Services.AddRange(description.Services);
         observation.NotServing.AddRange(notServing);
-        observation.Draining.AddRange(heard.Heartbeat.Draining);
         observation.Unreached.AddRange(heard.Heartbeat.Unreached);
         observation.Silent.AddRange(heard.Heartbeat.Silent);
-        if (heard.Heartbeat.MayBeOtherRole is { } mayBeOtherRole)
-            observation.MayBeOtherRole = mayBeOtherRole;
-        observation.Logins.AddRange(heard.Heartbeat.Logins.Select(LoginMessages.Write));
+        ObservedFacts.Put(observation, HeartbeatFacts.Write(heard.Heartbeat));
         return observation;
     }
 
