@@ -140,18 +140,20 @@ internal static class ForwardingTableDigest
         Write(writer, defined.Allow);
         if (!hasPolicy)
             return;
-        writer.Bool(service.Lookup == RingLookup.FewestConnections);
+        RingLookup lookup = service.Lookup;
+        Persistence? persistence = service.Persistence;
+        writer.Bool(lookup == RingLookup.FewestConnections);
         writer.I64(defined.IdleTimeoutMs);
         writer.U32(defined.ClientLimits?.Connections ?? 0);
         writer.U32(defined.ClientLimits?.PerSecond ?? 0);
         Write(writer, defined.ClientLimits?.Except ?? []);
-        if (service is { Lookup: not RingLookup.Turns, Definition.PerDatagram: false, Persistence: null })
+        if (lookup != RingLookup.Turns && !defined.PerDatagram && persistence is null)
             return;
-        writer.Bool(service.Lookup == RingLookup.Turns);
+        writer.Bool(lookup == RingLookup.Turns);
         writer.Bool(defined.PerDatagram);
-        writer.I64(service.Persistence?.TimeMs ?? 0);
-        writer.U8(service.Persistence?.Prefix ?? 0);
-        writer.U8(service.Persistence?.Prefix6 ?? 0);
+        writer.I64(persistence?.TimeMs ?? 0);
+        writer.U8(persistence?.Prefix ?? 0);
+        writer.U8(persistence?.Prefix6 ?? 0);
     }
 
     private static void Write(CanonicalWriter writer, ImmutableArray<ClientPrefix> ranges)
