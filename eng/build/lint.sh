@@ -26,14 +26,14 @@ check_analyzers() {
 	fi
 }
 
-# check_sources : analyzers, formatting, linters and the tests in bench/tests, each counted as a test
+# check_sources : analyzers, formatting, linters and the unit tests in Python, each counted as a test
 check_sources() {
 	check_analyzers
 	check_files "$clang_format" "formatting of C" .clang-format check_c source_files '*.c' '*.h'
 	check_files dotnet "formatting of C#" .editorconfig check_cs source_files '*.cs'
 	check_files shellcheck "shell scripts" .shellcheckrc shellcheck shell_scripts
 	check_files mypy "Python" eng/setup.cfg check_python source_files '*.py'
-	check_files python3 "statistics of benchmarks" bench/release/run.sh check_benchmarks find bench -name '*.py'
+	check_files python3 "unit tests in Python" bench/release/run.sh check_python_tests find bench e2e/harness -name '*.py'
 	check_files ansible-playbook "playbooks" ansible/.yamllint check_playbooks playbooks
 }
 # check_files TOOL LABEL RULES CHECK LIST... : CHECK gets the files that LIST prints, if they have changed since they last passed
@@ -63,6 +63,7 @@ check_files() {
 check_python() { # FILE... : the types of each suite as a whole, since its modules import each other
 	local suite
 	flake8 --config eng/setup.cfg "$@" || return
+	MYPYPATH=e2e mypy --config-file eng/setup.cfg --cache-dir .build/mypy/harness e2e/harness || return
 	for suite in e2e/guides e2e/kubernetes; do
 		MYPYPATH=$suite:e2e mypy --config-file eng/setup.cfg --cache-dir ".build/mypy/$suite" "$suite" || return
 	done
@@ -70,7 +71,9 @@ check_python() { # FILE... : the types of each suite as a whole, since its modul
 	MYPYPATH=bench mypy --config-file eng/setup.cfg --cache-dir .build/mypy/chart bench/chart bench/tests/test_chart.py || return
 	MYPYPATH=tests/scripts mypy --config-file eng/setup.cfg --cache-dir .build/mypy/tests tests/scripts/*.py
 }
-check_benchmarks() { PYTHONPATH=bench python3 -B -m unittest discover bench/tests; }
+check_python_tests() {
+	PYTHONPATH=bench python3 -B -m unittest discover bench/tests && PYTHONPATH=e2e python3 -B -m unittest discover e2e/harness/tests
+}
 check_playbooks() { ansible/lint.sh; } # as a whole, since roles include each other
 playbooks() { find ansible -type f; }
 check_c() { "$clang_format" --dry-run -Werror "$@"; }
