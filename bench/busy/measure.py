@@ -11,7 +11,9 @@ import struct
 import subprocess
 import time
 
-from gale import FailoverCluster, Process, status, wait
+from gale import TIMEOUT, FailoverCluster, run_benchmark
+from harness.checks import wait
+from harness.machines import Machines
 
 NICE = -10  # of this process and its children
 ORDINARY = ("setsid", "nice", "-n", -NICE)  # starts a child like a service without a priority
@@ -34,20 +36,16 @@ BACKUP = 'while dd if=/dev/zero of="$0" bs=8M count=32 oflag=direct conv=notrunc
 class Gale(FailoverCluster):
     def __init__(self, options, contender, prefix, data, setting):
         self.setting = setting
-        self.limits = ("setpriv", "--bounding-set=-sys_nice", "--inh-caps=-sys_nice") if contender == "ordinary" else ()
-        super().__init__(prefix, pathlib.Path(data), options.binaries)
+        limits = ("setpriv", "--bounding-set=-sys_nice", "--inh-caps=-sys_nice") if contender == "ordinary" else ()
+        super().__init__(Machines(prefix), pathlib.Path(data), options.binaries, wrapper=(*ORDINARY, *limits))
         self.prepare(leads=False)
 
-    def start(self, namespace, program):
-        return Process(self.prefix, namespace, self.data / "log", *ORDINARY, *self.limits, self.binaries / program,
-                       "--config", self.data / f"{namespace}.toml")
-
     def term(self):
-        return max(wait(lambda: status(self.prefix, n), f"replica {n} did not answer")["raft"]["term"] for n in self.replicas)
+        return max(wait(f"replica {n} answers", replica.status, TIMEOUT)["raft"]["term"] for n, replica in self.replicas.items())
 
     def nice(self):
         """The nice value of the thread with the lowest priority."""
-        processes = ",".join(str(replica.child.pid) for replica in self.replicas.values())
+        processes = ",".join(str(replica.pid) for replica in self.replicas.values())
         return max(map(int, subprocess.check_output(["ps", "-L", "-o", "nice=", "-p", processes]).split()))
 
 
@@ -80,9 +78,9 @@ class Leases:
 
 def watch(gale, load):
     """The figures of the leases, until the load ends."""
-    replicas = [Leases(pin) for pin in pathlib.Path("/sys/fs/bpf", gale.prefix[:-1]).rglob("address_leases")]
+    replicas = [Leases(pin) for pin in gale.network.pins.rglob("address_leases")]
     holders, lapsed, moves, doubles, handovers, rests, runnable = {}, set(), 0, 0, 0, [], []
-    while load.child.poll() is None:
+    while load.poll() is None:
         before = time.clock_gettime(time.CLOCK_BOOTTIME)
         leases = [(replica, address, end) for replica in replicas for address, end in replica.ends()]
         after = time.clock_gettime(time.CLOCK_BOOTTIME)
@@ -118,16 +116,17 @@ class Database:
 
     def __init__(self, options):
         self.options, files = options, options.database / "data"
-        if self.start(options.postgres / "initdb", "--no-sync", "--no-locale", "--auth=trust", files).child.wait():
+        if self.start(options.postgres / "initdb", "--no-sync", "--no-locale", "--auth=trust", files).wait():
             raise SystemExit("bench: initdb failed")
         self.server = self.start(
             options.postgres / "postgres", "-D", files, "-k", options.database, "-h", "", "-N", max(options.clients) + 20,
             "--log_checkpoints=off", "--jit=off")
         state = files / "postmaster.pid"
-        wait(lambda: state.exists() and "ready" in state.read_text(), "PostgreSQL was not ready")
+        wait("PostgreSQL is ready", lambda: state.exists() and "ready" in state.read_text(), TIMEOUT)
 
     def start(self, *command):
-        return Process(self.options.prefix, "node-4", self.options.data / "database-log", *ORDINARY, *NOBODY, "env", "-C", "/", *command)
+        log = self.options.data / "database-log"
+        return Machines(self.options.prefix).launch("node-4", log, *ORDINARY, *NOBODY, "env", "-C", "/", *command)
 
     def keep_busy(self, clients):
         """Starts the processes that cause the load. They end by themselves if nobody stops them."""
@@ -139,8 +138,8 @@ class Database:
         yield self.start("timeout", seconds, "sh", "-c", BACKUP, directory / "backup")
 
     def stop(self):
-        self.server.child.send_signal(signal.SIGQUIT)
-        self.server.child.wait()
+        self.server.send_signal(signal.SIGQUIT)
+        self.server.wait()
 
 
 def written():
@@ -154,7 +153,7 @@ def measure(options, clusters, database, clients):
     busy = list(database.keep_busy(clients))
     with concurrent.futures.ThreadPoolExecutor(len(clusters)) as threads:
         leases = list(threads.map(lambda gale: serve_clients(options, gale), clusters))
-    if any(process.child.poll() is not None for process in busy):
+    if any(process.poll() is not None for process in busy):
         raise SystemExit("bench: a part of the load ended early")
     for process in busy:
         process.stop()
@@ -172,11 +171,10 @@ def connections(options):
 def serve_clients(options, gale):
     """Runs the clients of one cluster, and returns the figures of its leases."""
     (gale.data / "load").unlink(missing_ok=True)
-    load = Process(
-        gale.prefix, "client", gale.data / "load", options.load, "hold", gale.address, SERVICE_PORT, connections(options), 0,
-        options.seconds)
+    load = gale.network.launch(
+        "client", gale.data / "load", options.load, "hold", gale.address, SERVICE_PORT, connections(options), 0, options.seconds)
     figures = list(watch(gale, load))
-    if load.child.returncode:
+    if load.returncode:
         raise SystemExit("bench: the clients ended early")
     return figures
 
@@ -210,7 +208,7 @@ def main():
     if (session := pathlib.Path("/proc/self/autogroup")).exists():
         session.write_text(str(NICE))
     services = [
-        Process(prefix, f"node-{n}", options.data / "log", options.load, "serve", f"10.98.2.{10 + n}", SERVICE_PORT, SINK_PORT)
+        Machines(prefix).launch(f"node-{n}", options.data / "log", options.load, "serve", f"10.98.2.{10 + n}", SERVICE_PORT, SINK_PORT)
         for prefix, _, _ in options.cluster for n in (1, 2, 3)]
     database = Database(options)
     with open(options.data / "results.tsv", "w", encoding="ascii") as results:
@@ -225,4 +223,4 @@ def main():
         service.stop()
 
 
-main()
+run_benchmark(main)

@@ -83,7 +83,8 @@ for cluster in "${!times[@]}"; do
 	done
 done
 # It has a session of its own, which gets no Ctrl-C. In the background, it does not delay the trap.
-PYTHONPATH=$root/bench PYTHONDONTWRITEBYTECODE=1 LD_LIBRARY_PATH=$(libraries_of "$database") nsenter --net="/run/netns/$(network_prefix 0)node-4" \
+PYTHONPATH=$root/bench:$root/e2e PYTHONDONTWRITEBYTECODE=1 LD_LIBRARY_PATH=$(libraries_of "$database") \
+	nsenter --net="/run/netns/$(network_prefix 0)node-4" \
 	python3 bench/busy/measure.py "$binaries" "$data" .build/bench/wire/load "${postgres%/*}" "$database" "$(network_prefix 0)" \
 	"${options[@]}" "${contenders[@]}" &
 wait $! || {

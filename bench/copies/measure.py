@@ -7,38 +7,39 @@ import shutil
 import statistics
 import time
 
-from gale import Cluster, Process, get, wait
+from gale import TIMEOUT, Cluster, run_benchmark
+from harness import namespaces
+from harness.checks import wait
+from harness.machines import Machines
 
 ADDRESS, PORT = "10.98.9.50", 8080
 
 
-def pins(prefix, replica):
+def pins(network, replica):
     """The directory with the replica's packet programs, which is marked with the number of its network namespace."""
-    number = pathlib.Path(f"/run/netns/{prefix}lb-{replica}").stat().st_ino
-    return next(pathlib.Path("/sys/fs/bpf").glob(f"{prefix.rstrip('-')}/*/namespace-{number}")).parent
+    number = pathlib.Path(namespaces.path_of(network.namespace(f"lb-{replica}"))).stat().st_ino
+    return next(network.pins.glob(f"*/namespace-{number}")).parent
 
 
 def has_sources(site):
-    status, body = get(site.prefix, 1, "/api/v1/addresses") or (0, "")
-    holders = {a["address"]: a["holder_address"] or "" for a in json.loads(body)["addresses"]} if status == 200 else {}
+    holders = {a["address"]: a["holder_address"] or "" for a in site.replicas[1].read("addresses").get("addresses", [])}
     return all(holders.get(f"10.98.2.5{n}", "").startswith(f"10.98.2.{n}:") for n in site.replicas)
 
 
 def measure(site, options, copies):
     """The processor time of both followers in ms/s: one opens and closes connections, the other one can get copies of them."""
     if copies:
-        wait(lambda: has_sources(site), "not every replica had its source address")
+        wait("each replica has its source address", lambda: has_sources(site), TIMEOUT)
     leader = site.leader()
     followers = dict(zip(("sender", "receiver"), (n for n in site.replicas if n != leader)))
     time.sleep(options.settle)
     for window in range(options.windows):
         for action in ("open", "close"):
             before = {role: site.replicas[n].cpu() for role, n in followers.items()}
-            flows = Process(
-                options.prefix, f"lb-{followers['sender']}", options.data / "log", options.flows, pins(options.prefix, followers["sender"]),
-                action,
+            flows = site.network.launch(
+                f"lb-{followers['sender']}", options.data / "log", options.flows, pins(site.network, followers["sender"]), action,
                 f"198.18.{window}.0", ADDRESS, PORT, options.rate, options.seconds)
-            if flows.child.wait():
+            if flows.wait():
                 raise SystemExit(f"bench copies: {action} failed")
             elapsed = time.monotonic() - flows.started
             for role, n in followers.items():
@@ -51,7 +52,7 @@ def main():
     parser = argparse.ArgumentParser(prog="bench copies")
     for path in ("root", "data", "flows"):
         parser.add_argument(path, type=pathlib.Path)
-    parser.add_argument("prefix")
+    parser.add_argument("network", metavar="prefix", type=Machines)
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--json", type=pathlib.Path)
     parser.add_argument("--rounds", type=int, default=4)
@@ -64,8 +65,8 @@ def main():
         options.rounds, options.seconds, options.settle, options.windows = 1, 1, 0, 1
     builds = [path.resolve() for path in options.binaries] or [options.root / "bin"]
     services = [
-        Process(options.prefix, f"node-{n}", options.data / "log", options.root / "e2e/servers/http_node.py", f"node-{n}",
-                f"10.98.2.{10 + n}", PORT)
+        options.network.launch(
+            f"node-{n}", options.data / "log", options.root / "e2e/servers/http_node.py", f"node-{n}", f"10.98.2.{10 + n}", PORT)
         for n in (1, 2, 3)]
     measured = {}
     for _ in range(options.rounds):
@@ -73,7 +74,7 @@ def main():
             for copies in (False, True):
                 for n in (1, 2, 3):
                     shutil.copy(options.data / f"lb-{n}-{'on' if copies else 'off'}.toml", options.data / f"lb-{n}.toml")
-                site = Cluster(options.prefix, options.data, build)
+                site = Cluster(options.network, options.data, build)
                 for role, value in measure(site, options, copies):
                     measured.setdefault((build, role), {}).setdefault(copies, []).append(value)
                 site.stop()
@@ -95,4 +96,4 @@ def main():
         options.json.write_text(json.dumps(records, indent=1) + "\n")
 
 
-main()
+run_benchmark(main)

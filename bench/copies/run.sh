@@ -29,7 +29,7 @@ for n in 1 2 3; do
 	GALE_MOVING_SOURCES=true "${topology[@]}" lb-config "$n" "$data" >"$data/lb-$n-on.toml"
 	"${topology[@]}" node-config "$n" >"$data/node-$n.toml"
 done
-PYTHONPATH=$root/bench PYTHONDONTWRITEBYTECODE=1 nsenter --net="/run/netns/${prefix}node-4" \
+PYTHONPATH=$root/bench:$root/e2e PYTHONDONTWRITEBYTECODE=1 nsenter --net="/run/netns/${prefix}node-4" \
 	python3 "$root/bench/copies/measure.py" "$root" "$data" "$root/.build/bench/copies/flows" "$prefix" "$@" || {
 	tail -n 20 "$data/log" >&2
 	exit 1

@@ -4,10 +4,11 @@ import argparse
 import contextlib
 import pathlib
 import signal
-import subprocess
 import time
 
-from gale import FailoverCluster, Process, is_ready, wait
+from gale import TIMEOUT, FailoverCluster, run_benchmark
+from harness.checks import wait
+from harness.machines import Machines
 from pair import Pair
 
 PATIENCE = 0.4  # of a new connection, in seconds; clients repeat a SYN after 1 s
@@ -20,24 +21,24 @@ SERVICE_PORT, SINK_PORT = 8080, 5001
 
 class Gale(FailoverCluster):
     def __init__(self, options):
-        super().__init__(options.prefix, options.data, options.root / "bin", options.replicas)
+        super().__init__(options.network, options.data, options.root / "bin", options.replicas)
         self.machines = tuple(self.replicas)
 
     def restart(self, n):
-        self.replicas[n].child.wait()
+        self.replicas[n].wait()
         self.replicas[n] = self.replica(n)
         # If it was stopped earlier, it would leave its packet programs, and the next round's cluster has other ids.
-        wait(lambda: is_ready(self.prefix, n), f"replica {n} was not ready again")
+        wait(f"replica {n} is ready again", self.replicas[n].is_ready, TIMEOUT)
 
     def signal(self, n, number):
-        self.replicas[n].child.send_signal(number)
+        self.replicas[n].send_signal(number)
 
 
 class Faults:
     """Each fault is a context: it begins on entry and is repaired at the end."""
 
     def __init__(self, options, balancers, holder):
-        self.prefix, self.balancers, self.holder = options.prefix, balancers, holder
+        self.network, self.balancers, self.holder = options.network, balancers, holder
 
     @contextlib.contextmanager
     def machine_dies(self):
@@ -77,19 +78,15 @@ class Faults:
         others = [n for n in self.balancers.machines if n != self.holder]
         for n, peers in [(self.holder, others), *((n, [self.holder]) for n in others)]:
             addresses = ", ".join(f"10.98.{side}.{peer}" for side in (1, 2) for peer in peers)
-            self.nft(n, "add table ip cut; add chain ip cut in { type filter hook input priority 0; }; "
-                        f"add rule ip cut in ip saddr {{ {addresses} }} drop")
+            self.network.drop(f"lb-{n}", f"ip saddr {{ {addresses} }}")
         yield
         for n in self.balancers.machines:
-            self.nft(n, "delete table ip cut")
+            self.network.repair(f"lb-{n}")
 
     def plug(self, state):
         """Sets both cables of the holder's machine."""
         for side in ("pub", "priv"):
-            subprocess.run(["ip", "-n", f"{self.prefix}switch-{side}", "link", "set", f"lb-{self.holder}", state], check=True)
-
-    def nft(self, n, rules):
-        subprocess.run(["nsenter", f"--net=/run/netns/{self.prefix}lb-{n}", "nft", rules], check=True)
+            self.network.set_cable(f"lb-{self.holder}", side, state)
 
 
 NAMES = ["machine_dies", "machine_returns", "leader_dies", "killed", "paused", "partition", "stopped"]
@@ -99,7 +96,7 @@ def measure(options, balancers, fault):
     """The figures of one fault: (name and unit, value)."""
     def run(log, *command):
         (options.data / log).unlink(missing_ok=True)
-        return Process(options.prefix, "client", options.data / log, *command)
+        return options.network.launch("client", options.data / log, *command)
 
     faults = Faults(options, balancers, balancers.holder())
     if fault == "machine_returns":
@@ -111,9 +108,9 @@ def measure(options, balancers, fault):
     time.sleep(BEFORE)
     if fault != "machine_returns":
         # The address may have moved: on a busy machine, the holder's messages can be late.
-        faults.holder = wait(balancers.holder, "no machine held the address")
+        faults.holder = wait("a machine holds the address", balancers.holder, TIMEOUT)
     with getattr(faults, fault)():
-        load.child.wait()
+        load.wait()
         probe.stop()
     *new, lost = [line.split() for line in (options.data / "load").read_text().splitlines()]
     last = max(float(begun) for _, begun, _ in new) - PATIENCE
@@ -130,7 +127,7 @@ def main():
     parser = argparse.ArgumentParser(prog="bench failover")
     for path in ("root", "data", "load", "keepalived"):
         parser.add_argument(path, type=pathlib.Path)
-    parser.add_argument("prefix")
+    parser.add_argument("network", metavar="prefix", type=Machines)
     parser.add_argument("--replicas", type=int, default=3)
     parser.add_argument("--rounds", type=int, default=6)
     parser.add_argument("--seconds", type=int, default=6)
@@ -139,7 +136,7 @@ def main():
     options = parser.parse_args()
     options.connections, options.downloads = 500, 4
     services = [
-        Process(options.prefix, f"node-{n}", options.data / "log", options.load, "serve", f"10.98.2.{10 + n}", SERVICE_PORT, SINK_PORT)
+        options.network.launch(f"node-{n}", options.data / "log", options.load, "serve", f"10.98.2.{10 + n}", SERVICE_PORT, SINK_PORT)
         for n in (1, 2, 3)]
     with open(options.data / "results.tsv", "w", encoding="ascii") as results:
         for turn in range(options.rounds):
@@ -154,4 +151,4 @@ def main():
         service.stop()
 
 
-main()
+run_benchmark(main)

@@ -2,9 +2,9 @@
 
 import os
 import signal
-import subprocess
 
-from gale import Process, wait
+from gale import TIMEOUT
+from harness.checks import wait
 
 INTERFACES = {"pub": "10.98.1.60", "priv": "10.98.2.60"}  # the service address, and the one to which nodes answer
 ADDRESSES = ", ".join(INTERFACES.values())
@@ -103,7 +103,7 @@ class Pair:
     address = INTERFACES["pub"]
 
     def __init__(self, options):
-        self.prefix, self.data, self.programs = options.prefix, options.data, options.keepalived
+        self.network, self.data, self.programs = options.network, options.data, options.keepalived
         self.machines = (options.replicas + 1, options.replicas + 2)
         self.daemons = {}
         for n in self.machines:
@@ -123,16 +123,15 @@ class Pair:
         (self.data / f"keepalived-{n}").write_text(text)
 
     def run(self, n, *command):
-        return subprocess.run(["nsenter", f"--net=/run/netns/{self.prefix}lb-{n}", *command], check=True, capture_output=True,
-                              text=True).stdout
+        return self.network.on(f"lb-{n}", *command)
 
     def start(self, n, program, *arguments):
         # In a session of its own, so that its children can be signalled too.
-        return Process(self.prefix, f"lb-{n}", self.data / "log", "setsid", self.programs / program, *arguments)
+        return self.network.launch(f"lb-{n}", self.data / "log", "setsid", self.programs / program, *arguments)
 
     def restart(self, n):
         if "keepalived" in self.daemons[n]:
-            self.daemons[n]["keepalived"].child.wait()
+            self.daemons[n]["keepalived"].wait()
         self.daemons[n]["keepalived"] = self.start(
             n, "keepalived", "--vrrp", "--dont-fork", "--log-console", "--no-syslog", "-f", self.data / f"keepalived-{n}",
             "-p", self.data / f"keepalived-{n}.pid", "-r", self.data / f"vrrp-{n}.pid")
@@ -144,13 +143,13 @@ class Pair:
         return self.holders()[0]
 
     def prepare(self, leads):
-        wait(lambda: len(self.holders()) == 1, "keepalived did not give the address to one machine")
+        wait("keepalived gives the address to one machine", lambda: len(self.holders()) == 1, TIMEOUT)
 
     def signal(self, n, number):
         """To all processes if they are paused or continue, otherwise to keepalived."""
         for name, daemon in self.daemons[n].items():
             if name == "keepalived" or number in (signal.SIGSTOP, signal.SIGCONT):
-                os.killpg(daemon.child.pid, number)
+                os.killpg(daemon.pid, number)
 
     def stop(self):
         for n in self.machines:

@@ -66,7 +66,7 @@ for ((n = 1; n <= replicas; n++)); do
 	GALE_FAILOVER=arp GALE_MOVING_SOURCES=true "${topology[@]}" -l "$replicas" lb-config "$n" "$data" >"$data/lb-$n.toml"
 done
 for n in 1 2 3; do "${topology[@]}" -l "$replicas" node-config "$n" >"$data/node-$n.toml"; done
-PYTHONPATH=$root/bench PYTHONDONTWRITEBYTECODE=1 LD_LIBRARY_PATH=$libraries nsenter --net="/run/netns/${prefix}node-4" \
+PYTHONPATH=$root/bench:$root/e2e PYTHONDONTWRITEBYTECODE=1 LD_LIBRARY_PATH=$libraries nsenter --net="/run/netns/${prefix}node-4" \
 	python3 bench/failover/measure.py "$root" "$data" .build/bench/wire/load "$packages/usr/sbin" "$prefix" --replicas "$replicas" "${options[@]}" "${contenders[@]}" || {
 	tail -n 20 "$data/log" >&2
 	exit 1

@@ -5,7 +5,6 @@ import itertools
 import math
 import time
 
-from gale import enter
 from network import ADDRESS, PORT
 
 PER_SECOND, PATIENCE = 100, 5
@@ -39,9 +38,5 @@ async def all_clients(groups, count):
 
 def run(network, count):
     """Returns for each round trip the seconds of each client: infinite if it has given up, and None if it was reset."""
-    with open("/proc/thread-self/ns/net", "rb") as own, open(f"/run/netns/{network.prefix}far", "rb") as far:
-        enter(far)
-        try:
-            return dict(zip(network.round_trips, asyncio.run(all_clients(len(network.round_trips), count))))
-        finally:
-            enter(own)
+    with network.inside("far"):
+        return dict(zip(network.round_trips, asyncio.run(all_clients(len(network.round_trips), count))))

@@ -11,7 +11,7 @@ import struct
 import sys
 import time
 
-from gale import enter
+from harness import namespaces
 
 TUNSETIFF, TUN_WITHOUT_HEADER = 0x400454ca, 0x1001
 SOURCE_AT, DESTINATION_AT = 12, 16
@@ -26,8 +26,7 @@ def attach(name):
 def main():
     delays = [int(ms) / 2000 for ms in sys.argv[2:]]
     near = attach(b"near")
-    with open(f"/run/netns/{sys.argv[1]}", "rb") as namespace:
-        enter(namespace)
+    namespaces.enter(sys.argv[1])
     far = attach(b"far")
     queue = []
     while True:

@@ -5,19 +5,25 @@
 
 import os
 import pathlib
-import subprocess
 import sys
 
-from gale import ROOT, Process, create_key, is_ready, output_in, status, wait
+from gale import TIMEOUT, cluster_key
+from harness import ROOT
+from harness.checks import wait
+from harness.configs import member, merged, replica_tables, toml_tables
+from harness.machines import Machines
+from harness.processes import call
+from harness.replicas import Replica
 
 ADDRESS, PORT = "10.98.1.50", 80  # syns.c has them too, and the MAC address of pub
 NODES = {f"node-{n}": f"10.98.2.1{n}" for n in (1, 2, 3)}
 BUILD = ROOT / ".build/bench/flood"
 
 
-class Network:
+class Network(Machines):
     def __init__(self, prefix, contender, round_trips):
-        self.prefix, self.contender, self.round_trips = prefix, contender, round_trips
+        super().__init__(prefix)
+        self.contender, self.round_trips = contender, round_trips
         self.kind, _, programs = contender.partition("@")
         self.programs = pathlib.Path(programs or "bin").resolve()
         self.data = BUILD / "run" / f"{prefix}{self.kind}"
@@ -25,37 +31,30 @@ class Network:
 
     def start(self):
         self.data.mkdir(parents=True)
-        self.connect()
+        self.build()
         self.run("router", sys.executable, ROOT / "bench/flood/delay.py", f"{self.prefix}far", *self.round_trips)
         for name, address in NODES.items():
             self.run("nodes", sys.executable, ROOT / "e2e/servers/http_node.py", name, address, PORT)
-        wait(lambda: self.listeners("nodes") == len(NODES), "the nodes did not listen")
-        wait(lambda: "NO-CARRIER" not in output_in(self.prefix, "far", "ip", "link"), "the slow cable did not come up")
+        wait("the nodes listen", lambda: self.listeners("nodes") == len(NODES), TIMEOUT)
+        wait("the slow cable comes up", lambda: "NO-CARRIER" not in self.on("far", "ip", "link"), TIMEOUT)
         CONTENDERS[self.kind](self)
 
     def run(self, namespace, *command):
-        self.processes.append(Process(self.prefix, namespace, self.data / f"{namespace}.log", *command))
+        self.processes.append(self.launch(namespace, self.data / f"{namespace}.log", *command))
 
     def check_processes(self):
-        if any(process.child.poll() is not None for process in self.processes):
+        if any(process.poll() is not None for process in self.processes):
             raise SystemExit(f"bench flood: a process in the network of {self.contender} has ended; see {self.data}")
 
     def listeners(self, namespace):
         self.check_processes()
-        return len(output_in(self.prefix, namespace, "ss", "-Hltn").splitlines())
+        return len(self.on(namespace, "ss", "-Hltn").splitlines())
 
-    def ip(self, namespace, *commands):
-        for command in commands:
-            subprocess.run(["ip", "-n", self.prefix + namespace, *command.split()], check=True)
-
-    def sysctl(self, namespace, *settings):
-        output_in(self.prefix, namespace, "sysctl", "-qw", *(f"net.ipv4.{setting}" for setting in settings))
-
-    def connect(self):
+    def build(self):
         for namespace in ("far", "router", "lb-1", "nodes"):
-            subprocess.run(["ip", "netns", "add", self.prefix + namespace], check=True)
+            call("ip", "netns", "add", self.namespace(namespace))
             self.ip(namespace, "link set lo up")
-            self.sysctl(namespace, "tcp_syncookies=1", f"ip_forward={int(namespace == 'router')}")
+            self.sysctl(namespace, "net.ipv4.tcp_syncookies=1", f"net.ipv4.ip_forward={int(namespace == 'router')}")
         self.ip(
             "lb-1", f"link add pub address 02:00:00:00:00:01 type veth peer name to-lb netns {self.prefix}router",
             f"link add priv type veth peer name to-nat netns {self.prefix}nodes", "link set pub up", "link set priv up",
@@ -71,24 +70,20 @@ class Network:
 
     def start_gale(self):
         file = self.data / "lb.toml"
-        file.write_text(create_key(self.programs, self.data) + f"""
-            private_interface.net_interface_private = "priv"
-            public_interface.net_interface_public = "pub"
-            load_balancer_quorum = {{ data_directory = "{self.data}/data", addresses = [{{ ip = "10.98.2.1", port = 9090 }}] }}
-            data_plane.pin_path = "/sys/fs/bpf/{self.prefix[:-1]}"
-            [[services]]
-            name = "web"
-            addresses = ["{ADDRESS}"]
-            port = {PORT}
-            """ + "".join(f'[[nodes]]\nname = "{name}"\nip = "{address}"\n' for name, address in NODES.items()))
-        self.run("lb-1", self.programs / "gale-lb", "--config", file)
-        wait(self.has_all_nodes, "gale-lb was not ready with three nodes")
+        common = replica_tables([member("10.98.2.1")], self.data / "data", self.pins, cluster_key(self.programs, self.data))
+        file.write_text(toml_tables(merged(common, {
+            "services": [{"name": "web", "addresses": [ADDRESS], "port": PORT}],
+            "nodes": [{"name": name, "ip": address} for name, address in NODES.items()],
+        })))
+        replica = Replica(self, "lb-1", file, self.data / "lb-1.log", self.programs)
+        self.processes.append(replica)
+        wait("gale-lb is ready with three nodes", lambda: self.has_all_nodes(replica), TIMEOUT)
 
-    def has_all_nodes(self):
+    def has_all_nodes(self, replica):
         self.check_processes()
-        if not is_ready(self.prefix, 1):
+        if not replica.is_ready():
             return False
-        found = status(self.prefix, 1)
+        found = replica.status()
         return found["nodes"]["routable"] == len(NODES) and found["data_plane"]["applied_index"] >= found["raft"]["applied_index"]
 
     def start_haproxy(self):
@@ -108,11 +103,11 @@ class Network:
                 timeout server 30s
             """ + "".join(f"server {name} {address}:{PORT} check\n" for name, address in NODES.items()))
         self.run("lb-1", "haproxy", "-db", "-f", file)
-        wait(lambda: self.listeners("lb-1"), "HAProxy did not listen")
+        wait("HAProxy listens", lambda: self.listeners("lb-1"), TIMEOUT)
 
     def start_nftables(self):
         targets = ", ".join(f"{n} : {address}" for n, address in enumerate(NODES.values()))
-        self.sysctl("lb-1", "ip_forward=1")
+        self.sysctl("lb-1", "net.ipv4.ip_forward=1")
         self.add_nat("prerouting", -100, f"ip daddr {ADDRESS} dnat to numgen inc mod {len(NODES)} map {{ {targets} }}")
 
     def start_masquerading(self):
@@ -121,7 +116,7 @@ class Network:
 
     def add_nat(self, hook, priority, rule):
         chain = f"chain {hook} {{ type nat hook {hook} priority {priority}; {rule}; }}"
-        output_in(self.prefix, "lb-1", "nft", f"table ip balancer {{ {chain}; }}")
+        self.on("lb-1", "nft", f"table ip balancer {{ {chain}; }}")
 
 
 CONTENDERS = {

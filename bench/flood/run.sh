@@ -22,7 +22,7 @@ if [[ " $* " == *" "@(-h|--help)" "* ]]; then
 	exit
 fi
 cd "$root"
-export PYTHONPATH=$root/bench PYTHONDONTWRITEBYTECODE=1
+export PYTHONPATH=$root/bench:$root/e2e PYTHONDONTWRITEBYTECODE=1
 contenders=$(python3 bench/flood/measure.py "$@") # rejects wrong options before anything starts
 ((EUID == 0)) || {
 	echo "bench flood: needs root, for network namespaces: sudo ./build.sh bench flood" >&2

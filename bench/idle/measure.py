@@ -6,7 +6,9 @@ import pathlib
 import statistics
 import time
 
-from gale import Cluster, Process, is_ready, wait
+from gale import TIMEOUT, Cluster, run_benchmark
+from harness.checks import wait
+from harness.machines import Machines
 
 
 def idle(site, seconds, show_threads):
@@ -37,7 +39,7 @@ def restarts(site, times):
         site.replicas[follower].stop()
         time.sleep(1)
         site.replicas[follower] = site.replica(follower)
-        wait(lambda: is_ready(site.prefix, follower), "the restarted follower was not ready", pause=0.005)
+        wait("the restarted follower is ready", site.replicas[follower].is_ready, TIMEOUT, pause=0.005)
         yield "follower: start until ready, ms", 1000 * (time.monotonic() - site.replicas[follower].started)
         time.sleep(1)
 
@@ -45,7 +47,7 @@ def restarts(site, times):
 def main():
     parser = argparse.ArgumentParser(prog="bench idle")
     parser.add_argument("root", type=pathlib.Path)
-    parser.add_argument("prefix")
+    parser.add_argument("network", metavar="prefix", type=Machines)
     parser.add_argument("data", type=pathlib.Path)
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--json", type=pathlib.Path)
@@ -59,13 +61,13 @@ def main():
         options.rounds, options.seconds, settle, times = 1, 2, 1, 1
     builds = [path.resolve() for path in options.binaries] or [options.root / "bin"]
     services = [
-        Process(options.prefix, f"node-{n}", options.data / "log", options.root / "e2e/servers/http_node.py", f"node-{n}",
-                f"10.98.2.{10 + n}", 8080)
+        options.network.launch(
+            f"node-{n}", options.data / "log", options.root / "e2e/servers/http_node.py", f"node-{n}", f"10.98.2.{10 + n}", 8080)
         for n in (1, 2, 3)]
     measured = {}
     for turn in range(options.rounds):
         for build in builds:
-            site = Cluster(options.prefix, options.data, build)
+            site = Cluster(options.network, options.data, build)
             time.sleep(settle)
             show_threads = options.threads and turn == 0
             if show_threads:
@@ -83,4 +85,4 @@ def main():
         options.json.write_text(json.dumps(measured, indent=2) + "\n")
 
 
-main()
+run_benchmark(main)

@@ -27,7 +27,8 @@ for n in 1 2 3; do
 	"${topology[@]}" lb-config "$n" "$data" >"$data/lb-$n.toml"
 	"${topology[@]}" node-config "$n" | sed '/^interval\|^timeout/d' >"$data/node-$n.toml"
 done
-PYTHONPATH=$root/bench PYTHONDONTWRITEBYTECODE=1 nsenter --net="/run/netns/${prefix}node-4" python3 "$root/bench/idle/measure.py" "$root" "$prefix" "$data" "$@" || {
+PYTHONPATH=$root/bench:$root/e2e PYTHONDONTWRITEBYTECODE=1 nsenter --net="/run/netns/${prefix}node-4" \
+	python3 "$root/bench/idle/measure.py" "$root" "$prefix" "$data" "$@" || {
 	tail -n 20 "$data/log" >&2
 	exit 1
 }

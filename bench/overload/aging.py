@@ -1,6 +1,5 @@
 """Compares a cluster after many reloads with a new one that has the same services and nodes."""
 
-import json
 import pathlib
 import shutil
 import statistics
@@ -8,8 +7,9 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-from gale import get, wait
-from network import REPLICAS, Network, nodes, service
+from gale import TIMEOUT
+from harness.checks import wait
+from network import Network, nodes, service
 from rounds import in_turn
 
 Result = tuple[int, str, str, float]
@@ -24,12 +24,9 @@ def definitions(weight: int) -> str:
 
 
 def reload(network: Network, weight: int) -> None:
-    def is_in_effect(replica: int) -> bool:
-        status, body = get(network.prefix, replica, "/api/v1/nodes/n499") or (0, "")
-        return bool(status == 200 and json.loads(body)["weight"] == weight)
-
     network.reload(definitions(weight))
-    wait(lambda: all(map(is_in_effect, REPLICAS)), "a reload had no effect", pause=0.05)
+    wait("a reload takes effect", lambda: all(each.read("nodes/n499").get("weight") == weight for each in network.replicas.values()),
+         TIMEOUT, pause=0.05)
 
 
 def copy(source: pathlib.Path, target: pathlib.Path) -> None:

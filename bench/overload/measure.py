@@ -3,7 +3,6 @@
 import argparse
 import concurrent.futures
 import dataclasses
-import json
 import pathlib
 import random
 import subprocess
@@ -13,7 +12,9 @@ from collections.abc import Callable, Iterator
 
 import aging
 import rounds
-from gale import LocalConnection, wait
+from gale import TIMEOUT, run_benchmark
+from harness.checks import wait
+from harness.rest import Connection
 from network import ADDRESS, FARM, LOAD, PORT, Network, address_of, nodes, service
 from report import report
 
@@ -27,7 +28,7 @@ def read_metrics(network: Network) -> Figures:
     leader, end = network.leader(), time.monotonic() + 5
 
     def read(_: int) -> int:
-        connection, answers = LocalConnection(network.prefix, leader, timeout=15), 0
+        connection, answers = Connection(network.api(f"lb-{leader}", timeout=15)), 0
         while time.monotonic() < end:
             connection.request("GET", "/metrics")
             response = connection.getresponse()
@@ -41,7 +42,7 @@ def read_metrics(network: Network) -> Figures:
 
 
 def await_nodes(network: Network, count: int, begun: float) -> Figures:
-    wait(lambda: network.count("routable") == count + 2, "not all nodes were routable", pause=0.5)
+    wait("all nodes are routable", lambda: network.count("routable") == count + 2, TIMEOUT, pause=0.5)
     yield "all nodes routable after, s", time.monotonic() - begun
 
 
@@ -69,7 +70,7 @@ def add_lists(network: Network) -> Figures:
 def silence(network: Network) -> Figures:
     begun = time.monotonic()
     subprocess.run(["ip", "route", "delete", "local", FARM, "dev", "lo"], check=True)
-    wait(lambda: network.count("down") + network.count("suspect") >= 4000, "not all failures were noticed", pause=0.5)
+    wait("all failures are noticed", lambda: network.count("down") + network.count("suspect") >= 4000, TIMEOUT, pause=0.5)
     yield "all failures noticed after, s", time.monotonic() - begun
 
 
@@ -107,9 +108,9 @@ def overload(network: Network, load: Load) -> Figures:
     client = network.run("client", "client", LOAD, "hold", ADDRESS, PORT, 1, 0, load.seconds)
     time.sleep(0.5)
     yield from load.run(network)
-    if client.child.wait():
+    if client.wait():
         raise SystemExit("bench overload: the client ended early")
-    wait(network.serves, "the cluster did not recover", pause=0.5)
+    wait("the cluster recovers", network.serves, TIMEOUT, pause=0.5)
     *new, lost = [line.split() for line in (network.data / "client.log").read_text().splitlines()]
     last = max(float(begun) for _, begun, _ in new) - PATIENCE
     failed = sum(float(took) > PATIENCE for _, begun, took in new if float(begun) < last) + int(lost[1])
@@ -129,7 +130,7 @@ def idle(network: Network, count: int, check: str) -> Iterator[tuple[int, str, s
         begun, before = time.monotonic(), {name: process.cpu() for name, process in contenders.items()}
         time.sleep(2)
         for name, process in contenders.items():
-            if process.child.poll() is not None:
+            if process.poll() is not None:
                 raise SystemExit(f"bench overload: {name} has ended; see {network.data}")
             used = 1000 * (process.cpu() - before[name]) / (time.monotonic() - begun)
             yield turn, name, f"idle: {count} nodes {'with' if check else 'without'} checks, ms/s", used
@@ -166,7 +167,7 @@ def main() -> None:
     for name in filter(chosen.__contains__, LOADS):
         network = Network(options.prefix, options.data / name, options.bin.resolve())
         if options.failover_time:
-            network.quorum = f"failover_time = {json.dumps(options.failover_time)},"
+            network.quorum = {"failover_time": options.failover_time}
         figures = dict(overload(network, LOADS[name]))
         network.stop()
         print(f"{name}: " + "; ".join(f"{figures[harm]} {harm.split(',')[0]}" for harm in HARMS), flush=True)
@@ -182,4 +183,4 @@ def main() -> None:
         raise SystemExit(f"bench overload: clients were harmed by: {', '.join(harmful)}; the logs are in {options.data}")
 
 
-main()
+run_benchmark(main)

@@ -5,7 +5,12 @@ import shutil
 import signal
 import subprocess
 
-from gale import Process, create_key, is_ready, output_in, status, wait
+from gale import TIMEOUT, cluster_key
+from harness.checks import wait
+from harness.configs import member, merged, replica_tables, toml_tables
+from harness.machines import Machines
+from harness.processes import Process
+from harness.replicas import Replica
 
 ADDRESS, PORT, FARM = "10.98.1.50", 8080, "10.98.64.0/18"
 LOAD = pathlib.Path(".build/bench/wire/load").resolve()
@@ -27,42 +32,46 @@ def service(port: int, keys: str = "") -> str:
     return f'[[services]]\nname = "s{port}"\naddresses = ["{ADDRESS}"]\nport = {port}\n{keys}\n'
 
 
-class Network:
+def with_share(nice: int = -10) -> list[object]:
+    return ["setsid", "sh", "-c", WITH_SHARE, nice]
+
+
+class Network(Machines):
     def __init__(self, prefix: str, data: pathlib.Path, binaries: pathlib.Path) -> None:
-        self.prefix, self.data, self.binaries = prefix, data, binaries
+        super().__init__(prefix)
+        self.data, self.binaries = data, binaries
         self.processes: list[Process] = []
-        self.replicas: dict[int, Process] = {}
-        self.key = ""  # its line in the files
-        self.quorum = ""  # further keys of load_balancer_quorum, each followed by a comma
-        self.pins = pathlib.Path("/sys/fs/bpf", prefix[:-1])
+        self.replicas: dict[int, Replica] = {}
+        self.key: pathlib.Path | None = None
+        self.quorum: dict[str, str] = {}  # further keys of that table
 
     def run(self, namespace: str, log: str, *command: object, nice: int = -10) -> Process:
-        self.processes.append(Process(self.prefix, namespace, self.data / f"{log}.log", "setsid", "sh", "-c", WITH_SHARE, nice, *command))
+        self.processes.append(self.launch(namespace, self.data / f"{log}.log", *with_share(nice), *command))
         return self.processes[-1]
 
     def file(self, replica: int, definitions: str, name: str = "lb") -> pathlib.Path:
-        peers = ", ".join(f'{{ ip = "10.98.2.{n}", port = 9090 }}' for n in REPLICAS)
+        members = [member(f"10.98.2.{n}") for n in REPLICAS]
+        tables = merged(replica_tables(members, self.data / f"lb-{replica}", self.pins / str(replica), self.key, **self.quorum), {
+            "public_interface": {"failover": "arp"},
+            "data_plane": {"xdp_mode": "tc", "source_addresses": [f"10.98.2.5{replica}"]},
+            "security": {"allowed_nodes": ["10.98.0.0/16"]},
+        })
         web = "".join(f'[[nodes]]\nname = "web-{n}"\nip = "10.98.2.1{n}"\nservices = ["s{PORT}"]\n' for n in (1, 2))
         path = self.data / "new.toml"
-        path.write_text(self.key + f"""
-            private_interface.net_interface_private = "priv"
-            public_interface = {{ net_interface_public = "pub", failover = "arp" }}
-            load_balancer_quorum = {{ {self.quorum} data_directory = "{self.data}/lb-{replica}", addresses = [{peers}] }}
-            data_plane = {{ xdp_mode = "tc", pin_path = "{self.pins}/{replica}", source_addresses = ["10.98.2.5{replica}"] }}
-            security.allowed_nodes = ["10.98.0.0/16"]
-            """ + service(PORT, 'nodes = ["web-*"]\ncheck.type = "http"') + web + definitions)
+        path.write_text(toml_tables(tables) + service(PORT, 'nodes = ["web-*"]\ncheck.type = "http"') + web + definitions)
         return path.replace(self.data / f"{name}-{replica}.toml")
 
     def start(self, definitions: str, has_key: bool = True) -> None:
         self.data.mkdir()
-        self.key = create_key(self.binaries, self.data) if has_key else ""
+        self.key = cluster_key(self.binaries, self.data) if has_key else None
         self.boot(definitions)
 
     def boot(self, definitions: str) -> None:
         self.start_servers()
         for n in REPLICAS:
-            self.replicas[n] = self.run(f"lb-{n}", f"lb-{n}", self.binaries / "gale-lb", "--config", self.file(n, definitions))
-        wait(lambda: self.serves(definitions.count("[[nodes]]")), "the cluster did not serve with all nodes", pause=0.5)
+            self.replicas[n] = Replica(self, f"lb-{n}", self.file(n, definitions), self.data / f"lb-{n}.log", self.binaries, with_share())
+            self.processes.append(self.replicas[n])
+        wait("the cluster serves with all nodes", lambda: self.serves(definitions.count("[[nodes]]")), TIMEOUT, pause=0.5)
 
     def start_servers(self) -> None:
         subprocess.run(["ip", "route", "replace", "local", FARM, "dev", "lo"], check=True)
@@ -81,18 +90,20 @@ class Network:
 
     def serves(self, more_nodes: int = 0) -> bool:
         """Whether all replicas are ready, one has the address, and at least so many nodes of the farm are routable."""
-        return (all(is_ready(self.prefix, n) and self.count("routable", n) >= more_nodes + 2 for n in REPLICAS)
-                and any(f" {ADDRESS}/" in output_in(self.prefix, f"lb-{n}", "ip", "address") for n in REPLICAS))
+        return (all(replica.is_ready() and replica.count_nodes("routable") >= more_nodes + 2 for replica in self.replicas.values())
+                and any(f" {ADDRESS}/" in self.on(f"lb-{n}", "ip", "address") for n in REPLICAS))
 
-    def count(self, state: str, replica: int = 1) -> int:
-        return int(status(self.prefix, replica).get("nodes", {}).get(state, 0))
+    def count(self, state: str) -> int:
+        return self.replicas[1].count_nodes(state)
 
     def leader(self) -> int:
-        return int(wait(
-            lambda: [n for n in REPLICAS if status(self.prefix, n).get("raft", {}).get("role") == "leader"], "no replica led")[0])
+        def leaders() -> list[int]:
+            return [n for n, replica in self.replicas.items() if replica.status().get("raft", {}).get("role") == "leader"]
+
+        return wait("a replica leads", leaders, TIMEOUT)[0]
 
     def term(self) -> int:
-        return int(wait(lambda: status(self.prefix, self.leader()), "the leader did not answer")["raft"]["term"])
+        return int(wait("the leader answers", lambda: self.replicas[self.leader()].status(), TIMEOUT)["raft"]["term"])
 
     def expired_leases(self) -> int:
         return sum((self.data / f"lb-{n}.log").read_text().count("has expired: no leader") for n in REPLICAS)
@@ -100,19 +111,19 @@ class Network:
     def apply(self, definitions: str) -> None:
         leader = self.leader()
         command = self.binaries / "galectl", "apply", self.file(leader, definitions, "applied"), "--timeout", "60s"
-        if self.run(f"lb-{leader}", "galectl", *command).child.wait():
+        if self.run(f"lb-{leader}", "galectl", *command).wait():
             raise SystemExit(f"bench overload: galectl apply failed; see {self.data}")
 
     def reload(self, definitions: str) -> None:
         """Replaces the files of all replicas, and reloads them at once."""
         for n, replica in self.replicas.items():
             self.file(n, definitions)
-            replica.child.send_signal(signal.SIGHUP)
+            replica.send_signal(signal.SIGHUP)
 
     def stop(self) -> None:
         for process in self.processes:
-            process.child.kill()
-            process.child.wait()
+            process.kill()
+            process.wait()
         for n in self.replicas:
-            output_in(self.prefix, f"lb-{n}", self.binaries / "gale-lb", "--config", self.file(n, ""), "--detach")
+            self.on(f"lb-{n}", self.binaries / "gale-lb", "--config", self.file(n, ""), "--detach")
         shutil.rmtree(self.pins, ignore_errors=True)

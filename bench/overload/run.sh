@@ -42,5 +42,5 @@ mkdir -p "$data"
 "${topology[@]}" up
 for host in lb-1 lb-2 lb-3 node-1; do ip -n "$prefix$host" route add 10.98.64.0/18 via 10.98.2.13; done
 ulimit -n "$(ulimit -Hn)"
-PYTHONPATH=$root/bench PYTHONDONTWRITEBYTECODE=1 LD_LIBRARY_PATH=$(libraries_of "$servers") PATH=$servers/usr/sbin:$PATH \
+PYTHONPATH=$root/bench:$root/e2e PYTHONDONTWRITEBYTECODE=1 LD_LIBRARY_PATH=$(libraries_of "$servers") PATH=$servers/usr/sbin:$PATH \
 	nsenter --net="/run/netns/${prefix}node-3" python3 bench/overload/measure.py "$prefix" "$data" "$@"

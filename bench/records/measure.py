@@ -10,7 +10,13 @@ import shutil
 import time
 
 import rounds
-from gale import Process, create_key, is_ready, machine_cpu, output_in, status, wait
+from gale import TIMEOUT, cluster_key, run_benchmark
+from harness import BIN
+from harness.checks import wait
+from harness.configs import member, merged, replica_tables, toml_tables
+from harness.machines import Machines
+from harness.processes import machine_cpu
+from harness.replicas import Replica
 from report import report
 
 ADDRESS, PORT, NODES = "10.98.1.1", 8080, (1, 2, 3)
@@ -23,34 +29,23 @@ SETTLE = 0.3  # seconds after a load, in which its last records are written
 class Site:
     """The network and the directory of one contender."""
 
-    prefix: str
+    network: Machines
     data: pathlib.Path
 
 
 def start_gale(site, log_format):
     shutil.rmtree(site.data / "lb", ignore_errors=True)
     file = site.data / "lb.toml"
-    file.write_text(create_key(pathlib.Path("bin"), site.data) + f"""
-        private_interface.net_interface_private = "priv"
-        public_interface.net_interface_public = "pub"
-        node_health.checks_timeout = "10s"
-        node_health.checks_before_routing = 1
-        connection_log.format = "{log_format or 'text'}"
-        [load_balancer_quorum]
-        addresses = [{{ ip = "10.98.2.1", port = 9090 }}]
-        data_directory = "{site.data}/lb"
-        [data_plane]
-        xdp_mode = "tc"
-        pin_path = "/sys/fs/bpf/{site.prefix.rstrip('-')}"
-        on_exit = "detach"
-        [[services]]
-        name = "web"
-        port = {PORT}
-        log_connections = {'true' if log_format else 'false'}
-        """ + "".join(f'[[nodes]]\nname = "node-{n}"\nip = "10.98.2.1{n}"\n' for n in NODES))
-    replica = Process(site.prefix, "lb-1", site.data / "log", "bin/gale-lb", "--config", file)
-    wait(lambda: is_ready(site.prefix, 1) and status(site.prefix, 1)["nodes"]["routable"] == 3,
-         "the replica was not ready with three nodes")
+    common = replica_tables([member("10.98.2.1")], site.data / "lb", site.network.pins, cluster_key(BIN, site.data))
+    file.write_text(toml_tables(merged(common, {
+        "node_health": {"checks_timeout": "10s", "checks_before_routing": 1},
+        "connection_log": {"format": log_format or "text"},
+        "data_plane": {"xdp_mode": "tc", "on_exit": "detach"},
+        "services": [{"name": "web", "port": PORT, "log_connections": bool(log_format)}],
+        "nodes": [{"name": f"node-{n}", "ip": f"10.98.2.1{n}"} for n in NODES],
+    })))
+    replica = Replica(site.network, "lb-1", file, site.data / "log")
+    wait("the replica is ready with three nodes", lambda: replica.is_ready() and replica.count_nodes("routable") == len(NODES), TIMEOUT)
     return replica
 
 
@@ -68,8 +63,8 @@ def start_haproxy(site, logs):
         timeout server 30s
         """ + ("log stdout format raw daemon\noption tcplog\n" if logs else "")
         + "".join(f"server node-{n} 10.98.2.1{n}:{PORT}\n" for n in NODES))
-    return Process(
-        site.prefix, "lb-1", site.data / "log", "env", f"LD_LIBRARY_PATH={os.environ['HAPROXY_LIBRARIES']}", os.environ["HAPROXY"],
+    return site.network.launch(
+        "lb-1", site.data / "log", "env", f"LD_LIBRARY_PATH={os.environ['HAPROXY_LIBRARIES']}", os.environ["HAPROXY"],
         "-db", "-f", file)
 
 
@@ -84,7 +79,7 @@ def lines_with(site, client):
 
 def real(options, site, balancer, _):
     own, machine = balancer.cpu(), machine_cpu()
-    answer = output_in(site.prefix, "client", LOAD, "http", ADDRESS, PORT, 32, options.seconds, "close").split()
+    answer = site.network.on("client", LOAD, "http", ADDRESS, PORT, 32, options.seconds, "close").split()
     count = int(answer[1])
     time.sleep(SETTLE)
     yield "real: connections, 1/s", count / options.seconds
@@ -96,10 +91,10 @@ def real(options, site, balancer, _):
 
 def paced(options, site, replica, turn):
     clients = ipaddress.ip_address("198.18.0.0") + 256 * (turn % 256)  # those of the last rounds are still in the table
-    pins = next(pathlib.Path("/sys/fs/bpf").glob(f"{site.prefix.rstrip('-')}/*/namespace-*")).parent
+    pins = next(site.network.pins.glob("*/namespace-*")).parent
     own, programs = replica.cpu(), children_cpu()
     for action in ("open", "close"):
-        output_in(site.prefix, "lb-1", FLOWS, pins, action, clients, ADDRESS, PORT, options.rate, options.seconds)
+        site.network.on("lb-1", FLOWS, pins, action, clients, ADDRESS, PORT, options.rate, options.seconds)
     time.sleep(SETTLE)
     yield "paced: gale-lb, ms/s", 1000 * (replica.cpu() - own) / options.seconds
     yield "paced: packet programs, ms/s", 1000 * (children_cpu() - programs) / options.seconds
@@ -142,15 +137,17 @@ def main():
         parser.error(f"the contenders are {', '.join(CONTENDERS)}")
     if options.quick:
         options.rounds, options.seconds, contenders = 1, 1, ["gale-text"]
-    sites = {contender: Site(prefix, options.data / contender) for contender, prefix in zip(dict.fromkeys(contenders), options.prefixes)}
+    sites = {
+        contender: Site(Machines(prefix), options.data / contender)
+        for contender, prefix in zip(dict.fromkeys(contenders), options.prefixes)}
     servers = []
     for site in sites.values():
         site.data.mkdir()
-        servers += [Process(site.prefix, f"node-{n}", site.data / "log", LOAD, "serve", "0.0.0.0", PORT, 5001) for n in NODES]
+        servers += [site.network.launch(f"node-{n}", site.data / "log", LOAD, "serve", "0.0.0.0", PORT, 5001) for n in NODES]
     results = measure(options, sites, real) + measure(options, sites, paced)
     for server in servers:
         server.stop()
     report("records", results, contenders[0], options.json)
 
 
-main()
+run_benchmark(main)

@@ -33,7 +33,7 @@ data=$(mktemp -d)
 trap 'remove_networks; rm -rf "$data"' EXIT
 trap 'exit 130' INT TERM
 for ((copy = 0; copy < copies; copy++)); do add_network -o; done
-PYTHONPATH=bench python3 -B bench/records/measure.py "$data" "${networks[*]}" "$@" || {
+PYTHONPATH=bench:e2e python3 -B bench/records/measure.py "$data" "${networks[*]}" "$@" || {
 	find "$data" -name log -exec tail -v -n 10 {} + >&2
 	exit 1
 }

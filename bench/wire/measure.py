@@ -6,7 +6,10 @@ import sys
 import time
 
 import rounds
-from gale import machine_cpu, output_in, wait
+from gale import TIMEOUT, run_benchmark
+from harness.checks import wait
+from harness.machines import Machines
+from harness.processes import machine_cpu
 from report import report
 
 LOAD, HTTP, SINK = ".build/bench/wire/load", 8080, 5001
@@ -16,11 +19,11 @@ DRAIN = 0.03  # seconds after streams and datagrams, in which the queues become 
 @dataclasses.dataclass(frozen=True)
 class Contender:
     name: str
-    prefix: str
+    network: Machines
     address: str
 
     def load(self, kind, *arguments):
-        words = output_in(self.prefix, "client", LOAD, kind, self.address, *arguments).split()
+        words = self.network.on("client", LOAD, kind, self.address, *arguments).split()
         return dict(zip(words[::2], map(float, words[1::2])))
 
     def answers(self):
@@ -30,7 +33,7 @@ class Contender:
 
     def received(self):
         """The number of datagrams that the nodes' programs have read."""
-        lines = [line for n in (1, 2, 3) for line in output_in(self.prefix, f"node-{n}", "cat", "/proc/net/snmp").splitlines()]
+        lines = [line for n in (1, 2, 3) for line in self.network.on(f"node-{n}", "cat", "/proc/net/snmp").splitlines()]
         return sum(int(words[1]) for words in map(str.split, lines) if words[0] == "Udp:" and words[1].isdecimal())
 
 
@@ -82,9 +85,9 @@ def main():
         parser.error(f"there is no load {min(unknown)}; there are: {' '.join(LOADS)}")
     if not options.contender:
         return
-    contenders = [Contender(*words) for words in options.contender]
+    contenders = [Contender(name, Machines(prefix), address) for name, prefix, address in options.contender]
     for contender in contenders:
-        wait(contender.answers, f"{contender.name} did not answer on {contender.address}:{HTTP}")
+        wait(f"{contender.name} answers on {contender.address}:{HTTP}", contender.answers, TIMEOUT)
     results = {contender: [] for contender in contenders}
     for turn in range(1, options.rounds + 1):
         for name, load, argument in map(LOADS.get, options.only):
@@ -95,4 +98,4 @@ def main():
     report("wire", sum(results.values(), []), contenders[0].name, options.json)
 
 
-main()
+run_benchmark(main)

@@ -67,7 +67,7 @@ check_python() { # FILE... : the types of each suite as a whole, since its modul
 	for suite in e2e/guides e2e/kubernetes; do
 		MYPYPATH=$suite:e2e mypy --config-file eng/setup.cfg --cache-dir ".build/mypy/$suite" "$suite" || return
 	done
-	MYPYPATH=bench/overload mypy --config-file eng/setup.cfg --cache-dir .build/mypy/bench bench/overload || return
+	MYPYPATH=bench/overload:bench:e2e mypy --config-file eng/setup.cfg --cache-dir .build/mypy/bench bench/overload || return
 	MYPYPATH=bench mypy --config-file eng/setup.cfg --cache-dir .build/mypy/chart bench/chart bench/tests/test_chart.py || return
 	MYPYPATH=tests/scripts mypy --config-file eng/setup.cfg --cache-dir .build/mypy/tests tests/scripts/*.py
 }
