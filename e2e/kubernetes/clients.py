@@ -8,7 +8,7 @@ import threading
 import time
 from typing import Self
 
-import network
+from network import network
 
 LONGEST_RUN = 600  # seconds after which a client in the background ends by itself
 

@@ -5,13 +5,14 @@ import json
 import pathlib
 import re
 import secrets
-import subprocess
 from collections.abc import Iterator, Sequence
 
-import network
-from checks import becomes
-from guides.lab import ROOT, call, etcd_options
-from rest import Api
+from harness import ROOT
+from harness.checks import becomes
+from harness.etcd import etcd_options
+from harness.processes import Process, call
+from harness.rest import Api
+from network import REPLICAS, network, private_addresses
 from workers import Worker
 
 API_SERVICE_ADDRESS = "10.98.1.250"
@@ -37,17 +38,17 @@ class Cluster:
         self.name = name
         self.files = files / name
         self.controls = [f"{kind}-{number}" for number in controls]
-        self.etcd_members = network.REPLICAS if shared else (1,)
+        self.etcd_members = REPLICAS if shared else (1,)
         self.workers = [Worker(n, number, self.files, proxy_mode, kind) for n, number in enumerate(workers, 1)]
         self.admin_token = secrets.token_hex(16)
         self.api = self.api_at(self.control_address(1))
-        self.api_servers: dict[int, subprocess.Popen[bytes]] = {}
+        self.api_servers: dict[int, Process] = {}
 
     def control_address(self, n: int) -> str:
-        return network.private_addresses(self.controls[n - 1])[0]
+        return private_addresses(self.controls[n - 1])[0]
 
     def api_at(self, address: str) -> Api:
-        return Api("client", address, 6443, self.admin_token, self.files / "ca.crt")
+        return network.api("client", address, 6443, self.admin_token, self.files / "ca.crt")
 
     def worker(self, n: int) -> Worker:
         return self.workers[n - 1]
@@ -139,12 +140,12 @@ class Cluster:
         options = (f"--kubeconfig={self.files}/admin.kubeconfig", f"--cache-dir={self.files}/cache")
         return network.on("client", "kubectl", *options, *arguments, text=text)
 
-    def start(self, n: int, program: str, *arguments: str) -> subprocess.Popen[bytes]:
+    def start(self, n: int, program: str, *arguments: str) -> Process:
         return network.start(self.controls[n - 1], self.files / f"{program}-{n}.log", program, *arguments)
 
     def write_credentials(self) -> None:
         files = self.files
-        addresses = [API_SERVICE_ADDRESS, KEEPALIVED_ADDRESS, *(network.private_addresses(machine)[0] for machine in self.controls)]
+        addresses = [API_SERVICE_ADDRESS, KEEPALIVED_ADDRESS, *(private_addresses(machine)[0] for machine in self.controls)]
         addresses.append("10.98.16.1")  # the Service "kubernetes"
         request = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", 2)
         call(*request, "-subj", f"/CN={self.name}", "-keyout", files / "ca.key", "-out", files / "ca.crt",

@@ -5,10 +5,10 @@ import signal
 import time
 
 import clients
-import network
-from checks import becomes, expect
-from guides.lab import ROOT
+from harness import ROOT
+from harness.checks import becomes, expect
 from lab import Lab, Layout
+from network import PREFIX, network
 from services import Service, deployment_manifest, service_manifest
 
 
@@ -94,7 +94,7 @@ def show(proxy_mode: str, once: bool) -> None:
     title("Everything runs until Ctrl-C. In another terminal, try:")
     print("  sudo e2e/kubernetes/run.sh kubectl describe service web")
     print("  sudo e2e/kubernetes/run.sh galectl services")
-    print(f"  sudo nsenter --net=/run/netns/{network.PREFIX}client curl http://{address}/")
+    print(f"  sudo nsenter --net=/run/netns/{PREFIX}client curl http://{address}/")
     try:
         signal.pause()
     except KeyboardInterrupt:

@@ -1,20 +1,20 @@
 """GaleLB: three replicas, and for each cluster a gale-kube beside each replica."""
 
 import contextlib
-import json
-import os
 import pathlib
 import re
 import secrets
 import signal
-import subprocess
 from collections.abc import Iterable, Iterator, Mapping
 
-import network
-from checks import Failed, becomes
-from guides.lab import ROOT, call, logged_findings
-from network import PREFIX, REPLICAS
-from rest import Api, Json
+from harness import BIN
+from harness.checks import becomes
+from harness.configs import member, merged, replica_tables, toml_keys, toml_tables
+from harness.keys import create_key, write_secret
+from harness.processes import Process
+from harness.replicas import Replica, logged_findings
+from harness.rest import Api, Json
+from network import PREFIX, REPLICAS, network
 
 POOLS = {
     "public": ["10.98.9.1-10.98.9.230", "fd98:9::100/120"],
@@ -27,42 +27,15 @@ ALLOWED_POOLS = ["public", "small"]
 NODE_NETWORKS = ["10.98.2.0/24", "fd98:2::/64", "10.98.4.0/24"]  # the last one is for a node on another segment
 
 
-def toml_value(value: Json) -> str:
-    if isinstance(value, dict):
-        return "{ " + ", ".join(f"{key} = {toml_value(item)}" for key, item in value.items()) + " }"
-    if isinstance(value, list):
-        return "[" + ", ".join(map(toml_value, value)) + "]"
-    return json.dumps(value)
-
-
-def toml_keys(table: Mapping[str, Json]) -> str:
-    return "".join(f"{key} = {toml_value(value)}\n" for key, value in table.items())
-
-
-def toml_tables(tables: Mapping[str, Json]) -> str:
-    parts = []
-    for name, value in tables.items():
-        if isinstance(value, list):
-            parts += [f"[[{name}]]\n{toml_keys(table)}" for table in value]
-        else:
-            parts.append(f"[{name}]\n{toml_keys(value)}")
-    return "\n".join(parts)
-
-
-def write_secret(path: pathlib.Path, text: str) -> None:
-    path.touch(mode=0o600)
-    path.write_text(text + "\n")
-
-
 class Program:
     """Runs once on each replica's machine."""
 
     def __init__(self, name: str, files: pathlib.Path) -> None:
         self.name = name
         self.files = files
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.processes: dict[int, Process] = {}
 
-    def command(self, n: int) -> list[object]:
+    def launch(self, n: int) -> Process:
         raise NotImplementedError
 
     def log(self, n: int) -> pathlib.Path:
@@ -71,7 +44,7 @@ class Program:
     def start(self) -> None:
         """Starts the instances that are stopped."""
         for n in set(REPLICAS) - set(self.processes):
-            self.processes[n] = network.start(f"lb-{n}", self.log(n), *self.command(n))
+            self.processes[n] = self.launch(n)
 
     def stop(self, replicas: Iterable[int] = REPLICAS, by: signal.Signals = signal.SIGTERM) -> None:
         self.require_running()
@@ -93,9 +66,8 @@ class Program:
         return all(re.search(pattern, self.log(n).read_text(), re.IGNORECASE) for n in REPLICAS)
 
     def require_running(self) -> None:
-        for n, process in self.processes.items():
-            if process.poll() is not None:
-                raise Failed(f"{self.name} on lb-{n} has ended with {process.returncode}: {self.log(n).read_text()[-400:]}")
+        for process in self.processes.values():
+            process.require_running()
 
 
 class Replicas(Program):
@@ -109,18 +81,18 @@ class Replicas(Program):
         self.log_offsets = dict.fromkeys(REPLICAS, 0)
         self.tokens = {name: secrets.token_hex(16) for name in ("admin", *GROUPS)}
 
-    def command(self, n: int) -> list[object]:
-        if not self.one_file:
+    def launch(self, n: int) -> Process:
+        if self.one_file:
+            # Each replica sees its own data at the path in the first one's file.
+            mount = f'mkdir -p {DATA}/lb-1 {DATA}/lb-{n} && mount --bind {DATA}/lb-{n} {DATA}/lb-1 && exec "$@"'
+            file, wrapper = "lb-1.toml", ["unshare", "--mount", "sh", "-c", mount, "sh"]
+        else:
             # gale-lb keeps any nice value but 0.
-            nice = [] if self.may_raise_priority else ["nice", "-n", "-1"]
-            return [*nice, ROOT / "bin/gale-lb", "--config", self.files / f"lb-{n}.toml"]
-        # Each replica sees its own data at the path in the first one's file.
-        mount = f'mkdir -p {DATA}/lb-1 {DATA}/lb-{n} && mount --bind {DATA}/lb-{n} {DATA}/lb-1 && exec "$@"'
-        return ["unshare", "--mount", "sh", "-c", mount, "sh", ROOT / "bin/gale-lb", "--config", self.files / "lb-1.toml"]
+            file, wrapper = f"lb-{n}.toml", [] if self.may_raise_priority else ["nice", "-n", "-1"]
+        return Replica(network, f"lb-{n}", self.files / file, self.log(n), wrapper=wrapper, start_new_session=True)
 
     def write_files(self) -> None:
-        (self.files / "replicas.key").unlink(missing_ok=True)
-        call(ROOT / "bin/galectl", "key", "create", self.files / "replicas.key")
+        create_key(self.files / "replicas.key")
         lines = [f"group:{group} pools:{','.join(ALLOWED_POOLS)} {self.tokens[group]}" for group in GROUPS]
         write_secret(self.files / "api-tokens", "\n".join([f"order {self.tokens['admin']}", *lines]))
         for name, token in self.tokens.items():
@@ -129,22 +101,12 @@ class Replicas(Program):
             (self.files / f"lb-{n}.toml").write_text(self.configuration(n, POOLS))
 
     def configuration(self, n: int, pools: Mapping[str, list[str]]) -> str:
-        own: dict[str, Json] = {
-            "private_interface": {"net_interface_private": "priv"},
-            "public_interface": {"net_interface_public": "pub", "failover": "arp"},
-            "load_balancer_quorum": {
-                "addresses": [
-                    {"ip": f"10.98.2.{m}", "port": 9090, "source_addresses": [f"10.98.2.20{m}", f"fd98:2::20{m}"]} for m in REPLICAS],
-                "data_directory": f"{DATA}/lb-{n}",
-            },
-            "data_plane": {"pin_path": f"/sys/fs/bpf/{PREFIX[:-1]}"},
-            "security": {
-                "cluster_key": str(self.files / "replicas.key"), "api_token_file": str(self.files / "api-tokens"),
-                "allowed_nodes": NODE_NETWORKS,
-            },
-        }
-        tables = {**self.base, **{name: {**self.base.get(name, {}), **keys} for name, keys in own.items()}}
-        tables["pools"] = [{"name": name, "addresses": addresses} for name, addresses in pools.items()]
+        members = [member(f"10.98.2.{m}", source_addresses=[f"10.98.2.20{m}", f"fd98:2::20{m}"]) for m in REPLICAS]
+        tables = merged(self.base, replica_tables(members, f"{DATA}/lb-{n}", network.pins, self.files / "replicas.key"), {
+            "public_interface": {"failover": "arp"},
+            "security": {"api_token_file": self.files / "api-tokens", "allowed_nodes": NODE_NETWORKS},
+            "pools": [{"name": name, "addresses": addresses} for name, addresses in pools.items()],
+        })
         return ("" if "services" in tables else "services = []\n\n") + toml_tables(tables)
 
     def wait_until_ready(self) -> None:
@@ -155,7 +117,7 @@ class Replicas(Program):
         becomes("/readyz of the replicas", statuses, [200] * len(REPLICAS), seconds=180, pause=0.2)
 
     def api(self, n: int = 1, caller: str = "admin") -> Api:
-        return Api(f"lb-{n}", "127.0.0.1", 5555, self.tokens[caller])
+        return network.api(f"lb-{n}", token=self.tokens[caller])
 
     def get(self, path: str, n: int = 1) -> Json:
         """Reads what one replica has, which needs no leader."""
@@ -225,8 +187,11 @@ class Controllers(Program):
         self.keys = {"kubeconfig": str(kubeconfig), "pools": ALLOWED_POOLS, "token_file": str(files / f"{group}.token")}
         self.file.write_text(toml_keys(self.keys))
 
-    def command(self, n: int) -> list[object]:
-        return [ROOT / "bin/gale-kube", "--config", self.file]
+    def command(self) -> list[object]:
+        return [BIN / "gale-kube", "--config", self.file]
+
+    def launch(self, n: int) -> Process:
+        return network.start(f"lb-{n}", self.log(n), *self.command())
 
     def wait_for_first_write(self) -> None:
         def has_written() -> bool:
@@ -249,9 +214,7 @@ class Controllers(Program):
 
     def processor_seconds(self) -> float:
         """Returns what all instances together have used."""
-        stats = (pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split() for process in self.processes.values())
-        return sum(int(fields[11]) + int(fields[12]) for fields in stats) / os.sysconf("SC_CLK_TCK")
+        return sum(process.cpu() for process in self.processes.values())
 
     def peak_megabytes(self) -> float:
-        statuses = "".join(pathlib.Path(f"/proc/{process.pid}/status").read_text() for process in self.processes.values())
-        return max(map(int, re.findall(r"VmHWM:\s*(\d+) kB", statuses))) * 1024 / 1e6
+        return max(process.resident("VmHWM") for process in self.processes.values()) * 2**20 / 1e6

@@ -7,13 +7,14 @@ import pathlib
 import shutil
 import tomllib
 
-import network
 from cluster import API_SERVICE_ADDRESS, Cluster
 from galelb import Controllers, Replicas
-from guides.lab import ROOT, call
+from harness import ROOT
+from harness.processes import call
+from network import HERE, PREFIX, network
 from release import Release
 
-FILES = ROOT / ".build/kubernetes" / network.PREFIX[:-1]
+FILES = ROOT / ".build/kubernetes" / PREFIX[:-1]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -85,7 +86,7 @@ class Lab:
         self.controllers = Controllers("prod", self.files, self.prod.create_account())  # they stay stopped
         release.import_image()
         for worker in self.prod.workers:
-            call(network.HERE / "box.sh", "prefer", worker.cgroup)
+            call(HERE / "box.sh", "prefer", worker.cgroup)
         release.install()
 
     def save_state(self, name: str) -> None:

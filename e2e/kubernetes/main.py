@@ -6,9 +6,9 @@ import operator
 import signal
 import sys
 
-import network
-from guides.lab import ROOT
+from harness import ROOT
 from lab import Lab, Layout
+from network import HERE, network
 from suite import CASES, PROBLEMS, describe, run_cases
 
 
@@ -43,7 +43,7 @@ def up(options: argparse.Namespace) -> None:
 
 
 def main() -> int:
-    for module in sorted((network.HERE / "cases").glob("*.py")):
+    for module in sorted((HERE / "cases").glob("*.py")):
         importlib.import_module(f"cases.{module.stem}")
     options = parse_arguments()
     if options.check_arguments:

@@ -6,12 +6,13 @@ import json
 import pathlib
 from collections.abc import Sequence
 
-import network
-from checks import becomes
 from cluster import Cluster
 from galelb import Replicas
-from guides.lab import ROOT, call
-from rest import Api, Json
+from harness import ROOT
+from harness.checks import becomes
+from harness.processes import call
+from harness.rest import Api, Json
+from network import REPLICAS, network
 
 CONFIGS = ROOT / "configs/kubernetes"
 IMAGE = "localhost/gale-lb"
@@ -40,10 +41,10 @@ class Release(Replicas):
     def kubectl(self, *arguments: object, text: str = "") -> str:
         return self.cluster.kubectl("--namespace=kube-system", *arguments, text=text)
 
-    def addresses(self, workers: Sequence[int] = network.REPLICAS) -> list[str]:
+    def addresses(self, workers: Sequence[int] = REPLICAS) -> list[str]:
         return [self.cluster.worker(n).addresses[0] for n in workers]
 
-    def install(self, workers: Sequence[int] = network.REPLICAS, pool: str = POOL) -> None:
+    def install(self, workers: Sequence[int] = REPLICAS, pool: str = POOL) -> None:
         replicas = ",".join(self.addresses(workers))
         self.helm("install", "galelb", CONFIGS / "chart", "--set", f"replicas={{{replicas}}}", "--set", f"pool={pool}")
         self.wait_until_ready()
@@ -96,7 +97,7 @@ class Release(Replicas):
         return self.cluster.worker(1).ctr("tasks", "exec", "--exec-id=galectl", self.container(1, "gale-lb"), "galectl", *arguments)
 
     def api(self, n: int = 1, caller: str = "admin") -> Api:
-        return Api(self.cluster.worker(n).machine, "127.0.0.1", API_PORT, self.tokens[caller])
+        return network.api(self.cluster.worker(n).machine, "127.0.0.1", API_PORT, self.tokens[caller])
 
     def holder(self, address: str, asked: int = 1) -> int | None:
         host = super().holder(address, asked)

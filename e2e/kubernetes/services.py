@@ -4,11 +4,11 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 
 import clients
-from checks import becomes, require
 from cluster import Cluster
 from galelb import Replicas
+from harness.checks import becomes, require
+from harness.rest import Json
 from network import REPLICAS
-from rest import Json
 from workers import IMAGE, Pod
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"

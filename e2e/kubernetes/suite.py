@@ -10,13 +10,13 @@ import time
 import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
-import network
-from checks import Failed, becomes
 from clients import Requests
 from cluster import Cluster
-from guides.lab import ROOT
+from harness import ROOT
+from harness.checks import Failed, becomes
+from harness.rest import Json
 from lab import PLAIN, Lab, Layout
-from rest import Json
+from network import network
 from services import Service, service_manifest
 from workers import Pod
 

@@ -3,14 +3,12 @@
 import dataclasses
 import json
 import pathlib
-import subprocess
 from collections.abc import Iterable
 
-import network
-from checks import becomes
-from guides.lab import call
-from network import HERE, PREFIX, TOOLS
-from rest import Api, Json
+from harness.checks import becomes
+from harness.processes import Process, call
+from harness.rest import Json
+from network import HERE, PREFIX, ROUTER, TOOLS, network, private_addresses
 
 IMAGE = "localhost/answer:1"
 # Each change of pods makes every kube-proxy work, here on the processors of the replicas. Those of further workers yield to the rest.
@@ -70,7 +68,7 @@ class Pod:
 
 
 class Worker:
-    box: subprocess.Popen[bytes]
+    box: Process
 
     def __init__(self, index: int, number: int, files: pathlib.Path, proxy_mode: str, kind: str) -> None:
         self.name = f"worker-{index}"
@@ -80,10 +78,10 @@ class Worker:
         self.proxy_mode = proxy_mode
         self.machine = f"{kind}-{number}"
         self.cgroup = f"{PREFIX}box-{number}"
-        self.addresses = network.private_addresses(self.machine)
+        self.addresses = private_addresses(self.machine)
         self.pod_networks = (f"10.100.{number}.0/24", f"fd98:100:{number}::/64")
         self.pods: dict[int, Pod] = {}
-        self.proxy: subprocess.Popen[bytes] | None = None
+        self.proxy: Process | None = None
 
     def node(self) -> Json:
         """Returns the Node that a kubelet would register."""
@@ -117,7 +115,7 @@ class Worker:
         self.wait_for_proxy()
 
     def wait_for_proxy(self) -> None:
-        health = Api(network.ROUTER, self.addresses[0], 10256, token="")
+        health = network.api(ROUTER, self.addresses[0], 10256, token="")
         becomes(f"/healthz of kube-proxy on {self.name}", lambda: health.status_of("GET", "/healthz"), 200, seconds=180)
 
     def start_kubelet(self, kubeconfig: pathlib.Path) -> None:

@@ -1,8 +1,8 @@
 """Behaviours 5 to 8: which address a Service gets, and that it keeps it."""
 
 import clients
-from checks import becomes, expect, require
 from galelb import POOLS
+from harness.checks import becomes, expect, require
 from services import DUAL_STACK, LOCAL, ports
 from suite import Run, case
 

@@ -7,11 +7,13 @@ import threading
 import time
 
 import clients
-import network
-from checks import becomes, expect, require, stays
 from cluster import Cluster
-from galelb import Controllers, toml_keys, write_secret
-from guides.lab import ROOT
+from galelb import Controllers
+from harness import ROOT
+from harness.checks import becomes, expect, require, stays
+from harness.configs import toml_keys
+from harness.keys import write_secret
+from network import network
 from services import service_manifest
 from suite import Run, case
 
@@ -132,7 +134,7 @@ def refused_watch(run: Run) -> None:
     kubeconfig = run.prod.write_kubeconfig("overloaded", "unused")
     kubeconfig.write_text(re.sub("https://.*", f"http://127.0.0.1:{server.server_port}", kubeconfig.read_text()))
     instances = Controllers("staging", run.lab.files, kubeconfig)
-    process = network.start("lb-1", run.lab.files / "gale-kube-overloaded.log", *instances.command(1))
+    process = network.start("lb-1", run.lab.files / "gale-kube-overloaded.log", *instances.command())
     try:
         becomes("three attempts to watch Nodes", lambda: len(watches) >= 3, True)
     finally:

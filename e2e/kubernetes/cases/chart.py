@@ -6,14 +6,14 @@ import re
 from collections.abc import Iterator
 
 import clients
-import network
-from checks import Failed, becomes, expect, require
 from cluster import ROLE
-from guides.lab import ROOT, call
+from harness import ROOT
+from harness.checks import Failed, becomes, expect, require
+from harness.processes import call
+from harness.rest import Api, Json
 from lab import CHART
-from network import REPLICAS
+from network import CLIENTS, REPLICAS, ROUTER, network
 from release import API_PORT, CONFIGS, IMAGE, POOL, Release
-from rest import Api, Json
 from services import KINDS, deployment_manifest, service_manifest
 from suite import Run, case
 from workers import Worker
@@ -83,7 +83,7 @@ def traces_on(worker: Worker) -> list[str]:
 
 def expect_no_traces(run: Run, addresses: dict[str, str]) -> None:
     expect("what is left on the workers", [trace for worker in run.prod.workers for trace in traces_on(worker)], [])
-    network.ip(network.ROUTER, "neighbour flush dev priv")
+    network.ip(ROUTER, "neighbour flush dev priv")
     expect("the Services that answer", [name for name, address in addresses.items() if clients.answers(address)], [])
 
 
@@ -98,7 +98,7 @@ def chart_install(run: Run) -> None:
         for name, address in addresses.items():
             for caller in ("client", *(worker.machine for worker in run.prod.workers)):
                 becomes(f"the pods of {name} from {caller}", lambda: len({clients.get(address, machine=caller).pod for _ in range(20)}), 2)
-        expect("the client that a pod sees", clients.get(addresses["web-local"]).client, network.CLIENTS[0])
+        expect("the client that a pod sees", clients.get(addresses["web-local"]).client, CLIENTS[0])
 
 
 @case(81, CHART)
@@ -117,10 +117,10 @@ def chart_rights(run: Run) -> None:
     authority.write_text(gale.secret("ca.crt"))
 
     def from_node(port: int, token: str = "") -> Api:
-        return Api(run.prod.worker(2).machine, worker.addresses[0], port, token, authority)
+        return network.api(run.prod.worker(2).machine, worker.addresses[0], port, token, authority)
 
     expect("REST without a token", from_node(API_PORT).status_of("GET", "/api/v1/status"), 401)
-    expect("the same on loopback", Api(worker.machine, "127.0.0.1", API_PORT, "").status_of("GET", "/api/v1/status"), 401)
+    expect("the same on loopback", network.api(worker.machine, "127.0.0.1", API_PORT, "").status_of("GET", "/api/v1/status"), 401)
     expect("metrics with the token for reading", from_node(API_PORT, gale.secret("read-token")).status_of("GET", "/metrics"), 200)
     for port in (API_PORT + 1, API_PORT + 2):
         with contextlib.suppress(OSError):

@@ -2,11 +2,10 @@
 
 import contextlib
 
-import network
 from cases.chart import expect_same_addresses, pod_names, release_of, served, without_loss
-from checks import becomes, expect, require, stays
+from harness.checks import becomes, expect, require, stays
 from lab import CHART
-from network import REPLICAS
+from network import REPLICAS, network
 from release import POOL, Release
 from services import service_manifest
 from suite import Run, case

@@ -5,15 +5,18 @@ import json
 import shutil
 from collections.abc import Iterator
 
-import network
 from cases.chart import SOURCES, release_of, served, without_loss
-from checks import becomes, expect, require
-from galelb import DATA, toml_tables
-from guides.lab import ROOT, call
+from galelb import DATA
+from harness import ROOT
+from harness.checks import becomes, expect, require
+from harness.configs import member, merged, replica_tables, toml_tables
+from harness.keys import create_key
+from harness.processes import call
+from harness.replicas import Replica
+from harness.rest import Json
 from lab import CHART
-from network import PREFIX, REPLICAS
+from network import REPLICAS, network
 from release import API_PORT, CONFIGS, POOL, Release
-from rest import Api, Json
 from suite import Run, case
 
 NODES = [f"worker-{n}" for n in REPLICAS]
@@ -68,7 +71,7 @@ def chart_gitops(run: Run) -> None:
     """With the cluster's key in a Secret, helm template always prints the same objects, and they work."""
     gale = release_of(run)
     key, authority = run.lab.files / "gitops.key", run.lab.files / "gitops.pem"
-    call(ROOT / "bin/galectl", "key", "create", key)
+    create_key(key)
     authority.write_text(call(ROOT / "bin/galectl", "key", "show", key))
     values = json.dumps(without_cluster(gale))
     first, second = (gale.helm("template", "galelb", CONFIGS / "chart", "--values=-", text=values) for _ in range(2))
@@ -79,7 +82,7 @@ def chart_gitops(run: Run) -> None:
         gale.wait_for_rollout()
         with served(run, 4):
             token = gale.galectl("tokens", "create", "prometheus", "reader").strip()
-            monitor = Api(run.prod.worker(4).machine, gale.addresses()[0], API_PORT, token, authority)
+            monitor = network.api(run.prod.worker(4).machine, gale.addresses()[0], API_PORT, token, authority)
             expect("metrics, as the monitor reads them", monitor.status_of("GET", "/metrics"), 200)
         gale.kubectl("delete", "-f", "-", text=first)
 
@@ -90,23 +93,20 @@ def chart_controller(run: Run) -> None:
     gale = release_of(run)
     key, machine, api = run.lab.files / "packages.key", run.prod.worker(1).machine, "10.98.2.60"
     environment = ("env", f"GALE_RUNTIME_DIRECTORY={run.lab.files}/run")
-    call(ROOT / "bin/galectl", "key", "create", key)
-    members = [{"ip": ip, "port": 9090, "source_addresses": [source]} for ip, source in zip(gale.addresses(), SOURCES)]
+    create_key(key)
+    members = [member(ip, source_addresses=[source]) for ip, source in zip(gale.addresses(), SOURCES)]
     with uninstalled(gale), contextlib.ExitStack() as stack:
         for n in REPLICAS:
             file = run.lab.files / f"package-{n}.toml"
-            file.write_text(toml_tables({
-                "private_interface": {"net_interface_private": "priv"},
+            file.write_text(toml_tables(merged(replica_tables(members, f"{DATA}/package-{n}", network.pins, key), {
                 "public_interface": {"net_interface_public": "priv", "failover": "arp"},
-                "load_balancer_quorum": {"addresses": members, "data_directory": f"{DATA}/package-{n}"},
-                "data_plane": {"pin_path": f"/sys/fs/bpf/{PREFIX[:-1]}", "shared_machines": True, "on_exit": "detach"},
-                "security": {"cluster_key": str(key)},
+                "data_plane": {"shared_machines": True, "on_exit": "detach"},
                 "services": [{"name": "api", "addresses": [api], "port": 6443}],
                 "nodes": [{"name": "control", "ip": run.prod.control_address(1)}],
                 "pools": [{"name": "public", "addresses": ["10.98.2.100-10.98.2.110"]}],
-            }))
-            replica = network.start(
-                run.prod.worker(n).machine, file.with_suffix(".log"), *environment, ROOT / "bin/gale-lb", "--config", file)
+            })))
+            replica = Replica(
+                network, run.prod.worker(n).machine, file, file.with_suffix(".log"), wrapper=environment, start_new_session=True)
             stack.callback(replica.wait, 30)
             stack.callback(replica.terminate)
         becomes("a connection to the API's address", lambda: network.connect("client", api, 6443, timeout=1).close(), None, seconds=60)

@@ -6,8 +6,8 @@ import signal
 import time
 
 import clients
-from checks import becomes, expect, require, stays
 from cluster import API_SERVICE_ADDRESS, ROLE
+from harness.checks import becomes, expect, require, stays
 from lab import API_SERVERS
 from network import REPLICAS
 from services import DUAL_STACK, LOCAL, Service

@@ -5,11 +5,10 @@ import dataclasses
 from collections.abc import Iterator
 
 import clients
-import network
 from cases.nodes import changed
-from checks import becomes, expect, require, stays
+from harness.checks import becomes, expect, require, stays
 from lab import Layout
-from network import REPLICAS
+from network import REPLICAS, network
 from services import LOCAL, Service, ports
 from suite import Run, case
 

@@ -4,7 +4,7 @@ import ipaddress
 import time
 
 import clients
-from checks import becomes, expect, require, stays
+from harness.checks import becomes, expect, require, stays
 from lab import KUBELETS
 from services import DUAL_STACK, FINALIZER, LOCAL, Service, deployment_manifest, ports, service_manifest
 from suite import Run, case

@@ -3,10 +3,10 @@
 import time
 
 import clients
-from checks import becomes, expect, require, stays
 from galelb import Controllers
+from harness.checks import becomes, expect, require, stays
+from harness.rest import Json
 from network import CLIENTS
-from rest import Json
 from services import DUAL_STACK, ports, service_manifest
 from suite import Run, case
 

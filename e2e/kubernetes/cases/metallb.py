@@ -4,9 +4,9 @@ import re
 import shlex
 
 import clients
-from checks import becomes, expect, require
-from guides.lab import ROOT
-from rest import Json
+from harness import ROOT
+from harness.checks import becomes, expect, require
+from harness.rest import Json
 from services import LOCAL, Service, ports, service_manifest
 from suite import Run, case
 

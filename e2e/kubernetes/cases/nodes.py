@@ -4,9 +4,9 @@ import contextlib
 from collections.abc import Iterator
 
 import clients
-import network
-from checks import becomes, expect, stays
-from rest import Json
+from harness.checks import becomes, expect, stays
+from harness.rest import Json
+from network import network
 from services import LOCAL, Service
 from suite import Run, case
 

@@ -4,11 +4,10 @@ import contextlib
 import signal
 
 import clients
-import network
-from checks import becomes
-from guides.lab import ROOT
+from harness import ROOT
+from harness.checks import becomes
 from lab import SHARED
-from network import REPLICAS
+from network import REPLICAS, network
 from services import KINDS
 from suite import Run, case
 

@@ -4,7 +4,7 @@ import contextlib
 import time
 
 import clients
-from checks import becomes, expect, require, stays
+from harness.checks import becomes, expect, require, stays
 from lab import KUBELETS
 from services import KINDS, LOCAL, deployment_manifest, service_manifest
 from suite import Run, case

@@ -6,11 +6,12 @@ import re
 import tomllib
 from collections.abc import Iterator
 
-import network
-from checks import becomes, expect, require
-from galelb import POOLS, toml_keys, toml_tables
-from guides.lab import ROOT
-from rest import Json
+from galelb import POOLS
+from harness import ROOT
+from harness.checks import becomes, expect, require
+from harness.configs import toml_keys, toml_tables
+from harness.rest import Json
+from network import network
 from services import DUAL_STACK, LOCAL, Service
 from suite import Run, case
 

@@ -6,14 +6,12 @@ import http.client
 import time
 
 import clients
-import network
-from checks import becomes, expect, require
 from cluster import API_SERVICE_ADDRESS, KEEPALIVED_ADDRESS
-from guides import keepalived
-from guides.lab import ROOT
+from harness import ROOT, keepalived
+from harness.checks import becomes, expect, require
+from harness.rest import Api
 from lab import SHARED
-from network import REPLICAS
-from rest import Api
+from network import REPLICAS, ROUTER, network
 from services import DUAL_STACK, KINDS
 from suite import Run, case
 
@@ -25,7 +23,8 @@ class Writer(clients.Background):
 
     def __init__(self, api: Api, machine: str, path: str) -> None:
         super().__init__(interval=0.1)
-        self.api = dataclasses.replace(api, machine=machine, timeout=2)
+        self.api = dataclasses.replace(api, namespace=network.namespace(machine), timeout=2)
+        self.machine = machine
         self.path = path
         self.times = [self.began]
         self.in_a_row = 0
@@ -33,7 +32,7 @@ class Writer(clients.Background):
 
     def step(self) -> None:
         try:
-            self.api.patch(self.path, {"metadata": {"labels": {self.api.machine: str(len(self.times))}}})
+            self.api.patch(self.path, {"metadata": {"labels": {self.machine: str(len(self.times))}}})
             self.times.append(time.monotonic())
             self.in_a_row += 1
         except OSError:
@@ -48,7 +47,7 @@ def wait_for_api_servers(run: Run) -> None:
 
 
 def etcd_leader(run: Run) -> int:
-    metrics = {n: Api(network.ROUTER, run.prod.control_address(n), 2379, token="").get("/metrics") for n in REPLICAS}
+    metrics = {n: network.api(ROUTER, run.prod.control_address(n), 2379, token="").get("/metrics") for n in REPLICAS}
     return [n for n in REPLICAS if "\netcd_server_is_leader 1" in metrics[n]][0]
 
 
@@ -66,7 +65,7 @@ def lose_machine(run: Run, api: Api, lost: int) -> list[str]:
     run.create_namespace(run.prod, run.namespace)
     path = f"/api/v1/namespaces/{run.namespace}"
     for n in REPLICAS:
-        caller = dataclasses.replace(api, machine=f"lb-{n}")
+        caller = dataclasses.replace(api, namespace=network.namespace(f"lb-{n}"))
         becomes(f"the API from lb-{n}", lambda: {caller.status_of("GET", path) for _ in range(20)}, {200})
     with contextlib.ExitStack() as stack:
         watcher = dataclasses.replace(api, timeout=3)

@@ -3,10 +3,10 @@
 import time
 
 import clients
-from checks import becomes, expect, stays
+from harness.checks import becomes, expect, stays
+from harness.rest import Json
 from lab import LARGE
 from network import REPLICAS, raise_priority
-from rest import Json
 from services import LOCAL, Service, addresses_in
 from suite import Run, case
 from workers import Pod

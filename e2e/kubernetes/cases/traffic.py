@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable
 
 import clients
-from checks import becomes, expect, require, stays
+from harness.checks import becomes, expect, require, stays
 from network import CLIENT_IPV6, CLIENTS
 from services import DUAL_STACK, KINDS, LOCAL, ports
 from suite import Run, case
