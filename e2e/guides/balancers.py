@@ -1,31 +1,22 @@
 """The two sides of a comparison: three replicas of GaleLB, and HAProxy."""
 
 import csv
-import http.client
 import json
 import pathlib
 import re
 import socket
 import time
-from typing import Any
 
-from lab import OWN_VALUES, ROOT, Lab, Stuck, wait
+from harness import BIN
+from harness.checks import wait
+from harness.configs import member, toml_value
+from harness.keys import create_key
+from harness.replicas import Replica
+from harness.rest import Json
+from lab import OWN_VALUES, Lab
 
 OTHERS = pathlib.Path(__file__).parent / "others"
 Endpoint = tuple[str, int]
-
-
-def request(host: str, port: int, path: str, method: str = "GET", body: str | None = None) -> tuple[int, str]:
-    """Returns the status and the body of an HTTP response."""
-    connection = http.client.HTTPConnection(host, port, timeout=10)
-    try:
-        connection.request(method, path, body)
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-    except http.client.HTTPException as error:
-        raise OSError(repr(error)) from error
-    finally:
-        connection.close()
 
 
 def seconds(duration: str) -> float:
@@ -77,43 +68,30 @@ class Gale(Balancer):
 
     def configuration(self) -> str:
         """Leaves out the moving addresses of the examples, so that clients can call each replica at its own address."""
-        replicas = ", ".join(f'{{ ip = "{address}", port = 9090 }}' for address in self.private)
+        replicas = toml_value([member(address) for address in self.private])
         text = re.sub(r'failover = "arp"\n|addresses = \["10.98.2.50"]\n|, source_addresses = \[.*?]', "", self.in_own_network())
         for pattern, value in (
                 (r'^(net_interface_private *= *)".*?"', '"priv"'),
                 (r'^(net_interface_public *= *)".*?"', '"pub"'),
-                (r"^(addresses *= *)\[\s*\{[^]]*]", f"[{replicas}]")):
+                (r"^(addresses *= *)\[\s*\{[^]]*]", replicas)):
             text = re.sub(pattern, rf"\g<1>{value}", text, flags=re.MULTILINE)
         return text
 
     def start(self) -> None:
         file = self.lab.install("/etc/gale-lb/lb.toml", self.configuration())
-        file.with_name("cluster.key").unlink(missing_ok=True)
-        self.galectl("key", "create")
+        create_key(file.with_name("cluster.key"))
         # Each replica has the default directories to itself, and a session of its own, as with systemd.
         mounts = 'mount -t tmpfs data /var/lib && mount -t bpf bpf /sys/fs/bpf && exec "$@"'
-        command = ("setsid", "unshare", "--mount", "sh", "-c", mounts, "sh", ROOT / "bin/gale-lb", "--config", file)
-        processes = [self.lab.start(self.machine(n), f"lb-{n}", *command) for n in self.machines]
+        wrapper = ("setsid", "unshare", "--mount", "sh", "-c", mounts, "sh")
+        replicas = [
+            Replica(self.lab, self.machine(n), file, self.lab.logs / f"lb-{n}.log", wrapper=wrapper, cwd=self.lab.data)
+            for n in self.machines]
+        wait("all replicas are ready", lambda: [replica.is_ready() for replica in replicas] == [True] * len(replicas))
 
-        def ready() -> bool:
-            if any(process.poll() is not None for process in processes):
-                raise Stuck(f"gale-lb runs with {self.config}:\n{(self.lab.logs / 'lb-1.log').read_text()}")
-            return all(self.ask(n, "/readyz")[0] == 200 for n in self.machines)
+    def get(self, path: str, machine: int | None = None) -> Json:
+        return self.lab.api(self.machine(machine or self.machines[0]), timeout=10).get(f"/api/v1/{path}?consistency=local")
 
-        wait("all replicas are ready", ready)
-
-    def ask(self, n: int, path: str) -> tuple[int, str]:
-        """Only on loopback does reading need no token."""
-        with self.lab.as_client(self.machine(n)):
-            return request("127.0.0.1", 5555, path)
-
-    def get(self, path: str, machine: int | None = None) -> Any:
-        status, body = self.ask(machine or self.machines[0], f"/api/v1/{path}?consistency=local")
-        if status != 200:
-            raise OSError(f"{path}: {status} {body}")
-        return json.loads(body)
-
-    def service(self, port: int, protocol: str = "tcp") -> Any:
+    def service(self, port: int, protocol: str = "tcp") -> Json:
         for service in self.get("services")["services"]:
             if (service["port"], service["protocol"]) == (port, protocol):
                 return service
@@ -146,7 +124,7 @@ class Gale(Balancer):
         time.sleep(3)
 
     def galectl(self, *command: str) -> str:
-        return self.lab.on(self.machine(1), ROOT / "bin/galectl", *command)
+        return self.lab.on(self.machine(1), BIN / "galectl", *command)
 
     def save_state(self) -> None:
         for path in ("status", "nodes", "services", "events"):

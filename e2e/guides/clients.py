@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 from balancers import Balancer
-from lab import Network, wait
+from harness.checks import wait
+from lab import Network
 
 # A session connects to an address, and yields an answer for each request: the name of the server, or a word such as READONLY.
 Session = Callable[[str], Iterator[str]]

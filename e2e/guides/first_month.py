@@ -1,7 +1,8 @@
 """Continues on the tutorial's cluster with the recipes of docs/operations, and checks that their results survive a reboot."""
 
+from harness.checks import Failed
+from harness.processes import call
 from hosts import HOSTS, HostReader
-from lab import Stuck, call
 from pages import CLIENT, MONITOR, REPLICAS
 
 REPLACED, OBSERVER = 3, 4
@@ -101,7 +102,7 @@ class FirstMonth:
         self.enter(MONITOR, command)
         links = self.reader.run(MONITOR, "find /etc/systemd/system -type l -name 'gale-*' -printf '%f '").split()
         if set(links) != set(units):
-            raise Stuck(f"after {command}, the enabled units are {units}, and not {links}")
+            raise Failed(f"after {command}, the enabled units are {units}, and not {links}")
 
     def expect_alert(self, name: str, **labels: str) -> None:
         """A pending alert counts too; tests/alerts checks when it fires."""

@@ -11,8 +11,11 @@ import sys
 from floating.failures import GALE, KEEPALIVED, Pair
 from floating.traffic import NET
 from floating.units import Units
+from harness import ROOT
+from harness.checks import Failed
+from harness.processes import call
 from hosts import HOSTS, HostReader
-from lab import ROOT, Network, Stuck, call
+from lab import Network
 from pages import CLIENT, REPLICAS
 from report import Report
 
@@ -70,7 +73,7 @@ def main() -> int:
         call(HOSTS, "servers")
         with contextlib.closing(Pair(Network(os.environ.get("GALE_HOSTS_PREFIX", "galehosts-"), LOGS), hosts, report)) as pair:
             compare(pair)
-    except (Stuck, OSError) as failure:
+    except (Failed, OSError) as failure:
         report.require(str(failure), False)
     finally:
         save_logs(hosts)

@@ -1,6 +1,7 @@
 """Gives a reader of pages the hosts of e2e/hosts/systemd.sh."""
 
-from lab import ROOT, call
+from harness import ROOT
+from harness.processes import call
 from pages import CLIENT, Reader
 
 HOSTS = ROOT / "e2e/hosts/systemd.sh"

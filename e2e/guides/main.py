@@ -10,7 +10,10 @@ import sys
 import types
 
 from balancers import OTHERS, Gale
-from lab import ROOT, Lab, Stuck, logged_findings
+from harness import ROOT
+from harness.checks import Failed
+from harness.replicas import logged_findings
+from lab import Lab
 from pages_in_lab import follow
 from report import Report
 from shared import SharedGale
@@ -22,8 +25,8 @@ def compare(lab: Lab, guide: str, scenario: types.ModuleType, options: argparse.
     run = scenario.run_shared if shared else scenario.run
     try:
         (scenario.run_quickly if options.quick else run)(lab, gale, report)
-    except Stuck as stuck:
-        report.require(str(stuck), False)
+    except Failed as failure:
+        report.require(str(failure), False)
     finally:
         gale.save_state()
     findings = [line for log in sorted(lab.logs.glob("lb-?.log")) for line in logged_findings(log, gale.expected_findings)]

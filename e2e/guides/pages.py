@@ -15,7 +15,9 @@ import signal
 import subprocess
 from collections.abc import Collection, Mapping
 
-from lab import ROOT, Stuck, wait
+from harness import ROOT
+from harness.checks import Failed, wait
+from harness.processes import Process
 
 TUTORIAL = "docs/tutorial.md"
 FIRST_STEPS = ("README.md", TUTORIAL)
@@ -36,7 +38,7 @@ class Reader:
 
     def __init__(self, own_values: Mapping[str, str], logs: pathlib.Path) -> None:
         self.own_values, self.logs = own_values, logs
-        self.running: list[tuple[str, subprocess.Popen[bytes]]] = []
+        self.running: list[tuple[str, Process]] = []
         self.off: set[int] = set()
 
     def shell(self, machine: int) -> list[object]:
@@ -54,9 +56,9 @@ class Reader:
         text = (ROOT / page).read_text()
         blocks = BLOCK.findall(text)
         if {language for language, _ in blocks} != {"sh", "toml"} or not any("# → " in block for _, block in blocks):
-            raise Stuck(f"{page} has blocks of sh and toml, no others, and an expected output")
+            raise Failed(f"{page} has blocks of sh and toml, no others, and an expected output")
         if heading and not (blocks := BLOCK.findall(text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0])):
-            raise Stuck(f"{page} has a section {heading} with blocks")
+            raise Failed(f"{page} has a section {heading} with blocks")
         self.follow_blocks(page, blocks)
 
     def follow_recipe(self, name: str, heading: str, languages: Collection[str] = ("sh", "toml", "yaml")) -> None:
@@ -65,7 +67,7 @@ class Reader:
         section = (ROOT / page).read_text().partition(f"## {heading}\n")[2].partition("\n##")[0]
         blocks = [(language, block) for language, block in BLOCK.findall(section) if language in languages]
         if not blocks:
-            raise Stuck(f"{page} has a section {heading} with blocks")
+            raise Failed(f"{page} has a section {heading} with blocks")
         self.follow_blocks(page, blocks)
 
     def follow_blocks(self, page: str, blocks: list[tuple[str, str]]) -> None:
@@ -73,9 +75,9 @@ class Reader:
             try:
                 (self.type if language == "sh" else self.edit)(block)
             except OSError as error:
-                raise Stuck(f"the commands of {page} succeed: {error}") from error
+                raise Failed(f"the commands of {page} succeed: {error}") from error
         if self.running:
-            raise Stuck(f"{page} ends what it starts")
+            raise Failed(f"{page} ends what it starts")
 
     def edit(self, block: str) -> None:
         if named := re.match(r"# (\S+), on (.+)", block):
@@ -122,10 +124,8 @@ class Reader:
 
     def start(self, machine: int, command: str) -> None:
         """Runs a command as in a terminal of its own."""
-        with open(self.logs / f"terminals-{machine}.log", "ab") as output:
-            process = subprocess.Popen(
-                ["env", "--default-signal=INT", *map(str, self.shell(machine)), command],
-                stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+        words = ["env", "--default-signal=INT", *self.shell(machine), command]
+        process = Process(words, self.logs / f"terminals-{machine}.log", start_new_session=True)
         self.running.append((f"machine {machine}: {command}", process))
 
     def interrupt(self) -> None:

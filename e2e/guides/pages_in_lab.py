@@ -3,7 +3,10 @@
 import os
 from collections.abc import Callable
 
-from lab import AUXILIARY, OWN_VALUES, ROOT, Lab, Stuck, call, wait
+from harness import ROOT
+from harness.checks import Failed, wait
+from harness.processes import call
+from lab import AUXILIARY, OWN_VALUES, Lab
 from pages import CLIENT, FIRST_STEPS, NODES, REPLICAS, Reader
 from report import Report
 
@@ -21,19 +24,18 @@ class LabReader(Reader):
             call("mount", "-t", "bpf", "bpf", lab.directory(f"machines/10.98.2.{n}/sys/fs/bpf"))
 
     def shell(self, machine: int) -> list[object]:
-        enter = f"--net=/run/netns/{self.lab.prefix}"
         if machine == CLIENT:
-            return ["nsenter", f"{enter}node-{AUXILIARY}", "env", "no_proxy=*", "bash", "-euc"]
+            return self.lab.command(f"node-{AUXILIARY}", "env", "no_proxy=*", "bash", "-euc")
         disk = self.lab.data / f"machines/10.98.2.{machine}"
         name = f"node-{machine - 10}" if machine in NODES else f"lb-{machine}"
-        return ["nsenter", f"{enter}{name}", "unshare", "--mount", "--uts", ROOT / "e2e/guides/machine.sh", disk, self.lab.logs]
+        return self.lab.command(name, "unshare", "--mount", "--uts", ROOT / "e2e/guides/machine.sh", disk, self.lab.logs)
 
     def power_off(self, machine: int) -> None:
-        self.lab.on("switch-priv", "ip", "link", "set", f"lb-{machine}", "down")
+        self.lab.set_cable(f"lb-{machine}", "priv", "down")
         self.run(machine, "lose_power")
 
     def power_on(self, machine: int) -> None:
-        self.lab.on("switch-priv", "ip", "link", "set", f"lb-{machine}", "up")
+        self.lab.set_cable(f"lb-{machine}", "priv", "up")
         self.run(machine, "boot")
 
     def has_no_other_warning(self) -> bool:
@@ -54,5 +56,5 @@ def follow(lab: Lab, guide: str, start_servers: Callable[[Lab], object], passwor
             reader.follow(page)
             report.require(f"{page} does what it says", True)
         wait("the replicas have only the warnings that the tutorial explains", reader.has_no_other_warning)
-    except Stuck as stuck:
-        report.require(str(stuck), False)
+    except Failed as failure:
+        report.require(str(failure), False)

@@ -1,12 +1,16 @@
 """Follows docs/tutorial.md and then first_month.py on new hosts of e2e/hosts/systemd.sh, with the packages in .build/packages."""
 
+import pathlib
 import subprocess
 import sys
 
-from first_month import MACHINES, OWN_ADDRESSES, FirstMonth
-from hosts import HOSTS, HostReader
-from lab import ROOT, Stuck, call
-from pages import TUTORIAL
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))  # for the harness; no run.sh starts this program
+from first_month import MACHINES, OWN_ADDRESSES, FirstMonth  # noqa: E402
+from harness import ROOT  # noqa: E402
+from harness.checks import Failed  # noqa: E402
+from harness.processes import call  # noqa: E402
+from hosts import HOSTS, HostReader  # noqa: E402
+from pages import TUTORIAL  # noqa: E402
 
 
 def main() -> int:
@@ -21,7 +25,7 @@ def main() -> int:
         print(f"{TUTORIAL} does what it says", flush=True)
         FirstMonth(reader).run()
         print("the recipes of the first month do what they say", flush=True)
-    except (Stuck, OSError) as failure:
+    except (Failed, OSError) as failure:
         print(f"FAILED  {failure}", flush=True)
         for n in MACHINES:  # one that is off says so
             subprocess.run([HOSTS, "in", f"new-{n}", "journalctl", "--no-pager", "-n", "40"], check=False)

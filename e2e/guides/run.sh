@@ -121,7 +121,7 @@ for name in "${names[@]}"; do
 	elif [[ $name == keepalived ]] && ! PATH=$PATH:/usr/sbin command -v debootstrap >/dev/null; then
 		echo "$name: skipped: its hosts need debootstrap: apt-get install debootstrap"
 		skipped=$((skipped + 1))
-	elif PATH=$PATH:/usr/sbin /usr/bin/python3 -B "${program[@]}" "${options[@]}"; then
+	elif PATH=$PATH:/usr/sbin PYTHONPATH=$root/e2e /usr/bin/python3 -B "${program[@]}" "${options[@]}"; then
 		passed=$((passed + 1))
 	else
 		failed=$((failed + 1))

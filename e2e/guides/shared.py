@@ -7,10 +7,11 @@ import contextlib
 import time
 from collections.abc import Callable
 
-import keepalived
 from balancers import Balancer, Gale, HAProxy
 from clients import FAILED, Clients, Session
-from lab import AUXILIARY, SERVERS, Lab, Stuck, node, wait
+from harness import keepalived
+from harness.checks import Failed, wait
+from lab import AUXILIARY, SERVERS, Lab, node
 from report import Report
 
 ADDRESS = "10.98.2.50"
@@ -78,7 +79,7 @@ def lose_machine(balancer: SharedBalancer, lost: int, write: Session, report: Re
     balancer.lab.power_off(lost)
     balancer.machines = tuple(n for n in SERVERS if n != lost)
     time.sleep(3)  # until no answer of the lost writer counts as recent
-    with contextlib.suppress(Stuck):  # the figures and the requirement show it
+    with contextlib.suppress(Failed):  # the figures and the requirement show it
         wait("all clients write again", have_one_writer)
     time.sleep(5)
     for place, machines in (("outside", (AUXILIARY,)), ("on the other machines", balancer.machines)):

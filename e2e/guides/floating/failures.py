@@ -6,8 +6,9 @@ from collections.abc import Iterator
 
 from clients import Client
 from floating.traffic import ADDRESSES, CLIENT_ADDRESS, NET, SESSIONS, HolderProbe
+from harness.checks import wait
 from hosts import HostReader
-from lab import Network, wait
+from lab import Network
 from pages import CLIENT
 from report import Report
 

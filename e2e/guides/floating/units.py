@@ -4,7 +4,7 @@ import time
 
 from floating.failures import GALE, WITNESS, Pair
 from floating.traffic import ADDRESSES, NET
-from lab import wait
+from harness.checks import wait
 from pages import FILE, REPLICAS
 
 ADDRESS = f"{NET}54"

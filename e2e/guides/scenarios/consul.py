@@ -4,8 +4,10 @@ import json
 import signal
 import time
 
-from balancers import Balancer, Endpoint, Gale, HAProxy, request
-from lab import AUXILIARY, SERVERS, Lab, Stuck, node, wait
+from balancers import Balancer, Endpoint, Gale, HAProxy
+from harness.checks import Failed, wait
+from harness.rest import request
+from lab import AUXILIARY, SERVERS, Lab, node
 from report import Report
 from scenarios import nginx
 
@@ -90,7 +92,7 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
             took |= {each.name: time.monotonic() - began for each in (gale, haproxy) if each.name not in took and in_use(each, healthy)}
         report.figure(f"{event}: exactly the healthy ones are in use after, s", {gale.name: "never", haproxy.name: "never"} | took)
         if gale.name not in took:
-            raise Stuck(f"{event}: the ring has exactly the healthy instances, within 90 s")
+            raise Failed(f"{event}: the ring has exactly the healthy instances, within 90 s")
         report.require(f"{event}: all healthy instances answer", reached(gale, healthy) == {f"{ip}:{port}" for ip, port in healthy})
 
     change("100 come", come=range(100))

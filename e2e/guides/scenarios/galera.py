@@ -10,7 +10,9 @@ from typing import Any
 import pymysql
 from balancers import Balancer, Gale, HAProxy
 from clients import FAILED, Clients
-from lab import NOBODY, SERVERS, Lab, call, node, wait
+from harness.checks import wait
+from harness.processes import call
+from lab import NOBODY, SERVERS, Lab, node
 from report import Report
 from shared import SharedGale, compare
 

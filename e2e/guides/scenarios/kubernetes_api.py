@@ -1,6 +1,7 @@
 """HTTPS servers in place of API servers, for the commands of the page. e2e/kubernetes runs the same service with real ones."""
 
-from lab import SERVERS, Lab, call
+from harness.processes import call
+from lab import SERVERS, Lab
 from scenarios import nginx
 
 

@@ -3,11 +3,12 @@
 import random
 import select
 import socket
-import subprocess
 import time
 
 from balancers import Balancer, Gale, HAProxy
-from lab import SERVERS, Lab, Stuck, node
+from harness.checks import Failed
+from harness.processes import Process
+from lab import SERVERS, Lab, node
 from report import Report
 
 PORT, CLIENTS = 1883, 300
@@ -15,7 +16,7 @@ PORT, CLIENTS = 1883, 300
 CONNECT, ACCEPTED, DISCONNECT = bytes.fromhex("100c00044d515454040200000000"), bytes.fromhex("20020000"), bytes.fromhex("e000")
 
 
-def start_broker(lab: Lab, n: int) -> subprocess.Popen[bytes]:
+def start_broker(lab: Lab, n: int) -> Process:
     config = lab.install(f"broker-{n}.conf", f"listener {PORT} {node(n)}\nallow_anonymous true\nuser root\n")
     return lab.start(f"node-{n}", f"broker-{n}", "mosquitto", "-c", config)
 
@@ -32,7 +33,7 @@ class Devices:
             connection = socket.create_connection((self.balancer.public[n % len(self.balancer.public)], PORT), 10)
         connection.sendall(CONNECT)
         if connection.recv(len(ACCEPTED)) != ACCEPTED:
-            raise Stuck(f"a broker accepts a client of {self.balancer.name}")
+            raise Failed(f"a broker accepts a client of {self.balancer.name}")
         return connection
 
     def replace_closed(self) -> None:
@@ -56,7 +57,7 @@ class Devices:
         return [min(count(n) for _ in range(3)) for n in SERVERS]
 
 
-def start_servers(lab: Lab) -> dict[int, subprocess.Popen[bytes]]:
+def start_servers(lab: Lab) -> dict[int, Process]:
     return {n: start_broker(lab, n) for n in SERVERS}
 
 

@@ -4,13 +4,15 @@ import concurrent.futures
 import http.client
 import random
 import signal
-import subprocess
 import time
 from collections.abc import Iterator
 
-from balancers import Balancer, Gale, HAProxy, request
+from balancers import Balancer, Gale, HAProxy
 from clients import FAILED, Clients
-from lab import AUXILIARY, SERVERS, Lab, Stuck, node, wait
+from harness.checks import Failed, wait
+from harness.processes import Process
+from harness.rest import request
+from lab import AUXILIARY, SERVERS, Lab, node
 from report import Report
 
 PORT = 80
@@ -40,11 +42,11 @@ def configure(lab: Lab, n: int, server: str) -> str:
     return str(lab.install(f"web-{n}.conf", NGINX.format(data=lab.directory(f"web-{n}"), server=server)))
 
 
-def start_server(lab: Lab, n: int, server: str) -> subprocess.Popen[bytes]:
+def start_server(lab: Lab, n: int, server: str) -> Process:
     return lab.start(f"node-{n}", f"web-{n}", "nginx", "-e", "stderr", "-c", configure(lab, n, server))
 
 
-def start_web_server(lab: Lab, n: int) -> subprocess.Popen[bytes]:
+def start_web_server(lab: Lab, n: int) -> Process:
     return start_server(lab, n, WEB.format(n=n, data=lab.data / f"web-{n}", root=lab.data))
 
 
@@ -62,7 +64,7 @@ def begin_download(lab: Lab, address: str, n: int) -> http.client.HTTPResponse:
             if response.getheader("X-Server") == f"web-{n}":
                 return response
             response.close()
-    raise Stuck(f"one of 100 connections to {address} reaches web-{n}")
+    raise Failed(f"one of 100 connections to {address} reaches web-{n}")
 
 
 def completes(response: http.client.HTTPResponse) -> bool:
@@ -73,7 +75,7 @@ def completes(response: http.client.HTTPResponse) -> bool:
         return False
 
 
-def start_servers(lab: Lab) -> dict[int, subprocess.Popen[bytes]]:
+def start_servers(lab: Lab) -> dict[int, Process]:
     (lab.data / "file").write_bytes(FILE)
     servers = {n: start_web_server(lab, n) for n in SERVERS}
     start_server(lab, AUXILIARY, MAINTENANCE)

@@ -8,14 +8,16 @@ import glob
 import json
 import re
 import signal
-import subprocess
 import time
 import urllib.request
 from typing import Any
 
 import psycopg2
 from balancers import Gale
-from lab import NOBODY, ROOT, SERVERS, Lab, call, node, wait
+from harness import ROOT
+from harness.checks import wait
+from harness.processes import Process, call
+from lab import NOBODY, SERVERS, Lab, node
 from report import Report
 
 WRITE, DIRECT, POOLED = 5000, 5432, 6432
@@ -102,7 +104,7 @@ def ask(address: str, statement: str, port: int = DIRECT) -> Any:
         raise OSError(str(error)) from error
 
 
-def start_servers(lab: Lab) -> subprocess.Popen[bytes]:
+def start_servers(lab: Lab) -> Process:
     """Returns the process of the primary, db-1."""
     programs, keys, data = max(glob.glob("/usr/lib/postgresql/*/bin")), lab.directory_of_nobody("keys"), lab.directory_of_nobody("db")
     call(*NOBODY, "openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=db", "-addext", "subjectAltName=DNS:db",
@@ -116,7 +118,7 @@ def start_servers(lab: Lab) -> subprocess.Popen[bytes]:
     lab.install("db/1/pg_hba.conf", ACCESS + "host replication postgres 0.0.0.0/0 trust\n")
     lab.install("db/1/postgresql.conf", POSTGRESQL.format(keys=keys))
 
-    def start(n: int) -> subprocess.Popen[bytes]:
+    def start(n: int) -> Process:
         process = lab.start(f"node-{n}", f"db-{n}", *NOBODY, f"{programs}/postgres", "-D", data / str(n))
         wait(f"db-{n} answers", lambda: ask(node(n), "SELECT 1"))
         lab.start(f"node-{n}", f"db-{n}", *NOBODY, "pgbouncer", pooler)

@@ -7,9 +7,13 @@ from collections.abc import Iterator
 
 import psycopg2
 import psycopg2.errors
-from balancers import Gale, HAProxy, request
+from balancers import Gale, HAProxy
 from clients import Clients
-from lab import AUXILIARY, NOBODY, SERVERS, Lab, call, etcd_options, node, wait
+from harness.checks import wait
+from harness.etcd import etcd_options
+from harness.processes import call
+from harness.rest import request
+from lab import AUXILIARY, NOBODY, SERVERS, Lab, node
 from report import Report
 from shared import SharedGale, compare
 

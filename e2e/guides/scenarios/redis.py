@@ -7,7 +7,8 @@ from typing import Any
 import redis
 from balancers import Gale, HAProxy
 from clients import FAILED, Clients
-from lab import SERVERS, Lab, node, wait
+from harness.checks import wait
+from lab import SERVERS, Lab, node
 from report import Report
 from shared import SharedGale, compare
 

@@ -2,7 +2,6 @@
 
 import signal
 import socket
-import subprocess
 import time
 from collections.abc import Iterator
 
@@ -13,7 +12,9 @@ import dns.query
 import dns.rcode
 from balancers import OTHERS, Balancer, Gale, HAProxy
 from clients import FAILED, Clients
-from lab import AUXILIARY, SERVERS, Lab, node, wait
+from harness.checks import wait
+from harness.processes import Process
+from lab import AUXILIARY, SERVERS, Lab, node
 from report import Report
 
 PORT = 53
@@ -39,7 +40,7 @@ def configure(lab: Lab, n: int, more: str) -> str:
     return str(lab.install(f"ns-{n}.conf", UNBOUND.format(address=node(n), n=n) + more))
 
 
-def start_server(lab: Lab, n: int, more: str) -> subprocess.Popen[bytes]:
+def start_server(lab: Lab, n: int, more: str) -> Process:
     return lab.start(f"node-{n}", f"ns-{n}", "unbound", "-d", "-c", configure(lab, n, more))
 
 
@@ -71,7 +72,7 @@ def ask_from_fixed_port(address: str) -> Iterator[str]:
                 yield FAILED
 
 
-def start_servers(lab: Lab) -> dict[int, subprocess.Popen[bytes]]:
+def start_servers(lab: Lab) -> dict[int, Process]:
     return {n: start_server(lab, n, UPSTREAM if n == AUXILIARY else RESOLVER) for n in (AUXILIARY, *SERVERS)}
 
 
