@@ -10,31 +10,21 @@ may read everything, and without a cluster key also change it. SIGTERM ends it.
 """
 
 import asyncio
-import ctypes
 import errno
-import os
+import pathlib
 import socket
 import sys
 
+sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+from harness.namespaces import inside  # noqa: E402
+
 API = ("127.0.0.1", 5555)
-CLONE_NEWNET = 0x40000000
-libc = ctypes.CDLL(None, use_errno=True)
 
 
 def socket_in(namespace):
-    """A socket stays in the namespace in which it was made."""
-    own = os.open("/proc/self/ns/net", os.O_RDONLY)
-    other = os.open(f"/run/netns/{namespace}", os.O_RDONLY)
-    try:
-        if libc.setns(other, CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), f"cannot enter {namespace}")
-        try:
-            made = socket.socket()
-        finally:
-            libc.setns(own, CLONE_NEWNET)
-    finally:
-        os.close(other)
-        os.close(own)
+    with inside(namespace):
+        made = socket.socket()
     made.setblocking(False)
     return made
 

@@ -7,32 +7,22 @@ Takes CONNECT, and plain requests of absolute addresses, one a connection. Root.
 """
 
 import asyncio
-import ctypes
-import os
+import pathlib
 import socket
 import sys
 import urllib.parse
 
-CLONE_NEWNET = 0x40000000  # os.setns is of Python 3.12
+sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+from harness.namespaces import inside  # noqa: E402
+
 HOP_BY_HOP = (b"connection:", b"proxy-connection:", b"keep-alive:")
 BLOCK = 65536
 
-libc = ctypes.CDLL(None, use_errno=True)
-
-
-def enter(namespace):
-    if libc.setns(namespace, CLONE_NEWNET):
-        raise OSError(ctypes.get_errno(), "setns")
-
 
 def listener(namespace, address, port):
-    """A socket belongs to the namespace that it was made in, wherever its process goes."""
-    here = os.open("/proc/self/ns/net", os.O_RDONLY)
-    enter(os.open(f"/run/netns/{namespace}", os.O_RDONLY))
-    try:
+    with inside(namespace):
         return socket.create_server((address, port))
-    finally:
-        enter(here)
 
 
 async def pump(source, sink):
