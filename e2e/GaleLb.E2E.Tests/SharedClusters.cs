@@ -1,4 +1,5 @@
 using System.Text;
+using GaleLb.E2E.Tests.Failover;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;

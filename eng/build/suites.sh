@@ -73,7 +73,7 @@ verb_upgrade() {
 		GALE_E2E_LANES=1 GALE_E2E_REPLICAS=5 run_tests --partial --filter 'Category=Release&Replicas!=3' e2e/GaleLb.E2E.Tests
 	else
 		# Older releases lack the keys that the other cases set.
-		run_tests --partial --filter 'FullyQualifiedName~Tests.ReleaseTests' e2e/GaleLb.E2E.Tests
+		run_tests --partial --filter 'FullyQualifiedName~.Upgrades.ReleaseTests.' e2e/GaleLb.E2E.Tests
 	fi
 	totals
 }

@@ -1,4 +1,5 @@
 using GaleLb.E2E.Tests.Harness;
+using GaleLb.E2E.Tests.Routing;
 using static GaleLb.E2E.Tests.Harness.BgpPage;
 using static GaleLb.E2E.Tests.Harness.BgpSite;
 
