@@ -1,5 +1,3 @@
-using GaleLb.E2E.Tests.Harness;
-
 namespace GaleLb.E2E.Tests.Installation;
 
 /// <summary>Runs the published executables without root and without a cluster.</summary>

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Installation;
 

@@ -1,5 +1,3 @@
-using GaleLb.E2E.Tests.Harness;
-
 namespace GaleLb.E2E.Tests.Installation;
 
 /// <summary>With a directory of its own, since both classes run at the same time.</summary>

@@ -1,6 +1,5 @@
 using System.Formats.Tar;
 using System.IO.Compression;
-using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Installation;
 

@@ -1,5 +1,3 @@
-using GaleLb.E2E.Tests.Harness;
-
 namespace GaleLb.E2E.Tests.Installation;
 
 /// <summary>Compares the unit for podman with the packaged one, and checks the options that gale-lb needs in a container.</summary>

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Scripts;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Soak;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Soak;
 

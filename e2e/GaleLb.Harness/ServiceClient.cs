@@ -5,7 +5,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace GaleLb.E2E.Tests.Harness;
+namespace GaleLb.Harness;
 
 /// <summary>The result of one request to a service: its start time, the address, and the node that answered or the error.</summary>
 public sealed record Answer(DateTime At, IPEndPoint Through, string? Node, string? Failure);

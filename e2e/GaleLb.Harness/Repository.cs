@@ -1,4 +1,4 @@
-namespace GaleLb.E2E.Tests.Harness;
+namespace GaleLb.Harness;
 
 /// <summary>The paths of the tested executables and of scripts.</summary>
 public static class Repository

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace GaleLb.E2E.Tests.Harness;
+namespace GaleLb.Harness;
 
 /// <summary>The result of a command that has ended.</summary>
 public sealed record CommandResult(int ExitCode, string Output, string Errors)

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace GaleLb.E2E.Tests.Harness;
+namespace GaleLb.Harness;
 
 /// <summary>A process that runs in a namespace until it is stopped. Its output is appended to a log.</summary>
 public sealed partial class Daemon : IDisposable

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace GaleLb.E2E.Tests.Harness;
+namespace GaleLb.Harness;
 
 /// <summary>Waits for a condition in a cluster of real processes.</summary>
 public static class Eventually

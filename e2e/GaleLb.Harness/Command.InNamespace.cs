@@ -1,4 +1,4 @@
-namespace GaleLb.E2E.Tests.Harness;
+namespace GaleLb.Harness;
 
 /// <content>Runs commands in a network namespace.</content>
 public static partial class Command

@@ -6,7 +6,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace GaleLb.E2E.Tests.Harness;
+namespace GaleLb.Harness;
 
 /// <summary>A network namespace, identified by its name as in `ip netns`.</summary>
 public sealed partial record NetworkNamespace(string Name)
