@@ -3,7 +3,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using GaleLb.Bench.Raft;
 
 namespace GaleLb.Bench.Cluster;
 
@@ -24,9 +23,9 @@ internal sealed class CheckedServers : IDisposable
 
     public CheckedServers(string prefix)
     {
-        Site.Run("ip", "route", "add", "local", Network, "dev", "lo");
+        Command.Succeed("ip", "route", "add", "local", Network, "dev", "lo");
         foreach (int replica in Replicas.All)
-            Site.Run("ip", "-n", $"{prefix}lb-{replica}", "route", "add", Network, "via", "10.98.2.11");
+            Command.Succeed("ip", "-n", $"{prefix}lb-{replica}", "route", "add", Network, "via", "10.98.2.11");
         foreach ((TcpListener listener, (string type, _)) in _listeners.Zip(Ports))
         {
             listener.Start(4096);

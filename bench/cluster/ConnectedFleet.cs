@@ -1,6 +1,5 @@
 using System.Net;
 using System.Threading.Channels;
-using GaleLb.Bench.Raft;
 using GaleLb.Configuration.Options;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Rpc.V1;

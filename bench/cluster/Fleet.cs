@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using GaleLb.Bench.Raft;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;

@@ -1,13 +1,11 @@
-using GaleLb.Bench;
 using GaleLb.Bench.Cluster;
-using GaleLb.Bench.Raft;
 
-// Called by run.sh, in the nodes' namespace, with ROOT PREFIX DATA and the options of that script.
+// Called by run.sh, in the nodes' namespace, with PREFIX DATA and the options of that script.
 Arguments options = new(
-    "cluster", args[3..], ["--quick"],
+    "cluster", args[2..], ["--quick"],
     ["--json", "--nodes", "--seconds", "--idle", "--elections", "--checks", "--services", "--defined", "--connections"]);
 bool isQuick = options.Has("--quick");
-Site site = new(args[0], args[1], args[2]);
+Site site = new(args[0], args[1]);
 int count = options.Count("--nodes", isQuick ? 30 : Math.Min(10_000, 2_500 * Environment.ProcessorCount));
 TimeSpan seconds = options.Seconds("--seconds", isQuick ? 1 : 20);
 TimeSpan idle = options.Seconds("--idle", seconds.TotalSeconds);
@@ -17,7 +15,7 @@ int connections = options.Count("--connections", 0);
 int services = options.Count("--services", 0);
 int defined = Math.Max(options.Count("--defined", 0), 2 * services);
 Report report = new("cluster");
-using Replicas replicas = new(site) { HasPriority = connections > 0 };
+using Replicas replicas = new(site, site.HasKey ? await ClusterKey.CreateAsync(site.Data) : null) { HasPriority = connections > 0 };
 replicas.Start(defined > 0 ? DefinedSizes.Write(Math.Max(1, services), defined) : "");
 NodeCredentials credentials = await replicas.AdmitNodesAsync();
 Reconnections reconnections = new(replicas, credentials, connections, report);

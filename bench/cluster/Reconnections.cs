@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using GaleLb.Bench.Raft;
 
 namespace GaleLb.Bench.Cluster;
 

@@ -1,9 +1,7 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
-using GaleLb.Bench.Raft;
 
 namespace GaleLb.Bench.Cluster;
 
@@ -15,7 +13,6 @@ internal sealed record ReplicaState(bool Leads, bool HasLeader, int Total, int R
 internal sealed class Replicas : IDisposable
 {
     public const int Count = Site.Replicas;
-    private const string Token = "bench";
 
     /// <summary>
     /// The nice value for other processes. It cancels the higher priority that run.sh gives to the process with the nodes.
@@ -23,16 +20,15 @@ internal sealed class Replicas : IDisposable
     public const string Nice = "10";
 
     private readonly Site _site;
-    private readonly Process?[] _processes = new Process?[Count + 1];
+    private readonly Daemon?[] _processes = new Daemon?[Count + 1];
     private readonly ClusterKey? _key;
     private readonly HttpClient _http;
 
-    public Replicas(Site site)
+    public Replicas(Site site, ClusterKey? key)
     {
-        _site = site;
-        _key = site.HasKey ? new ClusterKey(site, Path.Combine(site.Root, "bin"), Path.Combine(site.Data, "cluster.key")) : null;
+        (_site, _key) = (site, key);
         _http = new(new SocketsHttpHandler { UseProxy = false, SslOptions = _key?.Trust }) { Timeout = TimeSpan.FromSeconds(5) };
-        _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Token);
+        _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Site.Token);
     }
 
     /// <summary>Whether the replicas keep half of the nodes' priority. Without any, the handshakes of the nodes starve Raft.</summary>
@@ -43,37 +39,31 @@ internal sealed class Replicas : IDisposable
     /// <param name="sections">Further sections of all configuration files.</param>
     public void Start(string sections)
     {
-        File.WriteAllText(Path.Combine(_site.Data, "token"), Token);
         foreach (int replica in All)
         {
             Directory.CreateDirectory(Path.Combine(_site.Data, $"lb-{replica}"));
-            string config = Site.Run(
-                "env", "GALE_CHECKS_TIMEOUT=5s", Path.Combine(_site.Root, "e2e", "topology.sh"), "-p", _site.Prefix, "lb-config",
-                $"{replica}", _site.Data);
-            File.WriteAllText(
-                ConfigOf(replica),
-                config + $"\n[security]\napi_token_file = \"{Path.Combine(_site.Data, "token")}\"\nallowed_nodes = [\"10.0.0.0/8\"]\n"
-                + _key?.Setting + sections);
+            File.WriteAllText(ConfigOf(replica), _site.Configure(replica, _site.Data, _key, "GALE_CHECKS_TIMEOUT=5s") + sections);
             Start(replica);
         }
     }
 
     public void Start(int replica) => _processes[replica] = _site.Start(
         replica, Path.Combine(_site.Data, $"lb-{replica}", "log"),
-        ["nice", "-n", HasPriority ? "5" : Nice, Path.Combine(_site.Root, "bin", "gale-lb"), "--config", ConfigOf(replica)]);
+        ["nice", "-n", HasPriority ? "5" : Nice, Repository.Binary("gale-lb"), "--config", ConfigOf(replica)]);
 
     /// <summary>Waits for a leader, and returns what nodes need.</summary>
-    public async Task<NodeCredentials> AdmitNodesAsync() => _key?.AdmitNodes(await LeaderAsync(All), 5555) ?? NodeCredentials.None;
+    public async Task<NodeCredentials> AdmitNodesAsync() =>
+        _key is null
+            ? NodeCredentials.None
+            : NodeCredentials.Of(_key, await _site.CreateNodeTokenAsync(_key, await LeaderAsync(All), 5555));
 
     /// <summary>Stops the process. Its kernel still accepts connections.</summary>
-    public void Pause(int replica) => Site.Run("kill", "-STOP", $"{_processes[replica]!.Id}");
+    public void Pause(int replica) => _processes[replica]!.Pause();
 
-    public void Resume(int replica) => Site.Run("kill", "-CONT", $"{_processes[replica]!.Id}");
+    public void Resume(int replica) => _processes[replica]!.Resume();
 
     public void Kill(int replica)
     {
-        _processes[replica]!.Kill();
-        _processes[replica]!.WaitForExit();
         _processes[replica]!.Dispose();
         _processes[replica] = null;
     }
@@ -93,17 +83,9 @@ internal sealed class Replicas : IDisposable
         Start(replica);
     }
 
-    public TimeSpan ProcessorTime(int replica)
-    {
-        _processes[replica]!.Refresh();
-        return _processes[replica]!.TotalProcessorTime;
-    }
+    public TimeSpan ProcessorTime(int replica) => _processes[replica]!.ProcessorTime;
 
-    public double ResidentMegabytes(int replica)
-    {
-        _processes[replica]!.Refresh();
-        return _processes[replica]!.WorkingSet64 / 1e6;
-    }
+    public double ResidentMegabytes(int replica) => _processes[replica]!.ResidentBytes / 1e6;
 
     /// <summary>Returns null while the replica does not answer.</summary>
     public async Task<ReplicaState?> StateAsync(int replica)
@@ -222,7 +204,7 @@ internal sealed class Replicas : IDisposable
     private void SetCables(int replica, string state)
     {
         foreach (string side in new[] { "pub", "priv" })
-            Site.Run("ip", "-n", $"{_site.Prefix}switch-{side}", "link", "set", $"lb-{replica}", state);
+            Command.Succeed("ip", "-n", $"{_site.Prefix}switch-{side}", "link", "set", $"lb-{replica}", state);
     }
 
     private string ConfigOf(int replica) => Path.Combine(_site.Data, $"lb-{replica}", "lb.toml");

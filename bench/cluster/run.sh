@@ -31,5 +31,5 @@ mkdir -p "$data"
 [[ ${GALE_BENCH_BUILT:-} ]] || dotnet build bench/cluster -c Release -v quiet --nologo >&2
 e2e/topology.sh -p "$prefix" -n 1 up
 # Nodes have machines of their own: what is late should be late at the replicas.
-nsenter --net="/run/netns/${prefix}node-1" nice -n -10 dotnet bench/cluster/bin/Release/net10.0/cluster-bench.dll "$root" "$prefix" "$data" "$@"
+nsenter --net="/run/netns/${prefix}node-1" nice -n -10 dotnet bench/cluster/bin/Release/net10.0/cluster-bench.dll "$prefix" "$data" "$@"
 rm -rf "$data"

@@ -14,8 +14,8 @@ internal sealed partial class Anchor : IDisposable
 {
     private const int Port = 2390;
     private const int RecordBytes = 256;
-    private readonly Process _peer;
-    private readonly Process _first;
+    private readonly Daemon _peer;
+    private readonly Daemon _first;
     private Socket? _client;
 
     public Anchor(Site site)
@@ -49,8 +49,6 @@ internal sealed partial class Anchor : IDisposable
 
     public void Dispose()
     {
-        _first.Kill();
-        _peer.Kill();
         _first.Dispose();
         _peer.Dispose();
         _client?.Dispose();

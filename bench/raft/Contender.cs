@@ -16,7 +16,7 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
     protected const int ValueBytes = 128;
 
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
-    private readonly Process?[] _processes = new Process?[Site.Replicas + 1];
+    private readonly Daemon?[] _processes = new Daemon?[Site.Replicas + 1];
 
     /// <summary>Returns all systems to measure, one after the other.</summary>
     public static IEnumerable<Contender> All(Site site, TimeSpan election)
@@ -25,7 +25,7 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
             yield return new Gale(site, election, "against", site.Against, portOffset: 1);
         else if (site.HasEtcd)
             yield return new Etcd(site, election);
-        yield return new Gale(site, election, "gale-lb", Path.Combine(site.Root, "bin"), portOffset: 0);
+        yield return new Gale(site, election, "gale-lb", Path.Combine(Repository.Root, "bin"), portOffset: 0);
     }
 
     public abstract string Name { get; }
@@ -65,7 +65,7 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
         if (Directory.Exists(Directory_))
             Directory.Delete(Directory_, recursive: true);
         Directory.CreateDirectory(Directory_);
-        Trust = Site.HasKey ? Secure(Directory_) : null;
+        Trust = Site.HasKey ? await SecureAsync(Directory_) : null;
         for (int replica = 1; replica <= Site.Replicas; replica++)
         {
             Directory.CreateDirectory(DirectoryOf(replica));
@@ -81,31 +81,15 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
 
     public void Kill(int replica)
     {
-        _processes[replica]!.Kill();
-        _processes[replica]!.WaitForExit();
         _processes[replica]!.Dispose();
         _processes[replica] = null;
     }
 
     /// <summary>Returns the resident memory in bytes.</summary>
-    public long Resident(int replica)
-    {
-        _processes[replica]!.Refresh();
-        return _processes[replica]!.WorkingSet64;
-    }
+    public long Resident(int replica) => _processes[replica]!.ResidentBytes;
 
     /// <summary>Returns the user and system time of all three processes so far.</summary>
-    public TimeSpan ProcessorTime()
-    {
-        TimeSpan total = TimeSpan.Zero;
-        foreach (Process? process in _processes)
-        {
-            process?.Refresh();
-            total += process?.TotalProcessorTime ?? TimeSpan.Zero;
-        }
-
-        return total;
-    }
+    public TimeSpan ProcessorTime() => TimeSpan.FromTicks(_processes.Sum(process => process?.ProcessorTime.Ticks ?? 0));
 
     /// <summary>Waits until all replicas know the same leader and it has acknowledged a write. Returns the leader.</summary>
     public async Task<int> SettleAsync()
@@ -153,11 +137,11 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
     }
 
     /// <summary>Creates keys for TLS in a directory, and returns what clients need.</summary>
-    protected abstract SslClientAuthenticationOptions Secure(string directory);
+    protected abstract Task<SslClientAuthenticationOptions> SecureAsync(string directory);
 
     protected abstract void Prepare(int replica);
 
-    protected abstract Process Launch(int replica);
+    protected abstract Daemon Launch(int replica);
 
     /// <summary>Returns the name of the leader according to one replica; null if it knows none.</summary>
     protected abstract string? Leader(JsonElement status);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Security;
@@ -82,14 +81,14 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
         }
     }
 
-    protected override SslClientAuthenticationOptions Secure(string directory)
+    protected override async Task<SslClientAuthenticationOptions> SecureAsync(string directory)
     {
-        string galectl = Path.Combine(Site.Root, "bin", "galectl");
+        string galectl = Repository.Binary("galectl");
         _certificates = Path.Combine(directory, "certificates");
-        Site.Run(galectl, "certs", "init", _certificates);
+        await Command.SucceedAsync(galectl, "certs", "init", _certificates);
         for (int replica = 1; replica <= Site.Replicas; replica++)
-            Site.Run(galectl, "certs", "issue", _certificates, $"n{replica}", "--ip", $"{Site.Address(replica)}");
-        return ClusterKey.Trusting(File.ReadAllText($"{_certificates}/ca.pem"));
+            await Command.SucceedAsync(galectl, "certs", "issue", _certificates, $"n{replica}", "--ip", $"{Site.Address(replica)}");
+        return ClusterKey.Trusting(await File.ReadAllTextAsync($"{_certificates}/ca.pem"));
     }
 
     protected override void Prepare(int replica)
@@ -97,7 +96,7 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
         // etcd creates its directory itself.
     }
 
-    protected override Process Launch(int replica)
+    protected override Daemon Launch(int replica)
     {
         string own = $"{Site.Scheme}://{Site.Address(replica)}";
         return Site.Start(

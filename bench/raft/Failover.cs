@@ -9,7 +9,7 @@ internal static class Failover
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    public static async Task MeasureAsync(Site site, Report report, TimeSpan election, int kills)
+    public static async Task MeasureAsync(Site site, Comparison report, TimeSpan election, int kills)
     {
         using Contenders contenders = new(site, election);
         await contenders.FoundAsync();

@@ -1,8 +1,8 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Text.Json;
 using GaleLb.Rpc.Client;
+using GaleLb.Rpc.Security;
 using GaleLb.Rpc.V1;
 using Grpc.Core;
 
@@ -13,27 +13,29 @@ namespace GaleLb.Bench.Raft;
 /// </summary>
 internal sealed class Gale(Site site, TimeSpan election, string name, string programs, int portOffset) : Contender(site, election)
 {
-    private const string Token = "bench";
     private static readonly string Value = new('x', ValueBytes);
     private ClusterKey? _key;
 
     public override string Name => name;
 
     protected override byte[] StatusRequest { get; } = HttpConnection.Request(
-        "GET", "/api/v1/status", $"Authorization: Bearer {Token}\r\n", "");
+        "GET", "/api/v1/status", $"Authorization: Bearer {Site.Token}\r\n", "");
 
     public override IPEndPoint Endpoint(int replica) => new(Site.Address(replica), 5555 + portOffset);
 
     public override byte[] Write(int key) => HttpConnection.Request(
-        "POST", "/api/v1/blocks", $"Authorization: Bearer {Token}\r\n",
+        "POST", "/api/v1/blocks", $"Authorization: Bearer {Site.Token}\r\n",
         $$"""{"cidr":"198.51.100.{{key % Keys}}/32","reason":"{{Value}}"}""");
 
     /// <summary>Registers nodes with one heartbeat each.</summary>
     public override async Task FillAsync(int leader, int records)
     {
-        NodeCredentials credentials = _key?.AdmitNodes(leader, Endpoint(leader).Port) ?? NodeCredentials.None;
+        TlsIdentity? tls = _key is null ? null : TlsIdentity.OfKey(_key.Id, _key.Authority, own: null, TimeProvider.System);
+        Metadata headers = [];
+        if (_key is not null)
+            headers.Add("authorization", $"Bearer {await Site.CreateNodeTokenAsync(_key, leader, Endpoint(leader).Port)}");
         using RpcChannel channel = new(
-            new() { Host = $"{Site.Address(leader)}", Port = 7070 + portOffset, Time = TimeProvider.System, Tls = credentials.Tls });
+            new() { Host = $"{Site.Address(leader)}", Port = 7070 + portOffset, Time = TimeProvider.System, Tls = tls });
         NodeService.NodeServiceClient nodes = new(channel);
         foreach (int[] some in Enumerable.Range(0, records).Chunk(64))
             await Task.WhenAll(some.Select(RegisterAsync));
@@ -42,7 +44,7 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
 
         async Task RegisterAsync(int node)
         {
-            using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = nodes.Heartbeat(credentials.Headers);
+            using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = nodes.Heartbeat(headers);
             await call.RequestStream.SendAsync(new HeartbeatRequest
             {
                 Node = $"node-{node}",
@@ -58,19 +60,15 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
         }
     }
 
-    protected override SslClientAuthenticationOptions Secure(string directory)
+    protected override async Task<SslClientAuthenticationOptions> SecureAsync(string directory)
     {
-        _key = new ClusterKey(Site, programs, Path.Combine(directory, "cluster.key"));
+        _key = await ClusterKey.CreateAsync(directory, Path.Combine(programs, "galectl"));
         return _key.Trust;
     }
 
     protected override void Prepare(int replica)
     {
-        string token = Path.Combine(Site.Data, Name, "token");
-        File.WriteAllText(token, Token);
-        string config = Site.Run(
-            "env", "GALE_XDP_MODE=off", "GALE_CHECKS_TIMEOUT=10m",
-            Path.Combine(Site.Root, "e2e", "topology.sh"), "-p", Site.Prefix, "lb-config", $"{replica}", Path.Combine(Site.Data, Name));
+        string config = Site.Configure(replica, Path.Combine(Site.Data, Name), _key, "GALE_XDP_MODE=off", "GALE_CHECKS_TIMEOUT=10m");
         foreach (int port in (int[])[5555, 7070, 9090])
             config = config.Replace($"port = {port}", $"port = {port + portOffset}", StringComparison.Ordinal);
         File.WriteAllText(ConfigOf(replica), config
@@ -79,11 +77,10 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
                 "[load_balancer_quorum]\n",
                 $"[load_balancer_quorum]\nelection_timeout = \"{Election.TotalMilliseconds}ms\"\nheartbeat_interval = "
                 + $"\"{Heartbeat.TotalMilliseconds}ms\"\n",
-                StringComparison.Ordinal)
-            + $"\n[security]\napi_token_file = \"{token}\"\nallowed_nodes = [\"10.0.0.0/8\"]\n{_key?.Setting}");
+                StringComparison.Ordinal));
     }
 
-    protected override Process Launch(int replica) => Site.Start(
+    protected override Daemon Launch(int replica) => Site.Start(
         replica, Path.Combine(DirectoryOf(replica), "log"), [Path.Combine(programs, "gale-lb"), "--config", ConfigOf(replica)]);
 
     protected override string? Leader(JsonElement status) => status.GetProperty("raft").GetProperty("leader").GetString();

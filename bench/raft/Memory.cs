@@ -7,7 +7,7 @@ internal static class Memory
 {
     private const int Records = 10_000;
 
-    public static async Task MeasureAsync(Site site, Report report)
+    public static async Task MeasureAsync(Site site, Comparison report)
     {
         foreach (Contender contender in Contender.All(site, TimeSpan.FromSeconds(1)))
         {

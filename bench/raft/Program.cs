@@ -1,9 +1,8 @@
 using System.Net;
-using GaleLb.Bench;
 using GaleLb.Bench.Raft;
 
 // Called by run.sh, in a client's namespace. Usage:
-// raft-bench ROOT PREFIX DATA [--quick] [--json FILE] [--rounds N] [--seconds N] [--kills N] [--entries N] [--only
+// raft-bench PREFIX DATA [--quick] [--json FILE] [--rounds N] [--seconds N] [--kills N] [--entries N] [--only
 // orders,failover,memory,restart] [--against DIRECTORY]
 //   raft-bench anchor FILE ADDRESS [PEER]
 if (args is ["anchor", var file, var own, ..])
@@ -13,9 +12,9 @@ if (args is ["anchor", var file, var own, ..])
 }
 
 Arguments options = new(
-    "raft", args[3..], ["--quick"], ["--json", "--rounds", "--seconds", "--kills", "--entries", "--only", "--against"]);
+    "raft", args[2..], ["--quick"], ["--json", "--rounds", "--seconds", "--kills", "--entries", "--only", "--against"]);
 bool isQuick = options.Has("--quick");
-Site site = new(args[0], args[1], args[2]) { HasEtcd = !isQuick, Against = options.Text("--against") };
+Site site = new(args[0], args[1]) { HasEtcd = !isQuick, Against = options.Text("--against") };
 if (site.Against is not null && !File.Exists(Path.Combine(site.Against, "gale-lb")))
 {
     Console.Error.WriteLine($"bench raft: --against {site.Against}: a directory with gale-lb is expected");
@@ -32,7 +31,7 @@ string[] parts = isQuick && options.Text("--only") is null
 
 // Two parts ask with a new connection every few milliseconds. With TLS, they would measure the handshakes.
 Site plain = site with { HasKey = false };
-Report report = new();
+Comparison report = new();
 if (parts.Contains("orders"))
     await Writes.MeasureAsync(site, report, rounds, seconds, warmUp: TimeSpan.FromSeconds(isQuick ? 0.2 : 4));
 if (parts.Contains("failover"))

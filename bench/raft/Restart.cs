@@ -11,7 +11,7 @@ internal static class Restart
     private static readonly TimeSpan Slice = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
-    public static async Task MeasureAsync(Site site, Report report, int rounds, int entries)
+    public static async Task MeasureAsync(Site site, Comparison report, int rounds, int entries)
     {
         using Contenders contenders = new(site, TimeSpan.FromSeconds(1));
         await contenders.FoundAsync();

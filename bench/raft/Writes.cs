@@ -5,7 +5,7 @@ internal static class Writes
 {
     private static readonly int[] Clients = [1, 16, 256];
 
-    public static async Task MeasureAsync(Site site, Report report, int rounds, TimeSpan duration, TimeSpan warmUp)
+    public static async Task MeasureAsync(Site site, Comparison report, int rounds, TimeSpan duration, TimeSpan warmUp)
     {
         using Contenders contenders = new(site, TimeSpan.FromSeconds(1));
         await contenders.FoundAsync();
@@ -39,7 +39,7 @@ internal static class Writes
         }
     }
 
-    private static async Task RunAsync(Contender contender, Report report, int round, int clients, TimeSpan duration)
+    private static async Task RunAsync(Contender contender, Comparison report, int round, int clients, TimeSpan duration)
     {
         LoadResult result = await Load.RunAsync(contender, await contender.SettleAsync(), clients, duration);
         string name = clients == 1 ? "1 client" : $"{clients} clients";

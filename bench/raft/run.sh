@@ -33,5 +33,5 @@ rm -rf "$data"
 mkdir -p "$data"
 [[ ${GALE_BENCH_BUILT:-} ]] || dotnet build bench/raft -c Release -v quiet --nologo >&2
 e2e/topology.sh -p "$prefix" -n 1 up
-nsenter --net="/run/netns/${prefix}node-1" dotnet bench/raft/bin/Release/net10.0/raft-bench.dll "$root" "$prefix" "$data" "$@"
+nsenter --net="/run/netns/${prefix}node-1" dotnet bench/raft/bin/Release/net10.0/raft-bench.dll "$prefix" "$data" "$@"
 rm -rf "$data"

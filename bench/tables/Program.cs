@@ -1,4 +1,3 @@
-using GaleLb.Bench;
 using GaleLb.Bench.Tables;
 
 // Called by run.sh, in a namespace of its own. Usage: tables-bench PIN_PATH [--quick] [--json FILE] [--rounds N]

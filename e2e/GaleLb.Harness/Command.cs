@@ -67,4 +67,19 @@ public static partial class Command
             ? result.Output
             : throw new InvalidOperationException($"{file} {string.Join(' ', arguments)}: {result}");
     }
+
+    /// <summary>
+    /// Like <see cref="SucceedAsync"/>, but blocks the caller and has no time limit. It does not wait for the thread pool, which the load
+    /// of a benchmark keeps busy. The command writes its errors to those of this process.
+    /// </summary>
+    public static string Succeed(string file, params IEnumerable<string> arguments)
+    {
+        using var process = Process.Start(
+            new ProcessStartInfo(file, arguments) { UseShellExecute = false, RedirectStandardOutput = true })!;
+        var output = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+        return process.ExitCode == 0
+            ? output
+            : throw new InvalidOperationException($"{file} {string.Join(' ', arguments)}: exit code {process.ExitCode}");
+    }
 }

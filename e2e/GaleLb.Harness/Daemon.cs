@@ -27,6 +27,20 @@ public sealed partial class Daemon : IDisposable
 
     public string Log => File.Exists(LogPath) ? File.ReadAllText(LogPath) : "";
 
+    /// <summary>The user and system time so far.</summary>
+    public TimeSpan ProcessorTime => Refreshed.TotalProcessorTime;
+
+    public long ResidentBytes => Refreshed.WorkingSet64;
+
+    private Process Refreshed
+    {
+        get
+        {
+            _process.Refresh();
+            return _process;
+        }
+    }
+
     public static Daemon Start(NetworkNamespace space, string log, string file, params IEnumerable<string> arguments) =>
         Start(log, "nsenter", [$"--net={space.Path}", file, .. arguments]);
 

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace GaleLb.Bench.Raft;
 
 /// <summary>Collects samples for bench/report.py, which compares those of the same round.</summary>
-internal sealed class Report
+internal sealed class Comparison
 {
     private readonly List<string> _lines = [];
 
@@ -16,9 +16,9 @@ internal sealed class Report
         string results = Path.Combine(site.Data, "results.tsv");
         File.WriteAllLines(results, _lines);
         string first = site.Against is null ? "etcd" : "against";
-        List<string> arguments = [Path.Combine(site.Root, "bench", "report.py"), "raft", results, first];
+        List<string> arguments = [Path.Combine(Repository.Root, "bench", "report.py"), "raft", results, first];
         if (json is not null)
             arguments.Add(json);
-        Console.Write(Site.Run("python3", arguments));
+        Console.Write(Command.Succeed("python3", arguments));
     }
 }

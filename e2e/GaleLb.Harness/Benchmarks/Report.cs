@@ -2,13 +2,13 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace GaleLb.Bench;
+namespace GaleLb.Harness.Benchmarks;
 
 /// <summary>A result over its samples. <paramref name="Ratio"/> is null, because there is nothing to compare it with.</summary>
-internal sealed record Figure(string Bench, string Name, string Variant, string Unit, double Min, double Median, double Max, double? Ratio);
+public sealed record Figure(string Bench, string Name, string Variant, string Unit, double Min, double Median, double Max, double? Ratio);
 
 /// <summary>Collects samples by name, and prints each result when it is available.</summary>
-internal sealed class Report(string bench)
+public sealed class Report(string bench)
 {
     private readonly List<(string Name, string Unit, List<double> Samples)> _rows = [];
 

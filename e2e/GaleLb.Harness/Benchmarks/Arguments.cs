@@ -1,10 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 
-namespace GaleLb.Bench;
+namespace GaleLb.Harness.Benchmarks;
 
 /// <summary>Parses the options of a benchmark: flags, and names with a value.</summary>
-internal sealed class Arguments
+public sealed class Arguments
 {
     private readonly string _bench;
     private readonly Dictionary<string, string> _given = new(StringComparer.Ordinal);
