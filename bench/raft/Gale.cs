@@ -72,12 +72,10 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
         foreach (int port in (int[])[5555, 7070, 9090])
             config = config.Replace($"port = {port}", $"port = {port + portOffset}", StringComparison.Ordinal);
         File.WriteAllText(ConfigOf(replica), config
-            .Replace("/lb-", "/", StringComparison.Ordinal)
-            .Replace(
-                "[load_balancer_quorum]\n",
-                $"[load_balancer_quorum]\nelection_timeout = \"{Election.TotalMilliseconds}ms\"\nheartbeat_interval = "
-                + $"\"{Heartbeat.TotalMilliseconds}ms\"\n",
-                StringComparison.Ordinal));
+            .Replace($"/lb-{replica}/data", $"/{replica}/data", StringComparison.Ordinal)
+            .WithKeys(
+                ConfigurationText.Quorum,
+                $"election_timeout = \"{Election.TotalMilliseconds}ms\"", $"heartbeat_interval = \"{Heartbeat.TotalMilliseconds}ms\""));
     }
 
     protected override Daemon Launch(int replica) => Site.Start(

@@ -54,10 +54,8 @@ public sealed class ImportTests : IAsyncLifetime
         {
             await Topology.Replica(replica).SetAsync("net.ipv4.conf.all.arp_announce", "2");
             var file = await WriteAsync($"lb-{replica}.toml", configuration
-                .Replace(
-                    "[load_balancer_quorum]",
-                    $"[data_plane]\npin_path = \"{Topology.Pins}\"\n\n[load_balancer_quorum]\ndata_directory = "
-                    + $"\"{_directory}/data-{replica}\"", StringComparison.Ordinal));
+                .WithKeys("[data_plane]", $"pin_path = \"{Topology.Pins}\"")
+                .WithKeys(ConfigurationText.Quorum, $"data_directory = \"{_directory}/data-{replica}\""));
             Start(Topology.Replica(replica), $"lb-{replica}", Repository.Binary("gale-lb"), "--config", file);
         }
 

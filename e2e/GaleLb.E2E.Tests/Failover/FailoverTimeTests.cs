@@ -23,9 +23,9 @@ public abstract class FailoverTimeChangeTests(ClusterFixture fixture) : SingleHo
         {
             (await Cluster.Replica(replica).TerminateAsync()).Should().Be(0);
             var file = Path.Combine(Cluster.Directory, $"lb-{replica}", "lb.toml");
-            var lines = (await File.ReadAllLinesAsync(file)).Where(l => !l.StartsWith("failover_time", StringComparison.Ordinal)).ToList();
-            lines.Insert(lines.IndexOf("[load_balancer_quorum]") + 1, milliseconds is null ? "" : $"failover_time = \"{milliseconds}ms\"");
-            await File.WriteAllLinesAsync(file, lines);
+            var lines = (await File.ReadAllLinesAsync(file)).Where(l => !l.StartsWith("failover_time", StringComparison.Ordinal));
+            var key = milliseconds is null ? "" : $"failover_time = \"{milliseconds}ms\"";
+            await File.WriteAllTextAsync(file, $"{string.Join('\n', lines).WithKeys(ConfigurationText.Quorum, key)}\n");
             await Cluster.MendAsync();
             await Cluster.WaitForSourcesAsync(Cluster.AllReplicas);
         }

@@ -31,8 +31,8 @@ public sealed class FloatingFixture : ClusterFixture
         var (own, path) = (Directory.CreateDirectory($"{Folder}/{replica}").FullName, $"{cluster.Directory}/lb-{replica}/lb.toml");
         Array.ForEach(Directory.GetFiles(own), File.Delete);
         var lines = File.ReadLines(path).Where(line => !line.StartsWith("clients_port") && !line.StartsWith("addresses = [\""));
-        var text = string.Join('\n', lines).Replace("[data_plane]", "[data_plane]\nshared_machines = true")
-            .Replace("[load_balancer_quorum]", "[load_balancer_quorum]\nfailover_time = '2s'") + $$"""
+        var text = string.Join('\n', lines).WithKeys("[data_plane]", "shared_machines = true")
+            .WithKeys(ConfigurationText.Quorum, "failover_time = '2s'") + $$"""
 
             [[floating]]
             name = "front"

@@ -133,21 +133,17 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
 
     private static string Text(JsonElement item, string field) => item.GetProperty(field).GetString()!;
 
-    private static string WithKey(string file, string section, string key) =>
-        (file.Contains(section) ? file : $"{file}\n{section}").Replace(section, $"{section}{key}\n");
-
     private string NodeAddress(IPEndPoint service) => service.Equals(Four) ? $"10.0.{nodeRack}.11" : $"fd00:{nodeRack}::11";
 
     /// <summary>Adds what the page leaves to the installation. The node has a server for each IP version.</summary>
     private string Complete(string file, int replica, ClusterKey key)
     {
-        const string Quorum = "[load_balancer_quorum]\n";
         var entries = string.Join(", ", All.Select(n => $"{{ ip = '10.0.{n}.2', port = 9090 }}"));
-        file = file.Contains(Quorum) ? file : WithKey(file, Quorum, $"addresses = [{entries}]");
-        file = WithKey(file, Quorum, $"data_directory = '{_directory}/lb-{replica}'");
-        file = WithKey(file, "[security]\n", $"cluster_key = '{key.KeyFile}'");
+        file = file.Contains(ConfigurationText.Quorum) ? file : file.WithKeys(ConfigurationText.Quorum, $"addresses = [{entries}]");
+        file = file.WithKeys(ConfigurationText.Quorum, $"data_directory = '{_directory}/lb-{replica}'");
+        file = file.WithKeys("[security]", $"cluster_key = '{key.KeyFile}'");
         return $"""
-            {WithKey(file, "[data_plane]\n", $"pin_path = '{Topology.Pins}'")}
+            {file.WithKeys("[data_plane]", $"pin_path = '{Topology.Pins}'")}
             [private_interface]
             net_interface_private = "eth0"
             [[nodes]]
