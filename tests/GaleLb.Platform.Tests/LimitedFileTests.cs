@@ -1,8 +1,7 @@
 using System.IO.Pipes;
-using GaleLb.Platform;
 using Microsoft.Win32.SafeHandles;
 
-namespace GaleLb.Kube.Tests.Executable;
+namespace GaleLb.Platform.Tests;
 
 public sealed class LimitedFileTests
 {

@@ -1,6 +1,4 @@
-using GaleLb.Platform;
-
-namespace GaleLb.LoadBalancer.Tests.Platform;
+namespace GaleLb.Platform.Tests;
 
 public sealed class TimeLimitTests
 {

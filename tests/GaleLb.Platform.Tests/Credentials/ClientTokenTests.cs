@@ -1,6 +1,6 @@
 using GaleLb.Platform.Credentials;
 
-namespace GaleLb.Kube.Tests.Executable;
+namespace GaleLb.Platform.Tests.Credentials;
 
 public sealed class ClientTokenTests : IDisposable
 {

@@ -1,6 +1,4 @@
-using GaleLb.Platform;
-
-namespace GaleLb.Configuration.Tests;
+namespace GaleLb.Platform.Tests;
 
 public sealed class PrintableTextTests
 {

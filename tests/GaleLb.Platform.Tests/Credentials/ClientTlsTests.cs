@@ -1,9 +1,8 @@
 using System.Net.Security;
 using System.Security.Authentication;
-using GaleLb.Kube.Tests.Support;
 using GaleLb.Platform.Credentials;
 
-namespace GaleLb.Kube.Tests.Executable;
+namespace GaleLb.Platform.Tests.Credentials;
 
 public sealed class ClientTlsTests
 {

@@ -1,8 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
-using GaleLb.Platform;
 
-namespace GaleLb.LoadBalancer.Tests.Platform;
+namespace GaleLb.Platform.Tests;
 
 /// <summary>Tests with a real datagram socket like that of systemd.</summary>
 public sealed class SystemdNotifierTests : IDisposable

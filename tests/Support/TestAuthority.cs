@@ -2,7 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace GaleLb.Kube.Tests.Support;
+namespace GaleLb;
 
 /// <summary>Issues certificates.</summary>
 internal static class TestAuthority
