@@ -53,8 +53,8 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
     [InlineData("test Decisions", "State")]
     [InlineData("test LoadBalancer import", "LoadBalancer Cli")]
     [InlineData("test Cli Import", "Cli")]
-    [InlineData("paused Checks", "LoadBalancer Node")]
-    [InlineData("coverage Checks", "LoadBalancer Node")]
+    [InlineData("paused Api", "Cli LoadBalancer")]
+    [InlineData("coverage Api", "Cli LoadBalancer")]
     public async Task Verb_WithTheNameOfALibrary_RunsTheProjectsThatTestIt(string arguments, string projects)
     {
         var result = await RunWithProjectsAsync(arguments);

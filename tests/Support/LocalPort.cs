@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace GaleLb.Node.Tests.Support;
+namespace GaleLb;
 
 /// <summary>
 /// A TCP port at which a test may listen or not. It stays bound until the end, so that no other test listens there meanwhile.

@@ -4,11 +4,9 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using GaleLb.Checks;
-using GaleLb.Node.Tests.Support;
 using GaleLb.State.Services;
 
-namespace GaleLb.Node.Tests.Checks;
+namespace GaleLb.Checks.Tests.Protocols;
 
 /// <summary>Plays a server. Each character stands for a byte. The guide of PgBouncer runs the check with real servers.</summary>
 public sealed class PostgreSqlCheckTests : IDisposable

@@ -1,11 +1,9 @@
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
-using GaleLb.Checks;
-using GaleLb.Node.Tests.Support;
 using GaleLb.State.Services;
 
-namespace GaleLb.Node.Tests.Checks;
+namespace GaleLb.Checks.Tests.Protocols;
 
 /// <summary>Plays a server, which verifies passwords from their stored hashes as real ones do. Each character stands for a byte.</summary>
 public sealed class MySqlCheckTests : IDisposable

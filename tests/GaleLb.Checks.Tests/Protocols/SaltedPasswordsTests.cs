@@ -1,6 +1,6 @@
 using GaleLb.Checks.Protocols;
 
-namespace GaleLb.Node.Tests.Checks;
+namespace GaleLb.Checks.Tests.Protocols;
 
 public sealed class SaltedPasswordsTests
 {

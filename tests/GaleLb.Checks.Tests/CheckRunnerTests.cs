@@ -1,11 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using GaleLb.Checks;
-using GaleLb.Node.Tests.Support;
 using GaleLb.State.Services;
 
-namespace GaleLb.Node.Tests.Checks;
+namespace GaleLb.Checks.Tests;
 
 /// <summary>Checks servers of this process on loopback.</summary>
 public sealed class CheckRunnerTests : IDisposable

@@ -4,7 +4,7 @@ using System.Text;
 using GaleLb.Checks;
 using GaleLb.State.Services;
 
-namespace GaleLb.Node.Tests.Support;
+namespace GaleLb;
 
 /// <summary>A server on loopback that a test plays step by step, and a probe with a directory of secrets of its own.</summary>
 internal sealed class ProbedServer : IDisposable

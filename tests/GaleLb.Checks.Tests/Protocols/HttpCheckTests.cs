@@ -1,8 +1,6 @@
-using GaleLb.Checks;
-using GaleLb.Node.Tests.Support;
 using GaleLb.State.Services;
 
-namespace GaleLb.Node.Tests.Checks;
+namespace GaleLb.Checks.Tests.Protocols;
 
 public sealed class HttpCheckTests : IDisposable
 {

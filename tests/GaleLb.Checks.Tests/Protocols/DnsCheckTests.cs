@@ -1,10 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using GaleLb.Checks;
-using GaleLb.Node.Tests.Support;
 using GaleLb.State.Services;
 
-namespace GaleLb.Node.Tests.Checks;
+namespace GaleLb.Checks.Tests.Protocols;
 
 public sealed class DnsCheckTests : IDisposable
 {

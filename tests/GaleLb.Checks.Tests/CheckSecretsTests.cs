@@ -2,11 +2,9 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using GaleLb.Checks;
-using GaleLb.Node.Tests.Support;
 using GaleLb.State.Services;
 
-namespace GaleLb.Node.Tests.Checks;
+namespace GaleLb.Checks.Tests;
 
 /// <summary>Tests the files of checks: passwords, authorities and client certificates.</summary>
 public sealed class CheckSecretsTests : IDisposable
