@@ -63,7 +63,7 @@ internal sealed class TableWriter(
             replicas.UpdateNextHops(next);
             direct.UseCopier(
                 next.Services.Any(row => row.Forwarding != ForwardingMode.L4), next.Services.Any(row => row.Persistence is not null),
-                hasDirectTurns: next.Services.Any(row => row.Lookup == RingLookup.Turns && DirectFlowTracker.IsDirect(row)));
+                hasDirectTurns: next.Services.Any(row => row.Lookup != RingLookup.Hash && DirectFlowTracker.IsDirect(row)));
             bound = bound with { MovingSources = setup.Options.CopyFlows ? setup.Options.SourceAddresses : [] };
             records.SetTable(next, bound);
             _noLongerSpread.UnionWith(setup.Options.SourceNat ? [] : FindNoLongerSpread(plan));

@@ -13,7 +13,7 @@ public sealed class FirstScheduler : SchedulerKind
 
     internal override bool AllowsPerDatagram => false;
 
-    internal override (string Field, string Message)? Check(ServiceDefinition service)
+    private protected override (string Field, string Message)? CheckKeys(ServiceDefinition service)
     {
         const string reason = "the scheduler \"first\" gives all connections to one node";
         if (service.Nodes.Items.FirstOrDefault(node => node.Weight > 0) is { } weighted)

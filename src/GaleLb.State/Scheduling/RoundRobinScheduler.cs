@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
-using GaleLb.State.Services;
 
 namespace GaleLb.State.Scheduling;
 
@@ -17,14 +16,8 @@ public sealed class RoundRobinScheduler : SchedulerKind
 
     public override RingLookup Lookup => RingLookup.Turns;
 
-    public override string Explanation => "Each new connection (round_robin) takes the next slot of the ring.";
-
-    internal override (string Field, string Message)? Check(ServiceDefinition service) => service.Hash == HashPolicy.Source
-        ? ("hash", "\"round_robin\" uses no hash; expected persistence to keep clients with their node, or another scheduler")
-        : null;
-
-    internal override RingRow BuildRing(RingId id, ulong hashSeed, NodeRecord[] nodes, Func<NodeRecord, uint> weightOf) =>
-        new(id, Turns([.. WeightsOf(nodes, weightOf).Where(node => node.Weight > 0)]));
+    private protected override ImmutableArray<NodeIndex> FillRing(ulong hashSeed, NodeRecord[] nodes, Func<NodeRecord, uint> weightOf) =>
+        Turns([.. WeightsOf(nodes, weightOf).Where(node => node.Weight > 0)]);
 
     /// <summary>Turn k of a node is due at (k + ½) / weight. So the turns of a light node fall between those of a heavy one.</summary>
     /// <param name="nodes">At least one, each with a weight. Their order decides among turns that are due together.</param>

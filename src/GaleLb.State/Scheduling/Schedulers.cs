@@ -29,6 +29,14 @@ public static class Schedulers
 
     public static SchedulerKind Implementation(this Scheduler scheduler) => All[(int)scheduler];
 
+    /// <summary>Lists the schedulers that allow per_datagram for a message. Those that take turns fit best, so they come first.</summary>
+    internal static string NamesForDatagrams()
+    {
+        string[] names = [.. All.Where(kind => kind.AllowsPerDatagram).OrderBy(kind => kind.Lookup != RingLookup.Turns)
+            .Select(kind => $"\"{kind.Name}\"")];
+        return $"{string.Join(", ", names[..^1])} or {names[^1]}";
+    }
+
     /// <summary>The last scheduler that exists in a state version.</summary>
     internal static Scheduler LastIn(uint stateVersion) =>
         (Scheduler)(All.Count(scheduler => scheduler.StateVersionMin <= stateVersion) - 1);

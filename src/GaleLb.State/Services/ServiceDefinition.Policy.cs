@@ -94,7 +94,7 @@ public sealed partial record ServiceDefinition
         { Persistence.TimeMs: not 0 } or { Hash: HashPolicy.Source } =>
             ("per_datagram", "persistence and the hash \"source\" keep a client with one node; expected either these or per_datagram"),
         _ when !Scheduler.Implementation().AllowsPerDatagram =>
-            ("per_datagram", "datagrams follow the weights; expected the scheduler \"round_robin\", \"maglev\" or \"least_load\""),
+            ("per_datagram", $"datagrams follow the weights; expected the scheduler {Schedulers.NamesForDatagrams()}"),
         { LogConnections: true, Forwarding: not ForwardingMode.L4 } =>
             ("per_datagram", "with \"l2\" and \"l3\" there are no flows to log; expected forwarding \"l4\", or no log_connections"),
         _ => null,
