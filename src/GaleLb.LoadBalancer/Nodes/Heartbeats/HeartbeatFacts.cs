@@ -17,10 +17,21 @@ internal static class HeartbeatFacts
         Load = facts.HasLoad ? facts.Load : null,
         Draining = heartbeat.NotServing.IsEmpty ? [] : [.. heartbeat.NotServing.Intersect(facts.Draining)],
         ChecksIndex = facts.HasChecksIndex ? facts.ChecksIndex : null,
-        PassedTrials = facts.Trials is { } trials ? [.. trials.Passed.Where(state.Services.ContainsKey).Distinct()] : null,
+        PassedTrials = facts.Trials is { } trials ? [.. trials.Passed] : null,
         Logins = LoginMessages.Read(facts.Logins, state),
         MayBeOtherRole = facts.HasMayBeOtherRole ? facts.MayBeOtherRole : null,
     };
+
+    /// <summary>
+    /// Reads the message of a node, and keeps only the trials of known services. The leader takes the list of a follower as it is.
+    /// </summary>
+    public static Heartbeat ReadFromNode(Heartbeat heartbeat, HeartbeatRequest request, ClusterState state)
+    {
+        Heartbeat read = Read(heartbeat, request, state);
+        return read.PassedTrials is { IsEmpty: false } passed
+            ? read with { PassedTrials = [.. passed.Where(state.Services.ContainsKey).Distinct()] }
+            : read;
+    }
 
     /// <summary>Returns a message that has only the facts which <see cref="Read"/> reads.</summary>
     public static HeartbeatRequest Write(Heartbeat heartbeat)

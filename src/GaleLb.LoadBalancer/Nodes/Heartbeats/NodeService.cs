@@ -144,7 +144,7 @@ internal sealed class NodeService(
         {
             Second = ReadSecond(request),
         };
-        return HeartbeatFacts.Read(heartbeat, request, store.State);
+        return HeartbeatFacts.ReadFromNode(heartbeat, request, store.State);
     }
 
     /// <summary>

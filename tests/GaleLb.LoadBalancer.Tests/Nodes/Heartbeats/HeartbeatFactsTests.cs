@@ -28,13 +28,29 @@ public sealed class HeartbeatFactsTests
     {
         HeartbeatRequest request = new();
         Fill(request);
-        Heartbeat atFollower = HeartbeatFacts.Read(Plain, request, State);
+        Heartbeat atFollower = HeartbeatFacts.ReadFromNode(Plain, request, State);
 
         HeartbeatObservation sent = HeartbeatObservation.Parser.ParseFrom(Observe(atFollower).ToByteArray());
         Heartbeat atLeader = HeartbeatFacts.Read(Plain, ObservedFacts.Of(sent), State);
 
         atFollower.Should().BeEquivalentTo(new { Load = 1u, Draining = (string[])["web"], PassedTrials = (string[])["web"] });
         atLeader.Should().BeEquivalentTo(atFollower, options => options.ComparingByMembers<Heartbeat>());
+    }
+
+    [Fact]
+    public void Read_ForwardedTrialOfAServiceThatTheLeaderLacks_IsKept()
+    {
+        HeartbeatObservation sent = Observe(Plain with { PassedTrials = ["new", "web"] });
+
+        HeartbeatFacts.Read(Plain, ObservedFacts.Of(sent), State).PassedTrials!.Value.Should().Equal("new", "web");
+    }
+
+    [Fact]
+    public void ReadFromNode_UnknownAndRepeatedTrials_AreLeftOut()
+    {
+        HeartbeatRequest request = new() { Trials = new TrialResults { Passed = { "web", "new", "web" } } };
+
+        HeartbeatFacts.ReadFromNode(Plain, request, State).PassedTrials!.Value.Should().Equal("web");
     }
 
     [Fact]
