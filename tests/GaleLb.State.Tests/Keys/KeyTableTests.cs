@@ -1,4 +1,5 @@
 using System.Reflection;
+using GaleLb.Architecture.Tests;
 using GaleLb.State.Commands;
 using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
@@ -11,6 +12,12 @@ namespace GaleLb.State.Tests.Keys;
 /// </summary>
 public sealed class KeyTableTests
 {
+    /// <summary>Only the newest state version can be open, and it gets its fixtures with its release.</summary>
+    private static readonly uint Closed =
+        File.Exists(Path.Combine(Repository.Root, "e2e", "data", $"state-{ClusterState.StateVersionMax}-log.tar.xz"))
+            ? ClusterState.StateVersionMax
+            : ClusterState.StateVersionMax - 1;
+
     [Fact]
     public void Service_EachKey_IsPinnedStoredAndCompared() => Verify(
         ServiceKeys.All, ServiceKeys.All.Blank with { TargetPort = 81 }, RoundTrip,
@@ -117,7 +124,7 @@ public sealed class KeyTableTests
     private static void Verify<T>(KeyTable<T> table, T plain, Func<T, T> roundTrip, params Row[] rows)
         where T : class
     {
-        Key<T>[] pinned = [.. table.Stored.Where(key => key.Since < ClusterState.StateVersionMax || rows.Any(row => row.Tag == key.Tag))];
+        Key<T>[] pinned = [.. table.Stored.Where(key => key.Since <= Closed || rows.Any(row => row.Tag == key.Tag))];
         pinned.Select(key => key.Name).Except(rows.Select(row => row.Name))
             .Should().BeEmpty("a key of a closed state version needs a row in KeyTableTests with its tag, name and default");
         pinned.Select(key => (key.Tag, key.Name)).Should().Equal(rows.Select(row => (row.Tag, row.Name)), "tags never change");
