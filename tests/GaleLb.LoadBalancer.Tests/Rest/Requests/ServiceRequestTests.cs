@@ -371,7 +371,9 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [InlineData("""{"name":"web","port":80,"protocol":"sctp"}""", 422, "protocol", "tcp or udp expected, not \"sctp\"")]
     [InlineData("""{"name":"web","port":80,"forwarding":"l7"}""", 422, "forwarding", "l4 or l3 or l2 expected")]
     [InlineData("""{"name":"web","port":80,"hash":"random"}""", 422, "hash", "five_tuple or source expected")]
-    [InlineData("""{"name":"web","port":80,"scheduler":"rr"}""", 422, "scheduler", "round_robin expected")]
+    [InlineData(
+        """{"name":"web","port":80,"scheduler":"rr"}""", 422, "scheduler",
+        "maglev or least_load or first or least_connections or round_robin ")]
     [InlineData("""{"name":"web","port":80,"forwarding":"l3"}""", 422, "addresses", "needs addresses")]
     [InlineData("""{"name":"web","port":"80-"}""", 422, "port", "a range of ports as \"10000-10999\", expected; not \"80-\"")]
     [InlineData(
