@@ -8,7 +8,10 @@ using static GaleLb.DataPlane.Tests.Support.Tables;
 
 namespace GaleLb.DataPlane.Tests.Planning;
 
-/// <summary>Tests that the maps depend on no key that the digest of the table leaves out.</summary>
+/// <summary>
+/// Tests that the operations of <see cref="Planner.Plan"/> depend on no key that the digest of the table leaves out. It does not cover the
+/// other parts of the data plane that read a definition.
+/// </summary>
 public sealed class KeyPlanTests
 {
     private static readonly RingRow Both = Ring(0, 0, 1);
