@@ -95,6 +95,22 @@ public sealed class BackupCommandTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public async Task Backup_StateThatCannotBeDecoded_IsKeptAsEvidenceIfItHasArrivedWhole(int bytesLost, bool isKept)
+    {
+        byte[] damaged = BackupWith(format: 1, snapshotFormat: 9, stateVersion: 1)[..^bytesLost];
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+        replica.AnswerBytes("GET /api/v1/backup", damaged);
+
+        GalectlRun run = await GalectlRun.OfAsync("backup", Saved, "--api", replica.Url);
+
+        (run.ExitCode, run.Error.Contains($"saved as {Saved}.damaged", StringComparison.Ordinal)).Should().Be((1, isKept));
+        Directory.GetFiles(Path.GetDirectoryName(Saved)!, $"{Path.GetFileName(Saved)}*").Select(File.ReadAllBytes)
+            .Should().BeEquivalentTo(isKept ? new[] { damaged } : []);
+    }
+
     [Fact]
     public async Task Restore_DamagedFile_SendsNothing()
     {

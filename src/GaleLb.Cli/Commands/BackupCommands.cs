@@ -34,7 +34,7 @@ internal static class BackupCommands
             byte[] bytes = parsed.GetValue(directory) is { } stopped
                 ? ReadDirectory(stopped.ToString(), call, globals.Environment.Time)
                 : await call.Api.SendAsync(request, cancellation);
-            Backup? backup = DecodeAnswer(bytes, out string? later);
+            Backup? backup = DecodeAnswer(bytes, path, out string? later);
             Write(path, bytes);
             if (backup is not { State: var state })
             {
@@ -101,15 +101,28 @@ internal static class BackupCommands
         }
     }
 
-    private static Backup? DecodeAnswer(byte[] bytes, out string? later)
+    /// <summary>Keeps a state that was damaged in the replica as evidence, under a name that replaces no good backup.</summary>
+    private static Backup? DecodeAnswer(byte[] bytes, string path, out string? later)
     {
+        try
+        {
+            Backup.Verify(bytes);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new ApiException($"the answer of the replica: {e.Message}");
+        }
+
         try
         {
             return Backup.DecodeUnlessLater(bytes, out later);
         }
         catch (InvalidDataException e)
         {
-            throw new ApiException($"the answer of the replica: {e.Message}");
+            Write($"{path}.damaged", bytes);
+            throw new ApiException(
+                $"the replica's state is damaged and cannot be restored, so it is saved as {path}.damaged; make the backup on another "
+                + $"replica. The fault: {e.Message}");
         }
     }
 

@@ -62,11 +62,7 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
     public static Backup? DecodeUnlessLater(ReadOnlySpan<byte> file, out string? later)
     {
         later = null;
-        uint stated = StatedLength(file);
-        if (stated != file.Length)
-            throw WrongLength($"{file.Length}", stated);
-        if (!SHA256.HashData(file[..^SHA256.HashSizeInBytes]).AsSpan().SequenceEqual(file[^SHA256.HashSizeInBytes..]))
-            throw new InvalidDataException("the backup is damaged: its checksum does not match its content");
+        Verify(file);
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(file[8..]);
         if (version == 0)
             throw new InvalidDataException($"the backup has format version 0; expected {FormatVersion} or a later one");
@@ -88,6 +84,17 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
             later = Later($"state version {error.Version}", ClusterState.StateVersionMax);
             return null;
         }
+    }
+
+    /// <summary>Checks that a file is as it was written, by its length and checksum.</summary>
+    /// <exception cref="InvalidDataException">It is not, or it is no backup.</exception>
+    public static void Verify(ReadOnlySpan<byte> file)
+    {
+        uint stated = StatedLength(file);
+        if (stated != file.Length)
+            throw WrongLength($"{file.Length}", stated);
+        if (!SHA256.HashData(file[..^SHA256.HashSizeInBytes]).AsSpan().SequenceEqual(file[^SHA256.HashSizeInBytes..]))
+            throw new InvalidDataException("the backup is damaged: its checksum does not match its content");
     }
 
     private static uint StatedLength(ReadOnlySpan<byte> beginning)
