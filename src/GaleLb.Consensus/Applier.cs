@@ -54,7 +54,7 @@ internal sealed class Applier : IDisposable
         _time = time;
         _fail = fail;
         if (log.Snapshot is { } snapshot && snapshot.Metadata.Index >= machine.AppliedIndex)
-            Restore(snapshot);
+            RestoreOwn(snapshot);
         else if (machine.AppliedIndex > LogIndex.Zero)
             Continue(machine.AppliedIndex);
         _committed = Applied;
@@ -283,6 +283,21 @@ internal sealed class Applier : IDisposable
     }
 
     private TimeSpan ThreadTime() => _options.Snapshots.ThreadTime?.Invoke() ?? TimeSpan.Zero;
+
+    private void RestoreOwn(Snapshot snapshot)
+    {
+        try
+        {
+            Restore(snapshot);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new InvalidDataException(
+                $"The snapshot of index {snapshot.Metadata.Index} in data_directory has a damaged state. Keep that directory under another "
+                + $"name, and replace this replica, or restore a backup if it is the only one. The fault: {e.Message}",
+                e);
+        }
+    }
 
     private void RestoreReceived(Snapshot snapshot)
     {

@@ -154,6 +154,16 @@ public sealed class ApplierTests : IDisposable
     }
 
     [Fact]
+    public async Task Start_OwnSnapshotHasADamagedState_NamesItAndTheRemedy()
+    {
+        await AppendAsync();
+        _test.Log.TrySave(SnapshotOf(First));
+
+        FluentActions.Invoking(() => Start(machine: new() { Restoring = () => throw new InvalidDataException("at offset 7") }))
+            .Should().Throw<InvalidDataException>().WithMessage("The snapshot of index 1 in data_directory*replace this*at offset 7");
+    }
+
+    [Fact]
     public async Task RestoreAsync_UnreadableSnapshot_StopsInOrderAndKeepsTheLog()
     {
         await AppendAsync();
