@@ -131,7 +131,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Replicas have different forwarding tables"
-          description: "Compare them with galectl cluster, and replace the one that differs."
+          description: "Run galectl backup on every replica. galectl health then shows which one to restart."
       - alert: GaleLbReplicaLags
         # Replicas are scraped at different times. The newest index is therefore one that every replica had time to reach.
         expr: max(galelb_raft_applied_index offset 90s) - min(galelb_raft_applied_index) > 100

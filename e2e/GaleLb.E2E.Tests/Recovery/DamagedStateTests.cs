@@ -44,7 +44,7 @@ public sealed class DamagedStateTests(RecoveryPageFixture fixture) : ManualPageT
         await Page.RunBlockAsync(Heading, 1, Damaged);
         await WaitUntilAsync("the restarted lb-3 differs too", async () =>
             (await Cluster.Api(Damaged).GetAsync("/api/v1/status")).GetProperty("warnings").GetRawText()
-                .Contains("state differs", StringComparison.Ordinal));
+                .Contains("state here differs", StringComparison.Ordinal));
 
         await Page.RunBlockAsync(Heading, 2, Damaged);
         await Page.RunBlockAsync(Heading, 3, 1);

@@ -3,6 +3,7 @@ using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
@@ -29,7 +30,7 @@ internal sealed class DivergenceMonitor(
 
     /// <summary>Names the replicas whose states differ, and the index; null if there are none.</summary>
     public string? StateDifference => _otherStates is { IsEmpty: false } others
-        ? $"This replica's state differs from that of {string.Join(", and of ", others.Values)}"
+        ? $"The state here differs from that of {string.Join(", and of ", others.Values.Order(NaturalOrder.Instance))}"
         : null;
 
     /// <summary>As <see cref="IReplica.Lacks"/>. Replicas with different histories are not compared.</summary>
@@ -63,8 +64,7 @@ internal sealed class DivergenceMonitor(
             return;
         _alarm = _differences.IsEmpty
             ? null
-            : $"ALARM: replicas have different forwarding tables at the same index: {string.Join("; ", _differences.Values)}. "
-                + "Copy all data directories and report this error";
+            : $"ALARM: replicas have different forwarding tables at the same index: {string.Join("; ", _differences.Values)}";
         if (_alarm is { } alarm)
             Log.LogError("{Alarm}", alarm);
         else

@@ -7,6 +7,9 @@ namespace GaleLb.LoadBalancer.Problems;
 /// <summary>The stable codes of findings, and their kinds. The table of docs/reference/findings.md is generated from this one.</summary>
 internal static class FindingCode
 {
+    private const string RepairDifference = "First run galectl backup FILE on every replica. Then restart the one that differs from the "
+        + "others, and replace it if that does not help";
+
     private static readonly OrderedDictionary<string, FindingKind> Known = new(StringComparer.Ordinal);
 
     // Services, nodes and addresses.
@@ -117,11 +120,11 @@ internal static class FindingCode
         "log_incomplete", Risk, Replica, "a replica has a [damaged log](../operations/recovery.md#a-damaged-disk)",
         "Keep the other replicas running, and check the disk");
     public static readonly string TablesDiffer = Define(
-        "tables_differ", Risk, Replica, "replicas have computed [different tables](../operations/recovery.md#replicas-that-differ)");
+        "tables_differ", Risk, Replica, "replicas have computed [different tables](../operations/recovery.md#replicas-that-differ)",
+        RepairDifference);
     public static readonly string StatesDiffer = Define(
         "states_differ", Risk, Replica, "a replica has a [damaged state](../operations/recovery.md#replicas-that-differ)",
-        "First run galectl backup FILE on every replica. Then restart the one that differs from the others, and replace it if that "
-        + "does not help");
+        RepairDifference);
     public static readonly string Overloaded = Define(
         "overloaded", Risk, Replica, "a replica stays [behind with one kind of work](../operations/sizing.md#overload)", seconds: 10);
     public static readonly string FindingsIncomplete = Define(

@@ -173,13 +173,13 @@ public sealed class DivergenceMonitorTests : IAsyncDisposable
     public async Task Follow_DifferentStates_NamesTheReplicasAndTheFirstIndex()
     {
         HeardState(3, Third, await DigestAsync() with { Digest = "another" });
-        LookAtStates().Should().Be($"This replica's state differs from that of {Third} at index 1");
+        LookAtStates().Should().Be($"The state here differs from that of {Third} at index 1");
 
         StateDigest next = await DigestAsync() with { Digest = "another" };
         HeardState(2, Second, next);
         HeardState(3, Third, next);
 
-        LookAtStates().Should().Be($"This replica's state differs from that of {Second} at index 2, and of {Third} at index 1");
+        LookAtStates().Should().Be($"The state here differs from that of {Second} at index 2, and of {Third} at index 1");
         _watch.Alarm.Should().BeNull("the tables are not compared at these indexes");
     }
 
