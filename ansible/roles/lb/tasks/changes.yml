@@ -79,8 +79,10 @@
     != (lb_tokens_there.results[lb_token].stat.checksum | default(''))
   no_log: true
 
+# All copies of a key have the same first certificate, also after galectl key upgrade. Its first line has the random serial number.
 - name: Read the certificate of the present cluster key
-  ansible.builtin.command: galectl key show /etc/gale-lb/cluster.key
+  ansible.builtin.shell: >-
+    galectl key show /etc/gale-lb/cluster.key >&2 && sed -n '/BEGIN CERTIFICATE/{n;p;q}' /etc/gale-lb/cluster.key
   register: lb_key_there
   changed_when: false
   failed_when: false
@@ -100,8 +102,8 @@
     lb_new_keys: >-
       {{ query('ansible.builtin.file', *([gale_cluster_key_file, gale_former_cluster_key_file] | select)) | join }}
       {{ gale_cluster_key ~ gale_former_cluster_key }}
-    # The third line has the random serial number. A file that cannot be read may be replaced.
-    lb_keeps_key: "{{ lb_key_there.stdout_lines[2] | default('') in lb_new_keys }}"
+    # A file that cannot be read may be replaced.
+    lb_keeps_key: "{{ lb_key_there.stdout_lines[0] | default('') in lb_new_keys }}"
   when: inventory_hostname in lb_ready and 'cluster_key' in lb_security
 
 - name: Read whether a change of security is under way
