@@ -52,7 +52,7 @@ public sealed class AccessCommandTests : IDisposable
         string shown = await ShowAsync(one);
 
         (await ShowAsync(one), await ShowAsync(copy)).Should().Be((shown, shown));
-        content.Should().Contain(shown.Split('\n')[2], "the playbooks know a key by that line");
+        content.Should().Contain(shown.Split('\n')[2], "the playbooks of 0.4.0 know a key by that line");
         X509Certificate2.CreateFromPem(shown).SerialNumber.Should().NotBe(new ClusterKey(content).Authority.SerialNumber);
     }
 
@@ -64,7 +64,10 @@ public sealed class AccessCommandTests : IDisposable
         // The certificates of another key do not count.
         string path = Write("cluster.key", content + ClusterKey.Create());
 
-        (await ShowAsync(path)).Should().Be($"cluster key {key.Id}\n{key.Authority.ExportCertificatePem()}\n");
+        GalectlRun run = await GalectlRun.OfAsync("key", "show", path);
+
+        (run.ExitCode, run.Output).Should().Be((0, $"cluster key {key.Id}\n{key.Authority.ExportCertificatePem()}\n"));
+        run.Error.Should().Match("note: *1969*galectl key upgrade\n");
     }
 
     [Fact]

@@ -24,6 +24,8 @@ internal static class KeyCommand
         WithFile(environment, new("show", "Print the id of a key, and the public certificate that verifies its replicas"), path =>
         {
             (ClusterKey key, string? stored) = Read(path, "show");
+            if (stored is null)
+                environment.Error.WriteLine("note: this certificate begins in 1969; if a client refuses that, run: galectl key upgrade");
             return $"cluster key {key.Id}\n{stored ?? key.Authority.ExportCertificatePem()}";
         }),
         WithFile(environment, new("upgrade", "Add a public certificate that all clients can read to a key of 0.3.0 or 0.4.0"), Upgrade),
