@@ -169,7 +169,7 @@ public sealed class WriteCommandTests
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
             "POST /api/v1/nodes/node-1/drain?wait=applied&timeout=5s",
-            """{"index":43,"outcome":"committed","applied_on":["10.0.0.1:9090","10.0.0.2:9090"],"missing":[]}""");
+            """{"index":43,"outcome":"committed","applied_on":["10.0.0.2:9090","10.0.0.1:9090"],"missing":[]}""");
 
         GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "node", "drain", "node-1", "--wait");
 

@@ -234,7 +234,7 @@ internal sealed class WriteOptions
 
         if (answer.AppliedOn is { Count: > 0 } applied)
         {
-            output.WriteLine($"applied on {string.Join(", ", applied)}", Tone.Good);
+            output.WriteLine($"applied on {string.Join(", ", applied.ByAddress(address => address))}", Tone.Good);
         }
 
         if (answer.Missing is { Count: > 0 } missing)
