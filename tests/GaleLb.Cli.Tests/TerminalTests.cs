@@ -75,6 +75,20 @@ public sealed class TerminalTests
     public async Task Replicas_WithOtherAnswers_AreNamedAsFarAsKnown(string command, string usual, string other, string expected) =>
         (await RunAsync(command, 80, body => body.Replace(usual, other, StringComparison.Ordinal))).Output.Should().Contain(expected);
 
+    [Fact]
+    public async Task Status_AddressesNeedALeader_SaysSoInOneLine()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("GET /api/v1/status", Status.Replace("true", "false", StringComparison.Ordinal))
+            .Refuse("GET /api/v1/addresses?consistency=local", 503, "No leader", "A long explanation.");
+        using StringWriter output = new(), error = new();
+        GalectlEnvironment environment = GalectlRun.EnvironmentOf(new Dictionary<string, string>(), false, output, error);
+
+        GalectlRun run = await GalectlRun.OfAsync(environment with { Columns = 80 }, ["--api", replica.Url, "status"]);
+
+        run.Output.Should().Contain("the holders are unknown without a leader").And.NotContain("A long explanation");
+    }
+
     [Theory]
     [InlineData("galectl backup lost.backup --directory /var/lib/gale-lb/former && galectl restore lost.backup --force --dry-run")]
     [InlineData("sudo galectl tokens local")]

@@ -20,6 +20,10 @@ internal static class HolderSummary
             return [.. moving.GroupBy(one => one.HolderAddress ?? one.Holder, one => one.Address)
                 .Select(held => Describe(held.Key, [.. held], status.Raft.LeaderContact))];
         }
+        catch (ApiException) when (!status.Raft.LeaderContact)
+        {
+            return [new Cell("the holders are unknown without a leader", Tone.Attention)];
+        }
         catch (ApiException error)
         {
             return [new Cell($"the holders are unknown: {error.Message}", Tone.Attention)];
