@@ -78,10 +78,10 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         }
 
         (await Cluster.Api(3).NodeAsync("node-2"))!.State.Should().Be("routable");
-        await Cluster.Api(3).WaitForProblemAsync("risk no_quorum");
+        await Cluster.Api(3).WaitForFindingAsync("risk no_quorum");
 
         await Cluster.MendAsync();
-        await Cluster.Api(3).WaitForProblemAsync("risk unclean_stop");
+        await Cluster.Api(3).WaitForFindingAsync("risk unclean_stop");
         (await Cluster.Api(3).NodeAsync("node-2"))!.State
             .Should().Be("routable", "a write that was answered with 503 is not carried out later");
         foreach (var write in new[] { "drain", "undrain" })

@@ -112,7 +112,7 @@ public abstract class FailoverTests(FailoverFixture fixture) : SingleHolderTests
             await Eventually.HoldsAsync(
                 "an address stops, since its holder cannot know whether another one has it",
                 async () => !await ClientRequests.IsAnsweredAsync(MovingAddresses.All[0]));
-            await Cluster.Api(1).WaitForProblemAsync("outage address_unserved");
+            await Cluster.Api(1).WaitForFindingAsync("outage address_unserved");
         }
         finally
         {

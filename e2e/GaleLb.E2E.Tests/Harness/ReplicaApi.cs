@@ -101,11 +101,11 @@ public sealed class ReplicaApi(int replica) : IDisposable
     public async Task<List<FindingView>> FindingsAsync() =>
         (await GetAsync("/api/v1/status")).GetProperty("findings").Deserialize<List<FindingView>>(JsonSerializerOptions.Web)!;
 
-    public Task WaitForProblemAsync(string start) => Eventually.HoldsAsync($"the status has the {start}", async () =>
-        (await ProblemsAsync()).Exists(problem => problem.StartsWith(start, StringComparison.Ordinal)));
+    public Task WaitForFindingAsync(string start) => Eventually.HoldsAsync($"the status has the {start}", async () =>
+        (await FindingLinesAsync()).Exists(problem => problem.StartsWith(start, StringComparison.Ordinal)));
 
     /// <summary>Returns the outages and risks, each as severity, code and message.</summary>
-    public async Task<List<string>> ProblemsAsync() => (await GetAsync("/api/v1/status")).TryGetProperty("health", out var health)
+    public async Task<List<string>> FindingLinesAsync() => (await GetAsync("/api/v1/status")).TryGetProperty("health", out var health)
         ? [.. health.GetProperty("findings").EnumerateArray().Where(found => !found.GetProperty("severity").ValueEquals("note"))
             .Select(found => $"{found.GetProperty("severity")} {found.GetProperty("code")}: {found.GetProperty("message")}")]
         : [];

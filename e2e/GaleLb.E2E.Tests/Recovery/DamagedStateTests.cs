@@ -29,7 +29,7 @@ public sealed class DamagedStateTests(RecoveryPageFixture fixture) : ManualPageT
         await WriteAsync(1);
         await WaitUntilAsync("lb-3 differs", async () => (await Page.TryAsync(1, "galectl health")).Output.Contains(
             $"differs from that of {Topology.PrivateAddress(Damaged)}:", StringComparison.Ordinal));
-        (await Cluster.Api(1).ProblemsAsync()).Should().Contain(problem => problem.Contains("First run galectl backup"));
+        (await Cluster.Api(1).FindingLinesAsync()).Should().Contain(problem => problem.Contains("First run galectl backup"));
         (await SavedReasonsAsync()).Should().Equal(Meant, Meant, Wrong);
         await Page.RunBlockAsync(Heading, 1, Damaged);
         await WaitForAgreementAsync();
@@ -89,7 +89,7 @@ public sealed class DamagedStateTests(RecoveryPageFixture fixture) : ManualPageT
         (await Cluster.Api(Damaged).GetAsync("/api/v1/status")).GetProperty("raft").GetProperty("snapshot_index").GetInt64();
 
     private async Task<bool> DiffersAsync(int replica) =>
-        (await Cluster.Api(replica).ProblemsAsync()).Exists(problem => problem.Contains(Finding, StringComparison.Ordinal));
+        (await Cluster.Api(replica).FindingLinesAsync()).Exists(problem => problem.Contains(Finding, StringComparison.Ordinal));
 
     private Task<TimeSpan> WaitForAgreementAsync() =>
         WaitUntilAsync("no replica differs", async () => !(await Task.WhenAll(All.Select(DiffersAsync))).Contains(true));

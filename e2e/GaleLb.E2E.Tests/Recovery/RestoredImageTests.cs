@@ -23,7 +23,7 @@ public sealed class RestoredImageTests
         await Task.WhenAll(cluster.Api(1).CatchUpAsync(), cluster.Api(2).CatchUpAsync());
         await Partition.HealAsync();
 
-        await cluster.Api(1).WaitForProblemAsync("risk changes_lost");
+        await cluster.Api(1).WaitForFindingAsync("risk changes_lost");
         await cluster.WaitForReadyAsync();
         await cluster.WaitForSameTableAsync(1, 2, 3);
         (await cluster.Api(3).GetTextAsync("/api/v1/blocks")).Should().ContainAll("192.0.2.1", "192.0.2.3").And.NotContain("192.0.2.2");

@@ -198,7 +198,7 @@ internal sealed class Faults(Site site, Oracle oracle, Promises promises, Action
             if (written.SkipLast(others.IsEmpty ? 1 : 0).Any(prefix => !blocks.Contains(prefix, StringComparison.Ordinal)))
             {
                 tell("writes are lost");
-                await Cluster.Api(1).WaitForProblemAsync("risk changes_lost");
+                await Cluster.Api(1).WaitForFindingAsync("risk changes_lost");
             }
 
             site.Members.SelectMany(n => Directory.GetDirectories(DiskImage.DirectoryOf(Cluster, n), "lost-changes-*")).ToList()

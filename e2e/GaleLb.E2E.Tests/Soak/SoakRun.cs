@@ -146,7 +146,7 @@ internal sealed class SoakRun : IDisposable
         }
 
         var asked = _site.Members.Where(_ => !step.IsCompleted && !_plan.IsPatient)
-            .Select(n => _site.Cluster.Api(n).ProblemsAsync()).ToList();
+            .Select(n => _site.Cluster.Api(n).FindingLinesAsync()).ToList();
         await Task.WhenAny(Task.WhenAll(asked), Task.Delay(TimeSpan.FromSeconds(3)));
         if (asked.FindAll(answer => answer.IsCompletedSuccessfully) is [_, ..] answers && answers.TrueForAll(a => a.Result.Count == 0))
         {
@@ -217,9 +217,9 @@ internal sealed class SoakRun : IDisposable
         _site.Processes.Should().OnlyContain(process => process.IsWithinLimits);
         await _site.Cluster.WaitForSameTableAsync(_site.Balancers);
         await Eventually.HoldsAsync("the healthy cluster has no finding", async () => await _site.Cluster.Api(1).FindingsAsync() is []);
-        (await _site.Cluster.Api(1).ProblemsAsync()).ForEach(Tell);
+        (await _site.Cluster.Api(1).FindingLinesAsync()).ForEach(Tell);
         await Eventually.HoldsAsync("the healthy cluster has only notes", async () =>
-            (await _site.Cluster.Api(1).ProblemsAsync()).TrueForAll(IsTrue));
+            (await _site.Cluster.Api(1).FindingLinesAsync()).TrueForAll(IsTrue));
         _clients.Dispose();
         // Where addresses move, a former holder need not see the end of a connection.
         foreach (var replica in _site.Balancers.Where(_ => _plan.SetUp.Failover == Failover.None))

@@ -1,6 +1,6 @@
 using System.Text;
 using GaleLb.LoadBalancer.Facts;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.V1;

@@ -1,5 +1,5 @@
 using GaleLb.Configuration.Options;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 
 namespace GaleLb.LoadBalancer.Access;
 

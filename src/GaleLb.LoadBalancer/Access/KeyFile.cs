@@ -1,6 +1,6 @@
 using System.Net;
 using GaleLb.Configuration.Options;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.Platform;
 using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Client;

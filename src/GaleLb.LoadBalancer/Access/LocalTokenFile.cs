@@ -1,4 +1,4 @@
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.Platform.Credentials;
 
 namespace GaleLb.LoadBalancer.Access;

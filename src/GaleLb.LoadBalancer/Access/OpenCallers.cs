@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.Platform;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.V1;

@@ -1,7 +1,7 @@
 using GaleLb.Configuration;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.LoadBalancer.Facts;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Addresses;

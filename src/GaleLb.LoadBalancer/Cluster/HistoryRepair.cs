@@ -1,6 +1,6 @@
 using System.Globalization;
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Log;
 using GaleLb.Storage;

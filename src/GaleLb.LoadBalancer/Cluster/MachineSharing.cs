@@ -1,9 +1,9 @@
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 

@@ -1,6 +1,6 @@
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;

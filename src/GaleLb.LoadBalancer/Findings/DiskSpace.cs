@@ -1,4 +1,4 @@
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.Storage;
 
 namespace GaleLb.LoadBalancer.Findings;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Paths;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using Google.Protobuf;

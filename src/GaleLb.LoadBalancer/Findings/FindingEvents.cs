@@ -1,4 +1,4 @@
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;

@@ -1,5 +1,5 @@
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Nodes;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Events;
 
 namespace GaleLb.LoadBalancer.Findings;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Paths;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.Platform;
 using GaleLb.State.Events;
 

@@ -1,5 +1,5 @@
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.Platform;
 
 namespace GaleLb.LoadBalancer.Findings;

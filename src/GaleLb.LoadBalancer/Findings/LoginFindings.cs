@@ -1,5 +1,5 @@
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Nodes.Checks;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Findings;

@@ -1,7 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Log;

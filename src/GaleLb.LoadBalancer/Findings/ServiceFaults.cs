@@ -1,6 +1,6 @@
 using GaleLb.Api;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;

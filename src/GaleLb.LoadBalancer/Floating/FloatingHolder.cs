@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Facts;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Programs;
 using GaleLb.State.Addresses;
 

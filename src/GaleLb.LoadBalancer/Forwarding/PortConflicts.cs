@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Options;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Server;
 

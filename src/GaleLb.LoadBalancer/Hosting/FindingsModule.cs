@@ -1,9 +1,9 @@
 using GaleLb.Configuration.Options;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Findings.Configuration;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;

@@ -1,9 +1,9 @@
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
-using GaleLb.LoadBalancer.Problems;
 
 namespace GaleLb.LoadBalancer.Hosting;
 

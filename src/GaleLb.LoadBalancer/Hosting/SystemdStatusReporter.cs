@@ -1,6 +1,6 @@
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Platform;
 using GaleLb.State.Nodes;

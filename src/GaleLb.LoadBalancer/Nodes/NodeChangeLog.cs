@@ -1,7 +1,7 @@
 using GaleLb.Decisions.History;
 using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Events;

@@ -1,6 +1,6 @@
 using GaleLb.DataPlane.Probes;
 using GaleLb.Decisions.Leases;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Probes;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 

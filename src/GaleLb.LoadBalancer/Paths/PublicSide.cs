@@ -4,7 +4,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Probes;
 using GaleLb.Decisions.Leases;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;

@@ -1,5 +1,5 @@
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 
 namespace GaleLb.LoadBalancer.Peers;
 

@@ -1,9 +1,9 @@
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Paths;
-using GaleLb.LoadBalancer.Problems;
 
 namespace GaleLb.LoadBalancer.Rest;
 

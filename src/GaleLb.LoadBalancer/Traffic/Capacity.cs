@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Flows;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Traffic;

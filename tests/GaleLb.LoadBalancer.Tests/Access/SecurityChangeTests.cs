@@ -1,8 +1,8 @@
 using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Security;

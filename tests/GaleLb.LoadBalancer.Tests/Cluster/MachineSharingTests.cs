@@ -1,7 +1,7 @@
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;

@@ -1,5 +1,5 @@
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Rest.Responses;
 
 namespace GaleLb.LoadBalancer.Tests.Findings;

@@ -1,8 +1,8 @@
 using System.Net;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Findings.Configuration;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 
 namespace GaleLb.LoadBalancer.Tests.Findings;

@@ -1,7 +1,7 @@
 using System.Net;
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;

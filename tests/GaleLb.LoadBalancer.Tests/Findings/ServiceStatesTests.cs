@@ -1,8 +1,8 @@
 using GaleLb.Api;
 using GaleLb.Checks;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;

@@ -1,5 +1,5 @@
 using GaleLb.Configuration.Options;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using static GaleLb.DataPlane.Probes.ProbeAnswer;
 using static GaleLb.LoadBalancer.Tests.Paths.WatchedPaths;
 

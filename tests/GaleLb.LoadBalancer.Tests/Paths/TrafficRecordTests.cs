@@ -1,7 +1,7 @@
 using System.Net;
 using GaleLb.DataPlane.Probes;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Paths;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;

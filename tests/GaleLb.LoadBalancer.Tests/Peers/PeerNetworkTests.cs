@@ -1,8 +1,8 @@
 using System.Net;
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;

@@ -1,6 +1,6 @@
 using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Facts;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 
 namespace GaleLb.LoadBalancer.Findings.Configuration;

@@ -1,6 +1,6 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Nodes;

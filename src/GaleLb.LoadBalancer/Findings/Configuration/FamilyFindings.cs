@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;

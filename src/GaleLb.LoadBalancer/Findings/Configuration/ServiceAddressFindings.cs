@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Forwarding;

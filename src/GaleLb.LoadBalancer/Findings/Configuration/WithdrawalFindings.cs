@@ -1,5 +1,5 @@
 using GaleLb.DataPlane;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State;
 using GaleLb.State.Services;
 

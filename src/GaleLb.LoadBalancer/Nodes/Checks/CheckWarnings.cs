@@ -1,5 +1,5 @@
 using GaleLb.Checks;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Decisions.Health;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 
 namespace GaleLb.LoadBalancer.Nodes.Checks;
 

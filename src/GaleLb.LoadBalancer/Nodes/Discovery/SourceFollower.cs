@@ -1,7 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Platform;
 using GaleLb.State;

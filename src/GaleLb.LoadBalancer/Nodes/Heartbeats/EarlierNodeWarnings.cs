@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.Rpc.V1;
 
 namespace GaleLb.LoadBalancer.Nodes.Heartbeats;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
 using GaleLb.LoadBalancer.Documents;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Addresses;
 using GaleLb.State.Events;
 using static GaleLb.LoadBalancer.Rest.Prometheus.Metrics;

@@ -1,10 +1,10 @@
 using GaleLb.Api;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Rest.Prometheus;
 using GaleLb.LoadBalancer.Rest.Responses;
 using GaleLb.LoadBalancer.Rest.Server;

@@ -1,7 +1,7 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Documents;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Problems;
 
 namespace GaleLb.LoadBalancer.Rest.Responses;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings.Configuration;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;

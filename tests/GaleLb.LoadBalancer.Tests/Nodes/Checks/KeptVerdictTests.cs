@@ -1,5 +1,5 @@
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using static GaleLb.LoadBalancer.Tests.Support.Databases;

@@ -1,5 +1,5 @@
 using GaleLb.LoadBalancer.Access;
-using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using Grpc.Core;

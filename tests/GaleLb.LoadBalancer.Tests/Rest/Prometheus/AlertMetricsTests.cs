@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Rest.Prometheus;
 using GaleLb.State.Addresses;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace GaleLb.LoadBalancer.Problems;
+namespace GaleLb.LoadBalancer.FindingModel;
 
 /// <summary>Something that is wrong, or worth knowing. Code, service, node and subject identify it.</summary>
 /// <param name="Code">One of <see cref="FindingCode"/>.</param>

@@ -1,4 +1,4 @@
-namespace GaleLb.LoadBalancer.Problems;
+namespace GaleLb.LoadBalancer.FindingModel;
 
 /// <summary>The parts of a replica that know what is wrong with them. Each module adds its own while it is built.</summary>
 internal sealed class FindingSources

@@ -1,4 +1,4 @@
-namespace GaleLb.LoadBalancer.Problems;
+namespace GaleLb.LoadBalancer.FindingModel;
 
 /// <summary>Holds findings back until they have lasted long enough. Not thread-safe.</summary>
 internal sealed class LastingFindings(TimeProvider time)

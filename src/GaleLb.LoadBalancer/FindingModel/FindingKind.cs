@@ -1,4 +1,4 @@
-namespace GaleLb.LoadBalancer.Problems;
+namespace GaleLb.LoadBalancer.FindingModel;
 
 /// <summary>The values are part of the protocol between replicas.</summary>
 internal enum Severity

@@ -1,8 +1,8 @@
 using GaleLb.Platform;
-using static GaleLb.LoadBalancer.Problems.FindingScope;
-using static GaleLb.LoadBalancer.Problems.Severity;
+using static GaleLb.LoadBalancer.FindingModel.FindingScope;
+using static GaleLb.LoadBalancer.FindingModel.Severity;
 
-namespace GaleLb.LoadBalancer.Problems;
+namespace GaleLb.LoadBalancer.FindingModel;
 
 /// <summary>The stable codes of findings, and their kinds. The table of docs/reference/findings.md is generated from this one.</summary>
 internal static class FindingCode
