@@ -61,7 +61,7 @@ internal sealed class NodeAgent(
     /// <summary>Shows whether the heartbeat loop is running.</summary>
     public LoopProgress Progress { get; } = new(time);
 
-    public Admission Admission { get; } = new();
+    public NodeStart NodeStart { get; } = new();
 
     /// <summary>The number of responses on all streams so far.</summary>
     public long Answers => Interlocked.Read(ref _answers);
@@ -274,7 +274,7 @@ internal sealed class NodeAgent(
     {
         log.Checked(_report, report);
         _report = report;
-        Admission.Take(report);
+        NodeStart.Take(report);
         lock (_reporting)
             Queue(report);
     }
@@ -298,7 +298,7 @@ internal sealed class NodeAgent(
             log.StateChanged(_state, response);
         _state = response.State;
         _reason = response.Reason;
-        Admission.Take(response);
+        NodeStart.Take(response);
         Interlocked.Increment(ref _answers);
     }
 

@@ -23,6 +23,17 @@ public sealed partial class NamingTests
     [InlineData("// the class NodeManager was renamed")]
     public void Vague_PlainName_IsLeftAlone(string source) => Vague(source).Should().BeEmpty();
 
+    /// <summary>A search for a name then finds one type. Nested types are always read beside their owner.</summary>
+    [Fact]
+    public void TypeNames_InAllSources_ExistInOneFolder() =>
+        Repository.Files("src", "*.cs")
+            .SelectMany(path => Declaration().Matches(Repository.Read(path))
+                .Where(match => char.IsLetter(match.Value[0]))
+                .Select(match => (Name: match.Groups["name"].Value, Folder: Path.GetDirectoryName(path))))
+            .Distinct().GroupBy(type => type.Name, type => type.Folder, StringComparer.Ordinal)
+            .Where(folders => folders.Count() > 1).Select(folders => $"{folders.Key}: {string.Join(", ", folders)}")
+            .Should().BeEmpty();
+
     [Fact]
     public void UnfinishedMarks_InAllSources_AreAbsent() =>
         new[] { "src", "tests", "e2e", "bpf", "proto" }

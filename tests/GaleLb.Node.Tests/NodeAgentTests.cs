@@ -267,7 +267,7 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
 
         public TimeSpan Overdue => _agent.Progress.Overdue;
 
-        public bool IsAdmitted => _agent.Admission.Admitted.IsCompleted;
+        public bool IsAdmitted => _agent.NodeStart.Admitted.IsCompleted;
 
         public void Stop() => _stop.Cancel();
 

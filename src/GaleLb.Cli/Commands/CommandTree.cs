@@ -32,7 +32,7 @@ internal static class CommandTree
                 EventsCommand.Create(globals, completions)),
             new("Configure services", ApplyCommand.Create(globals), services, ConfigCommand.Create(globals), GroupsCommand.Create(globals),
                 PoolsCommand.Create(globals, completions), ImportCommand.Create(globals)),
-            new("Manage nodes", [NodesCommand.Create(globals, completions), NodeCommand.Create(globals, completions),
+            new("Manage nodes", [NodesCommand.Create(globals, completions), NodeWriteCommands.Create(globals, completions),
                 BlacklistCommand.Create(globals), .. BanCommands.Create(globals, completions)]),
             new("Manage clients", [ConnectionLogCommand.Create(globals, completions), ConntrackCommand.Create(globals, completions),
                 ConnectionCommands.Disconnect(globals, completions), .. BlockCommands.Create(globals)]),

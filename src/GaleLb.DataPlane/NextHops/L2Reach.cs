@@ -29,7 +29,7 @@ internal sealed class L2Reach
         OtherReplicas replicas, IReadOnlyCollection<InterfaceAddress> own, IReadOnlyDictionary<NeighbourKey, Neighbour> neighbours)
     {
         (_replicas, _own, _neighbours) = (replicas, own, neighbours);
-        foreach (ReplicaAddress known in replicas.Addresses.Where(a => a.IsIntroduced))
+        foreach (PeerAddress known in replicas.Addresses.Where(a => a.IsIntroduced))
         {
             _replicaByAddress.TryAdd(known.Address, known.Replica);
             foreach (MacAddress mac in MacsOf(known.Address))

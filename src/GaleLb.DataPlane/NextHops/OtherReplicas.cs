@@ -6,11 +6,11 @@ namespace GaleLb.DataPlane.NextHops;
 /// <summary>An address of another replica's machine.</summary>
 /// <param name="Replica">The name of the replica in messages.</param>
 /// <param name="IsIntroduced">The replica has said that it forwards packets. Until then it may be a witness, which can be a node.</param>
-public sealed record ReplicaAddress(string Replica, IPAddress Address, bool IsIntroduced);
+public sealed record PeerAddress(string Replica, IPAddress Address, bool IsIntroduced);
 
 /// <summary>The machines that would balance an L2 frame again. Equal if the lists are.</summary>
 /// <param name="Gateways">Those of this machine. Their frames are clients', even if they answer ARP requests for a replica.</param>
-public sealed record OtherReplicas(ImmutableArray<ReplicaAddress> Addresses, ImmutableArray<IPAddress> Gateways)
+public sealed record OtherReplicas(ImmutableArray<PeerAddress> Addresses, ImmutableArray<IPAddress> Gateways)
 {
     public static OtherReplicas None { get; } = new([], []);
 

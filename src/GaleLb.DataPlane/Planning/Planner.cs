@@ -57,7 +57,7 @@ public static class Planner
         HashSet<RingId?> named = [.. table.Services.Select(service => service.Ring)];
         RingRow[] rings = [.. table.Rings.Where(ring => named.Contains(ring.Id)), .. seconds.Rings];
         Dictionary<RingId, RingSlot> slots = AssignRingSlots(image, rings, nowMs, graceMs, out List<WriteRing> newRings);
-        ServiceKeys wanted = WantedServices(table, binding, seconds, slots);
+        PortClaims wanted = WantedServices(table, binding, seconds, slots);
 
         // The steps in "before" end with the switch of the services. Those in "gone", "after" and "unblock" run later, in this order.
         (List<MapOperation> before, List<MapOperation> unblock) = PlanBlocks(image, table);
@@ -90,7 +90,7 @@ public static class Planner
     }
 
     /// <summary>Adds the steps that remove the entries of services which the table no longer has.</summary>
-    private static void PlanRemovedServices(MapImage image, ServiceKeys wanted, List<MapOperation> before, List<MapOperation> gone)
+    private static void PlanRemovedServices(MapImage image, PortClaims wanted, List<MapOperation> before, List<MapOperation> gone)
     {
         List<RemoveServiceEntry> services = [.. image.Services.Keys.Where(key => !wanted.Services.ContainsKey(key))
             .Select(key => new RemoveServiceEntry(key))];
@@ -250,14 +250,14 @@ public static class Planner
 
     /// <summary>Returns a message for each service that does not get an address, a port or its scheduler on this replica.</summary>
     public static ImmutableArray<string> Overlaps(ForwardingTable table, LocalBinding binding) =>
-        [.. ServiceKeys.Of(table, binding, (_, _) => default).Warnings, .. new ServicePolicies(table).Warnings];
+        [.. PortClaims.Of(table, binding, (_, _) => default).Warnings, .. new ServicePolicies(table).Warnings];
 
     /// <summary>Computes the entries that the maps of services and port ranges should have.</summary>
-    private static ServiceKeys WantedServices(
+    private static PortClaims WantedServices(
         ForwardingTable table, LocalBinding binding, SecondRings seconds, Dictionary<RingId, RingSlot> slots)
     {
         ILookup<string, ushort> ids = table.Services.Where(row => row.HasOwnChoice).ToLookup(row => row.Name, row => row.Id.Value);
-        return ServiceKeys.Of(table, binding, (row, family) => new GaleService
+        return PortClaims.Of(table, binding, (row, family) => new GaleService
         {
             Ring = RingSlotOf(row, seconds.Of(row, family), slots),
             ServiceId = row.Id.Value,
@@ -310,7 +310,7 @@ public static class Planner
     }
 
     /// <summary>Adds the steps for port ranges. The programs look into that map only while it has entries.</summary>
-    private static void PlanRanges(MapImage image, ServiceKeys wanted, List<MapOperation> before, List<MapOperation> gone)
+    private static void PlanRanges(MapImage image, PortClaims wanted, List<MapOperation> before, List<MapOperation> gone)
     {
         foreach ((GaleRangeKey key, ushort first) in wanted.Ranges)
         {

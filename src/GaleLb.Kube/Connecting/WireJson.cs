@@ -12,7 +12,7 @@ internal sealed record StatusCause(string? Reason = null);
 
 internal sealed record ConfigMap(Dictionary<string, string?>? Data = null);
 
-internal sealed class ListPage<T>
+internal sealed class KubeList<T>
 {
     public string? Kind { get; set; }
     public ListMeta? Metadata { get; set; }
@@ -25,10 +25,10 @@ internal sealed record ListMeta(string? ResourceVersion = null, string? Continue
 /// <summary>The documents around the objects of <see cref="KubeJson"/>.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, GenerationMode = JsonSourceGenerationMode.Metadata, MaxDepth = int.MaxValue,
-    Converters = [typeof(ServiceReader), typeof(SliceReader), typeof(NodeReader)])]
+    Converters = [typeof(ServiceReader), typeof(SliceReader), typeof(KubeNodeReader)])]
 [JsonSerializable(typeof(ApiStatus))]
 [JsonSerializable(typeof(ConfigMap))]
-[JsonSerializable(typeof(ListPage<Service>))]
-[JsonSerializable(typeof(ListPage<EndpointSlice>))]
-[JsonSerializable(typeof(ListPage<KubeNode>))]
+[JsonSerializable(typeof(KubeList<Service>))]
+[JsonSerializable(typeof(KubeList<EndpointSlice>))]
+[JsonSerializable(typeof(KubeList<KubeNode>))]
 internal sealed partial class WireJson : JsonSerializerContext;

@@ -27,7 +27,7 @@ internal static class KubeProgram
         Option<bool> check = new("--check") { Description = "Like --check-config, and also check the files that the file names" };
         Option<bool> plan = PlanCommand.CreateOption();
         Option<string[]> prepare = ReplicaFile.CreateOption(), follow = ConfigMapFollower.CreateOption();
-        return new ServiceCommand<KubeOptions>(Info, Description, ConfigurationFile.LoadKube, check, plan, prepare, follow).RunAsync(
+        return new DaemonCommand<KubeOptions>(Info, Description, ConfigurationFile.LoadKube, check, plan, prepare, follow).RunAsync(
             arguments, output, errors, async (parsed, file, options) =>
             {
                 if (parsed.GetValue(prepare) is [var template, var written])

@@ -77,7 +77,7 @@ internal sealed class PlanReport(KubeOptions options, ClusterSnapshot cluster, B
     }
 
     private IEnumerable<string> PresentAddresses(ServicePlan plan) =>
-        plan.Service.Status.LoadBalancer.Ingress.Select(ingress => AddressText.Parse(ingress.Ip)?.ToString() ?? "a host name")
+        plan.Service.Status.LoadBalancer.Ingress.Select(ingress => KubeAddress.Parse(ingress.Ip)?.ToString() ?? "a host name")
             .Concat(_present[NameOf(plan)].SelectMany(service => service.Addresses));
 
     /// <summary>Whether GaleLB serves a Service that its settings no longer select.</summary>

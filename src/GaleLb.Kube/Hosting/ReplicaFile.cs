@@ -9,7 +9,7 @@ using GaleLb.Platform;
 namespace GaleLb.Kube.Hosting;
 
 /// <summary>An address of this machine.</summary>
-internal sealed record InterfaceAddress(string Interface, IPAddress Address, int PrefixLength)
+internal sealed record MachineAddress(string Interface, IPAddress Address, int PrefixLength)
 {
     public IPNetwork Subnet => new(Address, PrefixLength);
 }
@@ -64,7 +64,7 @@ internal static class ReplicaFile
 
     /// <param name="installation">Names the data directory, so that a new installation does not find the log of a removed one.</param>
     /// <exception cref="InvalidDataException">The template is wrong, or does not fit this machine.</exception>
-    internal static string Fill(string template, string? installation, IReadOnlyList<InterfaceAddress> addresses)
+    internal static string Fill(string template, string? installation, IReadOnlyList<MachineAddress> addresses)
     {
         if (string.IsNullOrEmpty(installation) || !installation.All(char.IsAsciiLetterOrDigit))
             throw new InvalidDataException($"{InstallationVariable}: expected letters and digits, from the key installation of the Secret");
@@ -75,7 +75,7 @@ internal static class ReplicaFile
         IPAddress[] replicas = [.. options.Quorum.Addresses.Select(entry => entry.Ip)];
 
         // Network plugins copy a node's address to their own devices, without its subnet.
-        InterfaceAddress own = addresses.Where(a => replicas.Contains(a.Address)).MinBy(a => a.PrefixLength)
+        MachineAddress own = addresses.Where(a => replicas.Contains(a.Address)).MinBy(a => a.PrefixLength)
             ?? throw new InvalidDataException(
                 $"this node has none of the replicas' addresses ({string.Join<IPAddress>(", ", replicas)}); "
                 + "correct them, or the labels that select the nodes");
@@ -92,9 +92,9 @@ internal static class ReplicaFile
             .Replace(InstallationMark, installation, StringComparison.Ordinal);
     }
 
-    private static InterfaceAddress[] ReadAddresses() =>
+    private static MachineAddress[] ReadAddresses() =>
     [
         .. NetworkInterface.GetAllNetworkInterfaces().SelectMany(
-            link => link.GetIPProperties().UnicastAddresses.Select(a => new InterfaceAddress(link.Name, a.Address, a.PrefixLength))),
+            link => link.GetIPProperties().UnicastAddresses.Select(a => new MachineAddress(link.Name, a.Address, a.PrefixLength))),
     ];
 }

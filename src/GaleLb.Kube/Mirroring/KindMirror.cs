@@ -147,7 +147,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<Ob
         // Unchanged objects keep their instance, so that an unchanged list is the same dictionary.
         ImmutableDictionary<ObjectKey, T>.Builder objects = _objects.ToBuilder();
         HashSet<ObjectKey> missing = [.. _objects.Keys, .. _reported];
-        ListPage<T> page = new();
+        KubeList<T> page = new();
         string next = "";
         do
         {

@@ -9,7 +9,7 @@ namespace GaleLb.Kube.Mirroring;
 /// <param name="Path">The path of the list, up to the start of another parameter.</param>
 /// <param name="Essence">Returns an object without the fields whose change does not matter.</param>
 internal sealed record ResourceKind<T>(
-    string Name, string Path, JsonTypeInfo<Received<T>> Type, JsonTypeInfo<ListPage<T>> Page, Func<T, T> Essence)
+    string Name, string Path, JsonTypeInfo<Received<T>> Type, JsonTypeInfo<KubeList<T>> Page, Func<T, T> Essence)
     where T : class, IKubeObject
 {
     public required Func<ObjectKey, bool> IsKey { get; init; }
@@ -46,7 +46,7 @@ internal static class ResourceKinds
     /// or while it moves between load balancers.
     /// </summary>
     public static ResourceKind<Service> Services { get; } = new(
-        "Service", "api/v1/services?", WireJson.Default.ReceivedService, WireJson.Default.ListPageService, service => service)
+        "Service", "api/v1/services?", WireJson.Default.ReceivedService, WireJson.Default.KubeListService, service => service)
     {
         IsKey = ObjectRules.IsServiceKey,
         Matters = service => CanHaveAddress(service) || service.Metadata.Key == ApiService,
@@ -56,14 +56,14 @@ internal static class ResourceKinds
     /// <summary>Like kube-proxy, leaves out the slices of headless Services, which cannot have a load balancer.</summary>
     public static ResourceKind<EndpointSlice> Slices { get; } = new(
         "EndpointSlice", "apis/discovery.k8s.io/v1/endpointslices?labelSelector=%21service.kubernetes.io%2Fheadless&",
-        WireJson.Default.ReceivedEndpointSlice, WireJson.Default.ListPageEndpointSlice,
+        WireJson.Default.ReceivedEndpointSlice, WireJson.Default.KubeListEndpointSlice,
         slice => slice with { Metadata = Unversioned(slice.Metadata) })
     {
         IsKey = key => key.Name.Length > 0,
     };
 
     public static ResourceKind<KubeNode> Nodes { get; } = new(
-        "Node", "api/v1/nodes?", WireJson.Default.ReceivedKubeNode, WireJson.Default.ListPageKubeNode,
+        "Node", "api/v1/nodes?", WireJson.Default.ReceivedKubeNode, WireJson.Default.KubeListKubeNode,
         node => node with { Metadata = Unversioned(node.Metadata) })
     {
         IsKey = key => key is { Namespace: "", Name.Length: > 0 },

@@ -127,7 +127,7 @@ internal sealed class SliceReader : ObjectReader<EndpointSlice>
         new() { Fault = fault, Metadata = metadata };
 }
 
-internal sealed class NodeReader : ObjectReader<KubeNode>
+internal sealed class KubeNodeReader : ObjectReader<KubeNode>
 {
     protected override JsonTypeInfo<KubeNode> Contract => KubeJson.Default.KubeNode;
 

@@ -54,10 +54,10 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
     private Outcome Resolve(Placement one)
     {
         ClaimDocument? home = AnswerTo(one.Home);
-        bool isAtHome = home is not null && one.Current!.Equals(AddressText.Parse(home.Address));
+        bool isAtHome = home is not null && one.Current!.Equals(KubeAddress.Parse(home.Address));
         if (one.Returns && AnswerTo(one.Target) is { } former)
         {
-            if (one.Assigned!.Equals(AddressText.Parse(former.Address)))
+            if (one.Assigned!.Equals(KubeAddress.Parse(former.Address)))
                 return new(one.Assigned);
             string notice = $"The Service has lost {one.Assigned}, and returns when it can: {former.Refusal?.TrimEnd('.')}. "
                 + $"To stay at {one.Current}, set {KnownKeys.Prefix}addresses.";
@@ -72,7 +72,7 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
         Verdict? fault = one.Fault;
         if (AnswerTo(one.Target) is { } target)
         {
-            IPAddress? address = AddressText.Parse(target.Address);
+            IPAddress? address = KubeAddress.Parse(target.Address);
             bool isGranted = target.Refusal is null && one.Target!.Wish == one.Wish;
             // After a refusal, a key can still have an address that belongs to none of its Services.
             bool isStray = target.Refusal is not null && one.Target!.Address?.Equals(address) == false;

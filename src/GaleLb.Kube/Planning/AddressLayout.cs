@@ -27,7 +27,7 @@ internal sealed class AddressLayout
     {
         _family = family;
         _heldByKey = holdings.Addresses.Where(held => held.Family == GroupNames.WordOf(family)).ToDictionary(held => held.Key);
-        _heldByAddress = _heldByKey.Values.ToLookup(held => AddressText.Parse(held.Address));
+        _heldByAddress = _heldByKey.Values.ToLookup(held => KubeAddress.Parse(held.Address));
         Placement[] all = [.. services.Where(one => one.Families.Contains(family)).Select(one => new Placement(one, family))];
         Placements = all.ToDictionary(one => one.Desired.Key);
 
@@ -102,7 +102,7 @@ internal sealed class AddressLayout
 
     private void Keep(AssignmentDocument held)
     {
-        AddressSlot slot = Add(new(_family, held.Key) { Address = AddressText.Parse(held.Address), Held = held, IsKept = true });
+        AddressSlot slot = Add(new(_family, held.Key) { Address = KubeAddress.Parse(held.Address), Held = held, IsKept = true });
         if (held.Key.Contains(DesiredService.ShareMark, StringComparison.Ordinal))
             _byOwnKey[held.Key] = slot;
     }

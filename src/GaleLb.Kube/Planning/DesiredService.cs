@@ -83,7 +83,7 @@ internal sealed record DesiredService
             Annotations = annotations,
             Settled = SettledRequests.Read(service, annotations),
             Asked = SettledRequests.Of(annotations),
-            Published = [.. service.Status.LoadBalancer.Ingress.Select(ingress => AddressText.Parse(ingress.Ip)).OfType<IPAddress>()],
+            Published = [.. service.Status.LoadBalancer.Ingress.Select(ingress => KubeAddress.Parse(ingress.Ip)).OfType<IPAddress>()],
             Allow = allow,
             Ports = [.. service.Spec.Ports],
         };
@@ -109,7 +109,7 @@ internal sealed record DesiredService
         IEnumerable<string> addresses = present.SelectMany(service => service.Addresses).Distinct();
         DesiredService known = this with
         {
-            Served = [.. addresses.Select(AddressText.Parse).OfType<IPAddress>()],
+            Served = [.. addresses.Select(KubeAddress.Parse).OfType<IPAddress>()],
             Annotations = Annotations.Keeping(present, Settled, HasNodePorts),
         };
         // A mistake must not end a Service that works, nor give a new one an address that it did not mean.

@@ -13,7 +13,7 @@ internal sealed class ForeignServices(ClusterSnapshot cluster, KubeOptions optio
 
     public IEnumerable<(ObjectKey Service, IPAddress Address)> Published(AddressFamily family) =>
         cluster.Services.Values.Where(IsForeign).SelectMany(service => service.Status.LoadBalancer.Ingress
-            .Select(ingress => AddressText.Parse(ingress.Ip)).Where(address => address?.AddressFamily == family)
+            .Select(ingress => KubeAddress.Parse(ingress.Ip)).Where(address => address?.AddressFamily == family)
             .Select(address => (service.Metadata.Key, address!)));
 
     /// <summary>A move empties the status: the Service is a NodePort, and then waits for its new load balancer.</summary>

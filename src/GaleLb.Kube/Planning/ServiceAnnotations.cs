@@ -79,7 +79,7 @@ internal sealed record ServiceAnnotations
     {
         if (text.Contains('/', StringComparison.Ordinal))
             return ([], "addresses without a prefix length");
-        IPAddress?[] read = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(AddressText.Parse)];
+        IPAddress?[] read = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(KubeAddress.Parse)];
         ImmutableArray<IPAddress> valid = [.. read.OfType<IPAddress>().Where(address => families.Contains(address.AddressFamily))];
         return valid.DistinctBy(address => address.AddressFamily).Count() == read.Length ? (valid, null)
             : ([], $"at most one address for each family of the Service ({string.Join(", ", families.Select(GroupNames.WordOf))})");
@@ -165,7 +165,7 @@ internal sealed record ServiceAnnotations
     {
         if (Addresses.IsEmpty)
             return TakeAddresses(text, families);
-        bool isInAnnotation = AddressText.Parse(text) is { } address && Addresses.Contains(address);
+        bool isInAnnotation = KubeAddress.Parse(text) is { } address && Addresses.Contains(address);
         return isInAnnotation ? null : $"an address of the annotation {KnownKeys.Prefix}addresses, or nothing";
     }
 

@@ -53,7 +53,7 @@ internal sealed record SettledRequests(string Pool, string ShareKey, string Meta
     }
 
     public IPAddress? AssignedOf(AddressFamily family) =>
-        Assigned.Split(',').Select(AddressText.Parse).FirstOrDefault(address => address?.AddressFamily == family);
+        Assigned.Split(',').Select(KubeAddress.Parse).FirstOrDefault(address => address?.AddressFamily == family);
 
     public bool HasMetalLbAddress(string address) => MetalLbAddresses.Split(',').Contains(address);
 

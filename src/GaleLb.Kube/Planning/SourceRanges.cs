@@ -35,7 +35,7 @@ internal static class SourceRanges
     /// <summary>Kubernetes accepts host bits, IPv4 in IPv6 form, and leading zeros, which are not octal there.</summary>
     private static IPNetwork? Parse(string text)
     {
-        if (text.Split('/') is not [var host, var bits] || AddressText.Parse(host) is not { } address
+        if (text.Split('/') is not [var host, var bits] || KubeAddress.Parse(host) is not { } address
             || !byte.TryParse(bits, NumberStyles.None, CultureInfo.InvariantCulture, out byte length))
         {
             return null;

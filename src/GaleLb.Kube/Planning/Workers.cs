@@ -107,7 +107,7 @@ internal sealed class Workers
     {
         IEnumerable<NodeAddress> internalFirst = node.Status.Addresses.Where(address => address.Type is "InternalIP" or "ExternalIP")
             .OrderBy(address => address.Type != "InternalIP");
-        IEnumerable<IPAddress> parsed = internalFirst.Select(address => AddressText.Parse(address.Address)).OfType<IPAddress>();
+        IEnumerable<IPAddress> parsed = internalFirst.Select(address => KubeAddress.Parse(address.Address)).OfType<IPAddress>();
         return parsed.Select(address => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
             .DistinctBy(address => address.AddressFamily);
     }

@@ -29,7 +29,7 @@ internal sealed class Reconciler
     private readonly BalancerClient _client;
     private readonly GroupWriter _group;
     private readonly StatusWriter _statuses;
-    private readonly Readiness _readiness;
+    private readonly ReadyDelay _delay;
     private readonly Outages _outages;
     private readonly Standby _standby;
     private readonly Binding _binding;
@@ -57,7 +57,7 @@ internal sealed class Reconciler
         _client = new BalancerClient(balancer, options.Group, time) { Controller = Binding.IdentityOf(null, options) };
         _group = new GroupWriter(options, _client, log, time);
         _statuses = new StatusWriter(writer, log, time);
-        _readiness = new Readiness(probe, time);
+        _delay = new ReadyDelay(probe, time);
         _outages = new Outages(new GroupNames(options.Group), time);
         _standby = new Standby(time);
         _binding = new Binding(options, _client, log, time);
@@ -178,16 +178,16 @@ internal sealed class Reconciler
         if (Binding.IdentityOf(cluster, _options) != _client.Controller)
             return TimeSpan.Zero;
 
-        GroupPlan plan = await _group.WriteAsync(cluster, view, segment, _readiness.Unsettled, cancellation);
+        GroupPlan plan = await _group.WriteAsync(cluster, view, segment, _delay.Unsettled, cancellation);
         // What the view says of nodes is not about the services that were just written.
         if (_group.GroupIndex != view.GroupIndex)
             view = await ObserveAsync(_group.GroupIndex ?? 0, cancellation);
-        IReadOnlyList<Publication> publications = _outages.Explain(_readiness.Of(plan.Services, view, cancellation));
+        IReadOnlyList<Publication> publications = _outages.Explain(_delay.Of(plan.Services, view, cancellation));
         if (publications.Any(publication => publication.IsPromise))
             await _group.WaitForKernelsAsync(cancellation);
         if (await _statuses.WriteAsync([.. publications, .. FindUnreadable(cluster)], FindReleased(cluster), cancellation))
             return TimeSpan.Zero;
-        return _readiness.IsWaiting ? WaitingInterval : IdleInterval;
+        return _delay.IsWaiting ? WaitingInterval : IdleInterval;
     }
 
     /// <summary>Only this replica may be cut off. So each Service is told once, and an instance with a leader has the last word.</summary>

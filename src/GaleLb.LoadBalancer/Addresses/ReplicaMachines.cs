@@ -12,7 +12,7 @@ internal static class ReplicaMachines
 {
     public static OtherReplicas Of(Membership membership, MemberId self, PeerDirectory peers, MachineView local)
     {
-        List<ReplicaAddress> addresses = [];
+        List<PeerAddress> addresses = [];
         foreach (string member in membership.Members.Where(m => m.Id != self).Select(m => m.Address))
         {
             Introduction? theirs = peers.Find(member)?.Introduction;
@@ -21,7 +21,7 @@ internal static class ReplicaMachines
             IEnumerable<IPAddress> reported =
                 (theirs?.OwnAddresses ?? []).Where(b => b.Length is 4 or 16).Select(b => new IPAddress(b.Span));
             IPAddress[] configured = IPEndPoint.TryParse(member, out IPEndPoint? at) ? [at.Address] : [];
-            addresses.AddRange(configured.Union(reported).Select(address => new ReplicaAddress(member, address, theirs is not null)));
+            addresses.AddRange(configured.Union(reported).Select(address => new PeerAddress(member, address, theirs is not null)));
         }
 
         return new OtherReplicas([.. addresses], local.Gateways);

@@ -27,7 +27,7 @@ internal static class NodeProgram
     public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time) =>
         arguments is [KeeperProcess.Argument, ..]
             ? KeeperProcess.RunAsync(arguments, output, errors, time)
-            : new ServiceCommand<NodeOptions>(Info, Description, ConfigurationFile.LoadNode) { CompareWithMachine = FindFaultsOfPrograms }
+            : new DaemonCommand<NodeOptions>(Info, Description, ConfigurationFile.LoadNode) { CompareWithMachine = FindFaultsOfPrograms }
                 .RunAsync(arguments, output, errors, (_, _, options) => ServeAsync(options, output, errors, time));
 
     private static IEnumerable<string> FindFaultsOfPrograms(NodeOptions options)
@@ -85,7 +85,7 @@ internal static class NodeProgram
         string status = $"node {name}; replicas: {string.Join(", ", options.LoadBalancers)}";
         Task readiness = systemd is null
             ? Task.CompletedTask
-            : new SystemdReadiness(systemd, time, log).ReportAsync(agent.Admission.Admitted, status, stop.Token);
+            : new SystemdReadiness(systemd, time, log).ReportAsync(agent.NodeStart.Admitted, status, stop.Token);
         using SystemdWatchdog? watch = systemd is null ? null : new SystemdWatchdog(systemd, agent.Progress, time, log);
         watch?.Start();
         bool isNoted = await agent.RunAsync(stop.Token);

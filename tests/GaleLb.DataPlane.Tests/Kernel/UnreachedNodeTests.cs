@@ -20,7 +20,7 @@ public sealed class UnreachedNodeTests
         lab.Nodes[1].Ip($"addr add {second}/{length} dev eth0 nodad");
         lab.Balancer.Ip($"route add {far} via {other}");
         using KernelDataPlane plane = lab.StartDataPlane();
-        OtherReplicas replicas = new([new ReplicaAddress("two", IPAddress.Parse(other), IsIntroduced: true)], []);
+        OtherReplicas replicas = new([new PeerAddress("two", IPAddress.Parse(other), IsIntroduced: true)], []);
         plane.SetReplicaSource(() => Volatile.Read(ref replicas));
         ForwardingTable table = Tables.Of(
             1, [Tables.Service(0, null, Lab.ServicePort, 0).With(d => d with { Forwarding = ForwardingMode.L2 })],

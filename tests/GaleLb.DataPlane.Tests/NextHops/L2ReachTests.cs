@@ -103,7 +103,7 @@ public sealed class L2ReachTests
             new(new NeighbourKey(3, Gateway), gatewayMac, NeighbourState.Reachable),
         ];
         return new L2Reach(
-            new OtherReplicas([new ReplicaAddress("two", Replica, isIntroduced)], [via ?? Gateway]),
+            new OtherReplicas([new PeerAddress("two", Replica, isIntroduced)], [via ?? Gateway]),
             [new InterfaceAddress(3, IPAddress.Parse("10.73.0.1"), 24, IsGlobal: true), new(4, IPAddress.Parse("10.74.0.1"), 24, true)],
             neighbours.ToDictionary(n => n.Key))
         { AreShared = areShared };

@@ -65,7 +65,7 @@ public sealed class NextHopMonitorTests
         space.Ip($"neigh add {row.Address} lladdr 02:00:00:00:00:50 dev priv0 nud {(node == "fixed" ? "permanent" : "reachable")}");
         using NextHopMonitor monitor = Start(space);
         if (node == "on a replica")
-            monitor.SetReplicas(new OtherReplicas([new ReplicaAddress("lb-2", row.Address, IsIntroduced: true)], []));
+            monitor.SetReplicas(new OtherReplicas([new PeerAddress("lb-2", row.Address, IsIntroduced: true)], []));
         monitor.SetNodes(node switch
         {
             "returns" => [row with { Flows = NodeFlows.KeepConnections }],

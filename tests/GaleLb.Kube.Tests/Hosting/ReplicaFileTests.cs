@@ -67,7 +67,7 @@ public sealed class ReplicaFileTests
         int Write(string text) => ReplicaFile.Write(template, file, name => name == "GALE_END_OF_FILE" ? text : "a1", TextWriter.Null);
     }
 
-    private static InterfaceAddress[] Machine(string address) =>
+    private static MachineAddress[] Machine(string address) =>
     [
         new("eth0", IPAddress.Parse("10.0.1.1"), 24),
         new("tunl0", IPAddress.Parse(address), 32),

@@ -5,15 +5,15 @@ using GaleLb.Kube.Tests.Planning;
 
 namespace GaleLb.Kube.Tests.Reconciling;
 
-public sealed class ReadinessTests
+public sealed class ReadyDelayTests
 {
     private readonly TestCluster _cluster = new();
     private readonly ManualTime _time = new();
-    private readonly Readiness _readiness;
+    private readonly ReadyDelay _delay;
     private bool _nodePortsAnswer = true;
     private int _probes;
 
-    public ReadinessTests() => _readiness = new Readiness(
+    public ReadyDelayTests() => _delay = new ReadyDelay(
         (_, _) =>
         {
             _probes++;
@@ -31,9 +31,9 @@ public sealed class ReadinessTests
         _nodePortsAnswer = nodePortsAnswer;
         _cluster.Add("web", spec => spec.Ports = [TestCluster.Port(80), TestCluster.Port(81, secondPort)]);
 
-        (Status(passes), _readiness.IsWaiting).Should().Be((before, true));
+        (Status(passes), _delay.IsWaiting).Should().Be((before, true));
         _time.Advance(TimeSpan.FromSeconds(5));
-        (Status(passes), _readiness.IsWaiting).Should().Be((after, false));
+        (Status(passes), _delay.IsWaiting).Should().Be((after, false));
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class ReadinessTests
         _cluster.Add("web", spec => spec.Ports = [TestCluster.Port(53, "UDP")]);
 
         Status().Should().Be("Pending");
-        _time.Advance(Readiness.ProxyDelay);
+        _time.Advance(ReadyDelay.ProxyDelay);
         (Status(), _probes).Should().Be(("Served 203.0.113.1", 0));
     }
 
@@ -81,9 +81,9 @@ public sealed class ReadinessTests
         _cluster.Publish("web", "203.0.113.1", "VIP");
         Publish();
 
-        (_readiness.IsWaiting, _readiness.Unsettled.Count > 0).Should().Be((waits, waits));
-        _time.Advance(Readiness.ProxyDelay);
-        _readiness.IsWaiting.Should().BeFalse();
+        (_delay.IsWaiting, _delay.Unsettled.Count > 0).Should().Be((waits, waits));
+        _time.Advance(ReadyDelay.ProxyDelay);
+        _delay.IsWaiting.Should().BeFalse();
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class ReadinessTests
     {
         _cluster.Add("web", null, "forwarding=l2");
 
-        (Status(), _readiness.IsWaiting).Should().Be(("Pending 203.0.113.1", true));
+        (Status(), _delay.IsWaiting).Should().Be(("Pending 203.0.113.1", true));
     }
 
     [Theory]
@@ -128,6 +128,6 @@ public sealed class ReadinessTests
         ServicePlan plan = _cluster.Plan("web");
         Dictionary<string, ServiceDocument> services =
             plan.Services.ToDictionary(service => service.Name!, _ => new ServiceDocument { Nodes = passes ? 1 : 0 });
-        return _readiness.Of([plan], new BalancerView(1, 1, services, new HashSet<string>(), 512), CancellationToken.None).Single();
+        return _delay.Of([plan], new BalancerView(1, 1, services, new HashSet<string>(), 512), CancellationToken.None).Single();
     }
 }

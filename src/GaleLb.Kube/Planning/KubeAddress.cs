@@ -3,7 +3,7 @@ using System.Net;
 
 namespace GaleLb.Kube.Planning;
 
-internal static class AddressText
+internal static class KubeAddress
 {
     /// <summary>Reads an address as Kubernetes does. IPAddress.Parse would take "10.1" too, and "010" for 8.</summary>
     public static IPAddress? Parse(string? text)

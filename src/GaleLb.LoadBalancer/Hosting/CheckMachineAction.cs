@@ -5,7 +5,7 @@ using GaleLb.DataPlane.Programs;
 namespace GaleLb.LoadBalancer.Hosting;
 
 /// <summary>Runs <c>gale-lb --check-machine</c>, which needs no configuration.</summary>
-internal sealed class MachineCheck : SynchronousCommandLineAction
+internal sealed class CheckMachineAction : SynchronousCommandLineAction
 {
     public override bool ClearsParseErrors => true;
 
@@ -13,7 +13,7 @@ internal sealed class MachineCheck : SynchronousCommandLineAction
     {
         Description = "Try whether this machine can forward packets, and exit: 0 if it can, 1 if not. Needs root, but no --config",
         Arity = ArgumentArity.Zero,
-        Action = new MachineCheck(),
+        Action = new CheckMachineAction(),
     };
 
     public override int Invoke(ParseResult parseResult) =>

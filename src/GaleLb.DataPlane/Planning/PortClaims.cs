@@ -12,7 +12,7 @@ namespace GaleLb.DataPlane.Planning;
 /// <em>self</em>, otherwise the first. Only this replica knows what <em>self</em> stands for, so a clash must not stop the
 /// other services.
 /// </summary>
-internal sealed class ServiceKeys
+internal sealed class PortClaims
 {
     private const byte Icmp = 1;
     private const byte IcmpV6 = 58;
@@ -21,7 +21,7 @@ internal sealed class ServiceKeys
     private readonly List<string> _warnings = [];
     private int _leftOut;
 
-    private ServiceKeys()
+    private PortClaims()
     {
     }
 
@@ -37,9 +37,9 @@ internal sealed class ServiceKeys
         + "with their ports"];
 
     /// <param name="valueOf">Creates the map value of a service for the clients of an IP version.</param>
-    public static ServiceKeys Of(ForwardingTable table, LocalBinding binding, Func<ServiceRow, AddressFamily, GaleService> valueOf)
+    public static PortClaims Of(ForwardingTable table, LocalBinding binding, Func<ServiceRow, AddressFamily, GaleService> valueOf)
     {
-        ServiceKeys keys = new();
+        PortClaims keys = new();
         foreach (ServiceRow row in table.Services.OrderBy(row => row.Address is null))
         {
             ImmutableArray<ushort> reserved = binding.ReservedPortsOf(row);

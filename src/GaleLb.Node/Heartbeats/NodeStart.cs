@@ -3,7 +3,7 @@ using GaleLb.Rpc.V1;
 namespace GaleLb.Node.Heartbeats;
 
 /// <summary>Finds the end of a node's start in its reports and in the answers to its heartbeats. Thread-safe.</summary>
-internal sealed class Admission
+internal sealed class NodeStart
 {
     private readonly TaskCompletionSource _admitted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _hasAskedForDrain;

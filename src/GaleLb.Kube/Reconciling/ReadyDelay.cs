@@ -15,7 +15,7 @@ internal sealed record Publication(Service Service, IReadOnlyList<Ingress> Ingre
 
 /// <summary>Holds back the address and the condition of a Service until it answers, for a limited time.</summary>
 /// <param name="probe">As <see cref="NodePortProbe.AnswersAsync"/>.</param>
-internal sealed class Readiness(Func<IReadOnlyList<IPEndPoint>, CancellationToken, Task<bool>> probe, TimeProvider time)
+internal sealed class ReadyDelay(Func<IReadOnlyList<IPEndPoint>, CancellationToken, Task<bool>> probe, TimeProvider time)
 {
     /// <summary>kube-proxy changes its rules once a second at most, unless its minSyncPeriod says otherwise.</summary>
     public static readonly TimeSpan ProxyDelay = TimeSpan.FromMilliseconds(1200);

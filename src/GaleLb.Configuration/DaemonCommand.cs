@@ -9,7 +9,7 @@ namespace GaleLb.Configuration;
 /// </summary>
 /// <param name="load">Reads and checks the configuration file.</param>
 /// <param name="options">Additional options.</param>
-public sealed class ServiceCommand<T>(
+public sealed class DaemonCommand<T>(
     ProgramInfo program, string description, Func<string, ConfigurationResult<T>> load, params Option[] options)
     where T : class
 {

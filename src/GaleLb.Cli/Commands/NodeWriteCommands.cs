@@ -8,7 +8,7 @@ using GaleLb.State.Nodes;
 namespace GaleLb.Cli.Commands;
 
 /// <summary><c>galectl node add|drain|undrain|weight|remove ID</c>: changes one node.</summary>
-internal static class NodeCommand
+internal static class NodeWriteCommands
 {
     private const int WeightMax = NodeDescription.WeightMax;
     private const string ForcesAdd = $"{WriteOptions.ForcesChecks} or take away the last node of a service";
