@@ -123,6 +123,18 @@ public sealed partial class NodeAgentTests
         string.Join(' ', new PortFallback(addresses, _output.WriteLine).Addresses).Should().Be($"{listed} {added}".Trim());
     }
 
+    [Fact]
+    public void Fallback_UsedAgainAfterALostConnection_WarnsOnce()
+    {
+        List<string> warnings = [];
+        PortFallback fallback = new([new LoadBalancerAddress("a", 8082)], warnings.Add);
+
+        fallback.NoteUse(1);
+        fallback.NoteUse(1);
+
+        warnings.Should().ContainSingle().Which.Should().Contain("this node uses a:7070");
+    }
+
     private Running StartWithFallback(int listed) => Start(
         TestOptions.Create([listed]), (replicas, warn) => new PortFallback(replicas, warn, (ushort)listed, (ushort)_second.Port));
 }

@@ -141,6 +141,18 @@ public sealed class LoggedTokensTests : IAsyncLifetime
         connection.IsAborted.Should().BeTrue();
     }
 
+    [Theory]
+    [InlineData("/metrics", true, true)]
+    [InlineData("/metrics", false, false)]
+    [InlineData("/api/v1/nodes", true, false)]
+    public void NeedsLog_Read_IsTrueOnlyForMonitoringWithAClusterToken(string path, bool hasClusterToken, bool expected)
+    {
+        HttpRequest request = new DefaultHttpContext().Request;
+        (request.Method, request.Path, request.Headers.Authorization) = ("GET", path, $"Bearer {(hasClusterToken ? _old : "local")}");
+
+        _lb.Security.Api.NeedsLog(request).Should().Be(expected);
+    }
+
     private string Append(string name, string role)
     {
         (string token, TokenRecord record) = _lb.Security.Tokens!.Create(name, role);
