@@ -46,11 +46,11 @@ class Figure:
         return NOISY if cost.high > UNCERTAIN else None
 
 
-def run(options, bench, default_rounds, *arguments):
+def run(bench, count, *arguments):
     """Returns the rounds of a benchmark by name, variant and unit."""
     log, records = LOGS / f"{bench}.log", LOGS / f"{bench}.json"
     records.unlink(missing_ok=True)
-    command = [f"bench/{bench}/run.sh", *arguments, "--rounds", str(options.rounds or default_rounds), "--json", records]
+    command = [f"bench/{bench}/run.sh", *arguments, "--rounds", str(count), "--json", records]
     with open(log, "ab") as output, subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output) as child:
         status = child.wait()
     if status or not records.exists():
@@ -65,8 +65,21 @@ def pair(name, found, now, release):
     return Figure(name, now[2], found[now], found[release])
 
 
-def packets(options):
-    found = run(options, "packets", 21, *["--quick"] * options.quick, "--against", options.against)
+def run_apart(bench, count, *arguments):
+    """As run, but with new processes for each round. The interval of one process does not show what the place of its memory costs."""
+    found = {}
+    for turn in range(1, count + 1):
+        for key, values in run(bench, 3, *arguments).items():
+            found.setdefault(key, {})[turn] = statistics.median(values.values())
+    return found
+
+
+def packets(options, suspects):
+    count, arguments = options.rounds or 21, [*["--quick"] * options.quick, "--against", options.against]
+    if suspects:
+        found = run_apart("packets", count, *arguments, "--only", "|".join(sorted({name.rpartition(", ")[0] for name in suspects})))
+    else:
+        found = run("packets", count, *arguments)
     cells = [(name.removesuffix(", now"), flows, unit) for name, flows, unit in found if name.endswith(", now")]
     if not cells:
         raise NotCompared("no packet was measured")
@@ -74,17 +87,18 @@ def packets(options):
         pair(f"{name}, {flows}", found, (f"{name}, now", flows, unit), (f"{name}, against", flows, unit)) for name, flows, unit in cells]
 
 
-def traffic(options):
+def traffic(options, _suspects):
     modes = {mode: (f"gale-{mode}-tc", f"gale-{mode}-tc@{options.against}/bin") for mode in ("l4", "l3")}
-    found = run(options, "wire", 31, "--offload", "--only", "connections,requests,bulk1,datagrams", *sum(modes.values(), ()))
+    found = run("wire", options.rounds or 31, "--offload", "--only", "connections,requests,bulk1,datagrams", *sum(modes.values(), ()))
     return [
         pair(f"{mode} {name}", found, (name, now, unit), (name, release, unit)) for mode, (now, release) in modes.items()
         for name, unit in (("connections", "1/s"), ("requests", "1/s"), ("1 stream", "Gbit/s"), ("datagrams", "k/s"))]
 
 
-def writes(options):
+def writes(options, _suspects):
     found = run(
-        options, "raft", 31, *["--quick"] * options.quick, "--only", "orders", "--seconds", "0.2", "--against", options.against / "bin")
+        "raft", options.rounds or 31, *["--quick"] * options.quick, "--only", "orders", "--seconds", "0.2", "--against",
+        options.against / "bin")
     names = [f"{clients}, writes" for clients in ("1 client", "16 clients", "256 clients")]
     return [pair(name, found, (name, "gale-lb", "1/s"), (name, "against", "1/s")) for name in names]
 
@@ -100,16 +114,17 @@ def decide(parts, measure):
     """
     failures = []
 
-    def measure_all(names):
+    def measure_all(names, suspects=()):
         for part in names:
             try:
-                yield from (((part, figure.name), figure) for figure in measure(part))
+                figures = measure(part, [name for of, name in suspects if of == part])
+                yield from (((part, figure.name), figure) for figure in figures)
             except NotCompared as reason:
                 failures.append(f"{part}: {reason}")
 
     results = {key: (figure, figure.problem()) for key, figure in measure_all(parts)}
     suspects = [key for key, (_, problem) in results.items() if problem in (SLOWER, NOISY)]
-    again = dict(measure_all(dict.fromkeys(part for part, _ in suspects)))
+    again = dict(measure_all(dict.fromkeys(part for part, _ in suspects), suspects))
     for key in suspects:
         results[key] = (again[key], again[key].problem(rounds.RISK / len(suspects))) if key in again else (results[key][0], "not confirmed")
     return [(part, figure, problem) for (part, _), (figure, problem) in results.items()], failures
@@ -189,9 +204,9 @@ def main():
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda received, _: sys.exit(128 + received))
 
-    def measure(part):
+    def measure(part, suspects):
         print(f"measuring {part}; the output is in {LOGS}", file=sys.stderr)
-        return PARTS[part](options)
+        return PARTS[part](options, suspects)
 
     return conclude(options, *decide(options.only, measure))
 

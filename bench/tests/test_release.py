@@ -11,6 +11,19 @@ import unittest
 
 from release import compare
 
+# Stands for bench/packets/run.sh. With --only, each call reports the next one of the recorded rounds.
+PACKETS = """#!/usr/bin/env python3
+import json, pathlib, sys
+records, calls = json.loads(pathlib.Path("records").read_text()), pathlib.Path("calls")
+if "--only" in sys.argv:
+    with calls.open("a") as file:
+        print(sys.argv[sys.argv.index("--only") + 1], file=file)
+    for record in records:
+        values = list(record["rounds"].values())
+        record["rounds"] = {0: values[len(calls.read_text().splitlines()) % len(values)]}
+pathlib.Path(sys.argv[-1]).write_text(json.dumps(records))
+"""
+
 
 def figure(costs, name="x"):
     return compare.Figure(name, "ns/packet", dict(enumerate(costs)), dict.fromkeys(range(len(costs)), 1))
@@ -18,7 +31,7 @@ def figure(costs, name="x"):
 
 def problems(*measurements):
     remaining = iter(measurements)
-    return [problem for _, _, problem in compare.decide(["packets"], lambda _: next(remaining))[0]]
+    return [problem for _, _, problem in compare.decide(["packets"], lambda *_: next(remaining))[0]]
 
 
 class DecisionTests(unittest.TestCase):
@@ -71,7 +84,8 @@ class CommandTests(unittest.TestCase):
             keys += [(f"{clients}, writes", replica, "1/s") for clients in ("1 client", "16 clients", "256 clients")]
             records += [dict(zip(("name", "variant", "unit"), key), rounds=dict(enumerate(values))) for key in keys if values]
         self.write("records", json.dumps(records))
-        for bench in ("packets", "wire", "raft"):
+        self.write("bench/packets/run.sh", PACKETS)
+        for bench in ("wire", "raft"):
             self.write(f"bench/{bench}/run.sh", '#!/bin/bash\ncp records "${!#}"\n')
 
     def expect(self, status, text, *arguments):
@@ -90,6 +104,11 @@ class CommandTests(unittest.TestCase):
     def test_Release_HigherFigures_FailsOnlyForTimes(self):
         self.measures([120] * 9)
         self.assertEqual(self.expect(1, "Clearly slower: packets: syn, 2 flows").count("Clearly slower"), 1)
+
+    def test_Release_SuspectPackets_GetNewProcessesForEachRound(self):
+        self.measures([120] * 9)
+        self.expect(1, "Clearly slower: packets", "--only", "packets", "--rounds", "11")
+        self.assertEqual((self.root / "calls").read_text(), "syn\n" * 11)
 
     def test_Release_LowerFigures_FailsOnlyForRates(self):
         self.measures([80] * 9)
