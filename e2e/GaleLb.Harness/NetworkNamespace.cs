@@ -11,7 +11,6 @@ namespace GaleLb.Harness;
 /// <summary>A network namespace, identified by its name as in `ip netns`.</summary>
 public sealed partial record NetworkNamespace(string Name)
 {
-    private static readonly SafeFileHandle Own = File.OpenHandle("/proc/self/ns/net");
     private const int CloneNewNet = 0x40000000;
     private const short EveryEthertype = 3;
     private const int Tcp = 6;
@@ -116,6 +115,7 @@ public sealed partial record NetworkNamespace(string Name)
     /// </summary>
     private T Within<T>(Func<T> action)
     {
+        using var home = File.OpenHandle("/proc/thread-self/ns/net");
         using var there = File.OpenHandle(Path);
         Enter(there, Path);
         try
@@ -124,7 +124,7 @@ public sealed partial record NetworkNamespace(string Name)
         }
         finally
         {
-            Enter(Own, "the namespace of this process");
+            Enter(home, "the former namespace of this thread");
         }
     }
 
