@@ -34,10 +34,13 @@ public sealed record Heartbeat(
     public ImmutableArray<string> Unreached { get; init; } = [];
 
     /// <summary>
-    /// Of a static node: failing services whose last check got no answer from it, not even a refusal. A combined result has them only if
-    /// the node has answered none.
+    /// Of a static node: services whose last check got no answer from it, not even a refusal, and those that still fail for that reason.
+    /// Release 0.4.0 lists only failing ones. A combined result has them only if the node has answered none.
     /// </summary>
     public ImmutableArray<string> Silent { get; init; } = [];
+
+    /// <summary>The same as <see cref="Silent"/>, at the second address; null if the sender does not say, as release 0.4.0.</summary>
+    public ImmutableArray<string>? SecondSilent { get; init; }
 
     /// <summary>Of a static node: whether the replica forwards no packets, as a witness.</summary>
     public bool ForwardsNothing { get; init; }

@@ -16,7 +16,7 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 /// </list>
 /// These invariants hold:
 /// <list type="bullet">
-/// <item>The state is never Unreached. Silence counts as a failure, and only <see cref="Last"/> tells the two apart.</item>
+/// <item>The state is never Unreached. Silence counts as a failure, and only <see cref="IsSilent"/> tells the two apart.</item>
 /// <item>Once results have decided, the log no longer sets the state, until <see cref="Discard"/> or <see cref="Restart"/>.</item>
 /// <item>Check and target never change. A changed check gets a new object.</item>
 /// <item>The state changes only under the lock of <see cref="NodeChecker"/>.</item>
@@ -82,6 +82,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>The last result; null before the first one.</summary>
     public CheckResult? Last { get; private set; }
 
+    /// <summary>Whether the last check got no answer, or too few checks have passed since then to end the failure.</summary>
+    public bool IsSilent { get; private set; }
+
     /// <summary>The recent answers to logins; null unless the check asks a database.</summary>
     public LoginHistory? Logins { get; private set; } = check.MayLogIn ? new(check.Fall, TimeSpan.FromMilliseconds(check.TimeoutMs)) : null;
 
@@ -125,7 +128,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public void Join(CheckedService equal)
     {
         (State, Last, NextAt, _inRow, _lastCounted) = (equal.State, equal.Last, equal.NextAt, equal._inRow, equal._lastCounted);
-        _isDecided = equal._isDecided;
+        (_isDecided, IsSilent) = (equal._isDecided, equal.IsSilent);
         Logins = equal.Logins is { } logins ? logins with { } : null;
     }
 
@@ -151,6 +154,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         };
         if (_inRow >= needed)
             (State, _isDecided) = (outcome, true);
+        IsSilent = result.Outcome == CheckOutcome.Unreached || (IsSilent && outcome == CheckOutcome.Passed && State != CheckOutcome.Passed);
         if (!result.IsRefusal && !AwaitsClientPort)
             Fallback?.Note(result, State);
     }
@@ -175,7 +179,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         result.Outcome == CheckOutcome.Unreached ? CheckOutcome.Failed : result.Outcome;
 
     /// <summary>Sets the state to passed after a single check, which has run out of turn.</summary>
-    public void Pass(TimeSpan begun) => (State, _inRow, _isDecided, OutdatedUntil) = (CheckOutcome.Passed, 0, true, begun);
+    public void Pass(TimeSpan begun) => (State, _inRow, _isDecided, IsSilent, OutdatedUntil) = (CheckOutcome.Passed, 0, true, false, begun);
 
     /// <summary>Sets the state to failed, because clients cannot connect. The checks then have to pass from the start.</summary>
     public void Fail() => (State, _inRow, _isDecided) = (CheckOutcome.Failed, 0, true);

@@ -63,14 +63,17 @@ internal sealed partial class NodeChecker
         }
     }
 
-    /// <summary>Lists the services that fail at the second address. A service without a result stays as the cluster has it.</summary>
-    private static SecondReport? ReportOfSecond(CheckedNode node)
-    {
-        return node.Record.SecondPlace is { } second ? new(second.Address, [.. node.AtSecond.Where(Fails).Select(s => s.Service)]) : null;
+    private static SecondReport? ReportOfSecond(CheckedNode node) => node.Record.SecondPlace is { } second
+        ? new(second.Address, [.. node.AtSecond.Where(s => FailsAtSecond(node, s)).Select(s => s.Service)])
+        : null;
 
-        bool Fails(CheckedService service) =>
-            service.State is { } state ? state == CheckOutcome.Failed : node.Record.SecondNotServing.Contains(service.Service);
-    }
+    private static ImmutableArray<string>? SilentAtSecond(CheckedNode node) => node.Record.SecondPlace is null
+        ? null
+        : [.. node.AtSecond.Where(s => s.IsSilent || (s.Last is null && FailsAtSecond(node, s))).Select(s => s.Service)];
+
+    /// <summary>A service without a result stays as the cluster has it.</summary>
+    private static bool FailsAtSecond(CheckedNode node, CheckedService service) =>
+        service.State is { } state ? state == CheckOutcome.Failed : node.Record.SecondNotServing.Contains(service.Service);
 
     /// <summary>Returns the checks for the ports that clients use. The first address alone decides about a change of them.</summary>
     private static ImmutableArray<CheckedService> PlanSecond(CheckedNode node, ServiceRecord[] own)
@@ -101,7 +104,9 @@ internal sealed partial class NodeChecker
         lock (_gate)
         {
             bool counts = !stop.IsCancellationRequested && Counts(result, begun, services);
-            if (counts && Array.FindAll(services, service => TakeAtSecond(node, service, result, begun.At)).Length > 0)
+            int silent = CountSilent(services);
+            bool hasChanged = counts && Array.FindAll(services, service => TakeAtSecond(node, service, result, begun.At)).Length > 0;
+            if (hasChanged || silent != CountSilent(services))
                 ReportChange(node);
             Release(node, services);
         }

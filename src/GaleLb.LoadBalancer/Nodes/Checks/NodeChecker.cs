@@ -138,6 +138,7 @@ internal sealed partial class NodeChecker(
         await CatchUpSecondAsync(node, services, handshake ?? result);
         lock (_gate)
         {
+            int silent = CountSilent(services);
             CheckedService[] changed = !stop.IsCancellationRequested && Counts(handshake ?? result, begun, services)
                 ? Array.FindAll(services, Changes)
                 : [];
@@ -146,7 +147,7 @@ internal sealed partial class NodeChecker(
                 LogChange(node.Record.Name, [.. equal], equal.First().Last!.Value);
             if (node.Record.IsSuspect && Array.Exists(changed, service => service.State == CheckOutcome.Passed))
                 DiscardSilence(node);
-            if (changed.Length > 0)
+            if (changed.Length > 0 || silent != CountSilent(services))
                 ReportChange(node);
             else if (!Array.TrueForAll(services, IsSettled))
                 ReportBy(node, Now + ReportInterval);
@@ -166,7 +167,9 @@ internal sealed partial class NodeChecker(
 
     private static bool IsReached(CheckedService service) => service is { IsTrial: false, Last.Outcome: not CheckOutcome.Unreached };
 
-    /// <summary>Whether its part of a report changes only with its state.</summary>
+    private static int CountSilent(CheckedService[] services) => services.Count(service => service.IsSilent);
+
+    /// <summary>Whether its part of a report changes only with its state, or when it falls silent or answers again.</summary>
     private static bool IsSettled(CheckedService service) =>
         service is { State: CheckOutcome.Passed, IsTrial: false, IsInDoubt: false, Logins: null };
 
@@ -266,7 +269,7 @@ internal sealed partial class NodeChecker(
             node.Services.Where(s => s is { IsTrial: true, Last.Outcome: CheckOutcome.Passed }).Select(s => s.Service);
         IEnumerable<ulong> awaitedIndexes = counted.Where(s => s.IsAwaited).Select(s => s.AwaitedBy - 1);
         ulong checksIndex = awaitedIndexes.Append(_checksIndex).Min();
-        IEnumerable<string> silent = failing.Where(s => s.Last is null or { Outcome: CheckOutcome.Unreached }).Select(s => s.Service);
+        IEnumerable<string> silent = counted.Where(s => s.IsSilent).Concat(failing.Where(s => s.Last is null)).Select(s => s.Service);
         IEnumerable<string> draining = failing.Where(s => s.State == CheckOutcome.Draining).Select(s => s.Service);
         IEnumerable<string> unreached = failing.Select(s => s.Service).Where(name => _reached!.GetValueOrDefault(name) == 0);
         registry.Report(new Heartbeat(
@@ -282,6 +285,7 @@ internal sealed partial class NodeChecker(
             ChecksIndex = checksIndex,
             ForwardsNothing = ForwardsNothing,
             Silent = [.. silent],
+            SecondSilent = SilentAtSecond(node),
             Draining = [.. draining],
             Unreached = [.. unreached, .. InDoubt(counted)],
         });

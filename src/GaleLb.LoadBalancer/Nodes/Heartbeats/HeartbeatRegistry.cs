@@ -142,6 +142,7 @@ internal sealed partial class HeartbeatRegistry(
             Serial = observation.Serial,
             Unreached = [.. observation.Unreached],
             Silent = [.. observation.Silent],
+            SecondSilent = observation.SecondSilent is { } silent ? [.. silent.Services] : null,
             ForwardsNothing = observation.ForwardsNothing || isWitness,
         };
         heartbeat = HeartbeatFacts.Read(heartbeat, ObservedFacts.Of(observation), store.State);

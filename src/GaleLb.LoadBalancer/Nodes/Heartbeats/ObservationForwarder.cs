@@ -165,6 +165,7 @@ internal sealed class ObservationForwarder(
             Serial = heard.Heartbeat.Serial,
             SecondAddress = heard.Heartbeat.Second?.Address.ToString() ?? "",
             SecondNotServing = { heard.Heartbeat.Second?.NotServing ?? [] },
+            SecondSilent = heard.Heartbeat.SecondSilent is { } silent ? new SilentServices { Services = { silent } } : null,
             Check = heard.Heartbeat.IsCheck,
             ForwardsNothing = heard.Heartbeat.ForwardsNothing,
         };
