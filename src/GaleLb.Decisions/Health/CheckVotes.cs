@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Numerics;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
@@ -7,7 +8,8 @@ namespace GaleLb.Decisions.Health;
 
 /// <summary>
 /// Combines the replicas' checks of a static node. Each replica sends its results as a heartbeat of the node. A service fails if it does
-/// for a majority of those that forward packets, so that one replica with a broken link removes nobody.
+/// for a majority of those that forward packets, so that one replica with a broken link removes nobody. Both addresses of a node follow the
+/// same rules.
 /// </summary>
 /// <remarks>
 /// <see cref="Combine"/> leaves the votes in one of these states:
@@ -19,10 +21,9 @@ namespace GaleLb.Decisions.Health;
 /// </list>
 /// Each replica has one result, which an older one never replaces. A difference keeps its time for as long as each count finds it again.
 /// </remarks>
-internal sealed class CheckVotes
+internal sealed partial class CheckVotes
 {
-    /// <summary>Results that differ for a shorter time are never a disagreement.</summary>
-    private const long DisagreementMsMin = 2_000;
+    private const long SettlingMsMin = 2_000;
 
     private readonly SortedList<string, (Heartbeat Result, TimeSpan At)> _latest = new(StringComparer.Ordinal);
     private TimeSpan _order;
@@ -50,18 +51,27 @@ internal sealed class CheckVotes
         return _order = order > _order ? order : _order;
     }
 
-    /// <summary>
-    /// Returns the heartbeat of the whole cluster; null if fewer than <paramref name="quorum"/> replicas have results that decide.
-    /// </summary>
-    /// <param name="since">Earlier results do not count: their replica may be lost.</param>
-    /// <param name="checksIndex">The result of <see cref="ClusterState.FindChecksIndex"/>.</param>
-    public Heartbeat? Combine(ClusterState state, ulong checksIndex, NodeRecord node, int quorum, TimeSpan since, TimeSpan now)
+    /// <summary>Returns the votes about one address of the node that have arrived since a time.</summary>
+    public CheckVote[] Recent(NodeRecord node, bool isAtSecond, TimeSpan since) =>
+    [
+        .. from vote in _latest
+           where vote.Value.At >= since && (!isAtSecond || node.SecondPlace!.Address.Equals(vote.Value.Result.Second?.Address))
+           select new CheckVote(vote.Key, vote.Value.Result, isAtSecond),
+    ];
+
+    /// <summary>Returns the heartbeat of the whole cluster; null if fewer replicas than the quorum have results that decide.</summary>
+    public Heartbeat? Combine(NodeRecord node, VoteCount count)
     {
-        (ulong, int, NodePlace?, ulong) basis = (checksIndex, quorum, node.SecondPlace, VotersSince(since));
+        (ClusterState state, ulong checksIndex, int quorum, TimeSpan since, TimeSpan now, _) = count;
+        ulong present = VotersSince(since);
+        if (_completeAt is null || AreComplete(BitOperations.PopCount(present), count))
+            _completeAt = now;
+        (ulong, int, NodePlace?, ulong) basis = (checksIndex, quorum, node.SecondPlace, present);
         if (_healthy is { } healthy && healthy.Basis == basis)
             return healthy.Combined;
         _healthy = null;
-        Vote[] votes = [.. _latest.Where(vote => vote.Value.At >= since).Select(vote => new Vote(vote.Key, vote.Value.Result))];
+        (_changesBefore, _changes) = (_changes, null);
+        CheckVote[] votes = Recent(node, isAtSecond: false, since);
         List<(CheckDisagreement Difference, TimeSpan LastingAt)> before = _differences;
         if (HasDifferences)
             _differences = [];
@@ -72,7 +82,7 @@ internal sealed class CheckVotes
             IsCombined = true,
             PassedTrials = PassedTrialsOf(votes),
             Logins = CombineLogins(votes, state),
-            Second = node.SecondPlace is { } second ? CombineSecond(votes, node, second, quorum) : null,
+            Second = node.SecondPlace is null ? null : CombineSecond(node, count),
             ChecksIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1)),
         };
         if (combined.ChecksIndex == checksIndex && votes.All(vote => vote.Result.NotServing.IsEmpty))
@@ -100,13 +110,13 @@ internal sealed class CheckVotes
                 continue;
             }
 
-            Vote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
-            Vote[] voters = Voters(current, name);
-            bool isOut = IsOut(voters, current, node, name);
+            CheckVote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
+            bool isOut = IsOut(current, service, IsIn(node, name), count);
             NoteDifferences(current, node, service, isOut, before, now);
             if (!isOut)
                 continue;
             notServing.Add(name);
+            CheckVote[] voters = CheckVote.Voters(current, name);
             Heartbeat[] failures = [.. voters.Where(vote => vote.Fails(name)).Select(vote => vote.Result)];
             hasAnswered |= 2 * failures.Count(result => !result.Silent.Contains(name)) > voters.Length;
             // Most of those who do not see it serving must see that it asks for a drain.
@@ -116,7 +126,7 @@ internal sealed class CheckVotes
 
         if (notServing.Count == 0)
             return combined;
-        IEnumerable<Vote> failingVotes = votes.OrderBy(vote => vote.Result.ForwardsNothing).Where(vote => notServing.Any(vote.Fails));
+        IEnumerable<CheckVote> failingVotes = votes.OrderBy(vote => vote.Result.ForwardsNothing).Where(vote => notServing.Any(vote.Fails));
         string detail = failingVotes.Select(vote => vote.Result.Detail).FirstOrDefault("");
         bool failsAll = notServing.Count - draining.Count == services.Length;
         // A missing result is no failure, and no reason to route a node either.
@@ -136,7 +146,7 @@ internal sealed class CheckVotes
         return voters;
     }
 
-    private static ImmutableArray<LoginResult> CombineLogins(Vote[] votes, ClusterState state)
+    private static ImmutableArray<LoginResult> CombineLogins(CheckVote[] votes, ClusterState state)
     {
         if (Array.TrueForAll(votes, vote => vote.Result.Logins.IsEmpty))
             return [];
@@ -145,42 +155,36 @@ internal sealed class CheckVotes
         {
             if (state.FindService(name) is not { } service)
                 continue;
-            Vote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
-            if (LoginVotes.Combine(service.Name, [.. Voters(current, service.Name).Select(vote => vote.Result)]) is { } combined)
+            CheckVote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
+            if (LoginVotes.Combine(name, [.. CheckVote.Voters(current, name).Select(vote => vote.Result)]) is { } combined)
                 logins.Add(combined);
         }
 
         return [.. logins];
     }
 
-    /// <summary>
-    /// Combines the results at the node's second address. Returns null while too few replicas know the address. Ties are decided as in
-    /// <see cref="IsOut"/>.
-    /// </summary>
-    private static SecondReport? CombineSecond(Vote[] votes, NodeRecord node, NodePlace second, int quorum)
+    /// <summary>Combines the results at the node's second address. Returns null while too few replicas know the address.</summary>
+    private SecondReport? CombineSecond(NodeRecord node, VoteCount count)
     {
-        Vote[] all = Array.FindAll(votes, vote => second.Address.Equals(vote.Result.Second?.Address));
-        if (all.Length < quorum)
+        CheckVote[] votes = Recent(node, isAtSecond: true, count.Since);
+        if (votes.Length < count.Quorum)
             return null;
-        Vote[] voters = Prefer(all, result => !result.ForwardsNothing);
-        ImmutableArray<string> doubted = NodeDescription.Canonical([.. voters.SelectMany(vote => vote.Result.Second!.NotServing)]);
-        return new SecondReport(second.Address, [.. doubted.Where(Fails)]);
+        ImmutableArray<string> doubted = NodeDescription.Canonical([.. votes.SelectMany(vote => vote.NotServing)]);
+        return new SecondReport(node.SecondPlace!.Address, [.. doubted.Where(Fails)]);
 
-        bool Fails(string service) => Lead(voters, service) is not 0 and int lead
-            ? lead > 0
-            : node.SecondNotServing.Contains(service) && Lead(all, service) >= 0;
-
-        static int Lead(Vote[] some, string service) => some.Sum(vote => vote.Result.Second!.NotServing.Contains(service) ? 1 : -1);
+        // A replica may still report a service that was removed or has lost its check.
+        bool Fails(string name) => count.State.FindService(name) is { Forwarded.EffectiveCheck: not null } service
+            && IsOut(votes, service, isIn: !node.SecondNotServing.Contains(name), count);
     }
 
     /// <summary>
     /// Returns the services whose held change passes its trial on at least half of the voters, which is enough for another attempt.
     /// </summary>
-    private static ImmutableArray<string> PassedTrialsOf(Vote[] votes)
+    private static ImmutableArray<string> PassedTrialsOf(CheckVote[] votes)
     {
         if (Array.TrueForAll(votes, vote => vote.Result.PassedTrials is not { IsEmpty: false }))
             return [];
-        Vote[] voters = Prefer(votes, result => !result.ForwardsNothing);
+        CheckVote[] voters = CheckVote.OfForwarders(votes);
         List<string> passed = [];
         foreach ((string service, int passes) in voters.SelectMany(vote => vote.Result.PassedTrials ?? []).CountBy(name => name))
         {
@@ -206,51 +210,43 @@ internal sealed class CheckVotes
     private static bool IsSpare(NodeRecord node, ServiceRecord[] services) => node.InRing && services.All(
         service => service.Definition.ListsByName(node.Name) && !service.HasAsRegular(node) && !service.HasAsBackup(node));
 
-    /// <summary>
-    /// Returns the votes that decide about a service. A replica that reaches no node of the service has no vote, unless no replica does. Of
-    /// the others, one that forwards nothing has none either, unless none forwards: no client depends on what it sees.
-    /// </summary>
-    private static Vote[] Voters(Vote[] votes, string service) =>
-        Prefer(Prefer(votes, result => !result.Unreached.Contains(service)), result => !result.ForwardsNothing);
+    /// <summary>Whether the votes put or keep an address of the node out of a service.</summary>
+    /// <param name="isIn">Whether the service uses the address now.</param>
+    private bool IsOut(CheckVote[] votes, ServiceRecord service, bool isIn, VoteCount count) =>
+        IsOutvoted(votes, service.Name, isIn) && IsOutDespiteNeed(votes, service, isIn, count);
 
-    /// <summary>Returns the preferred votes, or all votes if none is preferred.</summary>
-    private static Vote[] Prefer(Vote[] votes, Func<Heartbeat, bool> isPreferred) =>
-        Array.FindAll(votes, vote => isPreferred(vote.Result)) is { Length: > 0 } preferred ? preferred : votes;
-
-    /// <summary>Whether the votes put or keep the node out of a service.</summary>
-    private static bool IsOut(Vote[] voters, Vote[] all, NodeRecord node, string service)
+    private static bool IsOutvoted(CheckVote[] votes, string service, bool isIn)
     {
+        CheckVote[] voters = CheckVote.Voters(votes, service);
         int failures = voters.Count(vote => vote.Fails(service));
         if (2 * failures != voters.Length)
             return 2 * failures > voters.Length;
         // A tie changes nothing, except that a node returns if most of all replicas find it healthy. Otherwise a firewall that rejects one
         // of two balancers would keep all nodes out.
-        return !IsIn(node, service) && 2 * all.Count(vote => !vote.Fails(service)) <= all.Length;
+        return !isIn && 2 * votes.Count(vote => !vote.Fails(service)) <= votes.Length;
+    }
+
+    /// <summary>The time in which one cause changes the results of all replicas and nodes. The replicas take turns.</summary>
+    private static TimeSpan SettlingTime(ServiceRecord service)
+    {
+        ServiceCheck check = service.Checked.EffectiveCheck ?? service.Forwarded.EffectiveCheck!;
+        return TimeSpan.FromMilliseconds(Math.Max(SettlingMsMin, (2 * check.IntervalMs) + check.TimeoutMs));
     }
 
     private static bool IsIn(NodeRecord node, string service) => node.Phase == NodePhase.Routable && node.Passes(service);
 
     /// <summary>Records the replicas whose result for a service differs from the outcome.</summary>
     private void NoteDifferences(
-        Vote[] votes, NodeRecord node, ServiceRecord service, bool isOut, List<(CheckDisagreement Difference, TimeSpan LastingAt)> before,
-        TimeSpan now)
+        CheckVote[] votes, NodeRecord node, ServiceRecord service, bool isOut,
+        List<(CheckDisagreement Difference, TimeSpan LastingAt)> before, TimeSpan now)
     {
-        // The replicas take turns, so each change of a server makes them differ for up to an interval and a timeout.
-        ServiceCheck check = service.Checked.EffectiveCheck!;
-        TimeSpan lastingAt = now + TimeSpan.FromMilliseconds(Math.Max(DisagreementMsMin, (2 * check.IntervalMs) + check.TimeoutMs));
-        foreach (Vote vote in votes.Where(vote => vote.Fails(service.Name) != isOut))
+        TimeSpan lastingAt = now + SettlingTime(service);
+        foreach (CheckVote vote in votes.Where(vote => vote.Fails(service.Name) != isOut))
         {
-            Vote failing = isOut ? votes.First(other => other.Fails(service.Name)) : vote;
+            CheckVote failing = isOut ? votes.First(other => other.Fails(service.Name)) : vote;
             CheckDisagreement difference = new(vote.Replica, service.Name, node.Name, Fails: !isOut, failing.Result.Detail);
             int known = before.FindIndex(earlier => earlier.Difference with { Detail = difference.Detail } == difference);
             _differences.Add((difference, known >= 0 ? before[known].LastingAt : lastingAt));
         }
-    }
-
-    private readonly record struct Vote(string Replica, Heartbeat Result)
-    {
-        public ulong ChecksIndex => Result.ChecksIndex ?? 0;
-
-        public bool Fails(string service) => Result.NotServing.BinarySearch(service, StringComparer.Ordinal) >= 0;
     }
 }

@@ -36,12 +36,15 @@ public sealed partial class NodeHealthEvaluator
     private readonly Dictionary<string, NodeHealthTracker> _trackers = new(StringComparer.Ordinal);
     private readonly EffectiveChecksTimeout _timeout = new();
     private readonly LoadShares _loadShares = new();
+    private readonly MajorityNodes _majorityNodes;
 
     /// <summary>The static nodes whose checks may have different results on different replicas.</summary>
     private readonly SortedSet<string> _disputed = new(StringComparer.Ordinal);
     private List<NodeHealthTracker> _queue = [];
     private DeadlineWheel _wheel = new(TimeSpan.Zero);
     private ClusterState _state = ClusterState.Empty;
+
+    public NodeHealthEvaluator() => _majorityNodes = new MajorityNodes(VotesOf);
 
     /// <summary>The number of replicas whose checks are needed to decide about a static node.</summary>
     public int Quorum { get; set; } = 1;
@@ -134,7 +137,7 @@ public sealed partial class NodeHealthEvaluator
         {
             order = process.Votes.Take(via ?? "", heartbeat, at, order ?? at);
             TimeSpan since = at - TimeSpan.FromTicks(3 * Interval.Ticks);
-            Heartbeat? combined = process.Votes.Combine(_state, _checksIndex, staticNode, Quorum, since, at);
+            Heartbeat? combined = process.Votes.Combine(staticNode, new VoteCount(_state, _checksIndex, Quorum, since, at, _majorityNodes));
             if (process.Votes.HasDifferences)
                 _disputed.Add(staticNode.Name);
             if (combined is null)
@@ -248,12 +251,11 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>The lasting disagreements of the replicas' checks, in the order of the nodes.</summary>
     public ImmutableArray<CheckDisagreement> Disagreements(TimeSpan now)
     {
-        _disputed.RemoveWhere(node => VotesOf(node) is not { HasDifferences: true });
-        return [.. _disputed.SelectMany(node => VotesOf(node)!.Disagreements(now))];
-
-        CheckVotes? VotesOf(string node) =>
-            _state.FindNode(node) is { } record ? _trackers.GetValueOrDefault(node)?.Find(record.Instance)?.Votes : null;
+        _disputed.RemoveWhere(node => _state.FindNode(node) is not { } record || VotesOf(record) is not { HasDifferences: true });
+        return [.. _disputed.SelectMany(node => VotesOf(_state.Nodes[node])!.Disagreements(now))];
     }
+
+    private CheckVotes? VotesOf(NodeRecord node) => _trackers.GetValueOrDefault(node.Name)?.Find(node.Instance)?.Votes;
 
     /// <summary>Consecutive passes of the node's registered process.</summary>
     public int Passes(string node) =>

@@ -14,6 +14,9 @@ internal enum Finding
     Refused,
     NoAnswer,
 
+    /// <summary>The last check got no answer, but fewer than <c>fall</c> have failed.</summary>
+    FirstSilence,
+
     /// <summary>The replica has no result for the last change of the service yet.</summary>
     Nothing,
 }
@@ -41,8 +44,11 @@ internal sealed class CheckedNodes
     /// <summary>What a replica finds on a node for a service.</summary>
     public Func<string, string, string, Finding> Finds { get; set; } = (_, _, _) => Finding.Passes;
 
-    /// <summary>The replicas whose check of "web" fails at second addresses.</summary>
-    public string[] FailAtSecond { get; set; } = [];
+    /// <summary>What a replica finds for "web" at the second address of a node.</summary>
+    public Func<string, string, Finding> FindsAtSecond { get; set; } = (_, _) => Finding.Passes;
+
+    /// <summary>Whether the replicas report as release 0.4.0 does.</summary>
+    public bool AreOld { get; set; }
 
     /// <summary>Begins the detail of each result.</summary>
     public string Verb { get; set; } = "seen";
@@ -66,18 +72,23 @@ internal sealed class CheckedNodes
 
     private Heartbeat Result(string replica, NodeRecord node)
     {
-        ImmutableArray<string> failing =
-            [.. Simulation.State.Services.Keys.Where(s => Finds(replica, node.Name, s) is Finding.Refused or Finding.NoAnswer)];
+        ImmutableArray<string> failing = [.. Simulation.State.Services.Keys.Where(s => Fails(Finds(replica, node.Name, s)))];
+        Finding atSecond = FindsAtSecond(replica, node.Name);
         return new Heartbeat(node.Name, node.Definition!.Describe(node.Instance), ServingStatus.Serving, failing, $"{Verb} by {replica}")
         {
             IsCheck = true,
             Logins = Logins(node.Name),
-            Second = node.SecondPlace is { } second ? new(second.Address, FailAtSecond.Contains(replica) ? ["web"] : []) : null,
+            Second = node.SecondPlace is { } second ? new(second.Address, Fails(atSecond) ? ["web"] : []) : null,
+            SecondSilent = AreOld ? null : IsSilent(atSecond) ? ["web"] : [],
             ChecksIndex = Simulation.State.Services.Values.Where(s => Finds(replica, node.Name, s.Name) == Finding.Nothing)
                 .Select(s => s.CheckChange.Value - 1).Append(Simulation.State.FindChecksIndex().Value).Min(),
             ForwardsNothing = replica.StartsWith("witness", StringComparison.Ordinal),
-            Silent = [.. failing.Where(s => Finds(replica, node.Name, s) == Finding.NoAnswer)],
-            Unreached = [.. failing.Where(s => Simulation.State.Nodes.Keys.All(other => Finds(replica, other, s) == Finding.NoAnswer))],
+            Silent = [.. (AreOld ? failing : Simulation.State.Services.Keys).Where(s => IsSilent(Finds(replica, node.Name, s)))],
+            Unreached = [.. failing.Where(s => Simulation.State.Nodes.Keys.All(other => IsSilent(Finds(replica, other, s))))],
         };
     }
+
+    private static bool Fails(Finding found) => found is Finding.Refused or Finding.NoAnswer;
+
+    private static bool IsSilent(Finding found) => found is Finding.NoAnswer or Finding.FirstSilence;
 }

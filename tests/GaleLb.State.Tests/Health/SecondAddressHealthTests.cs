@@ -67,7 +67,8 @@ public sealed class SecondAddressHealthTests
     [InlineData("witness", "lb-1 witness", true)]
     public void Combine_NewSecondAddressOfADefinedNode_NeedsAMajority(string third, string failing, bool isOut)
     {
-        CheckedNodes nodes = new(ClusterState.StateVersionMax, 1) { Replicas = ["lb-1", "lb-2", third], FailAtSecond = failing.Split(' ') };
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, 1) { Replicas = ["lb-1", "lb-2", third] };
+        nodes.FindsAtSecond = (replica, _) => failing.Split(' ').Contains(replica) ? Finding.Refused : Finding.Passes;
         nodes.Simulation.Apply(new DefineNode(nodes.Simulation.Record("n1").Definition! with { SecondAddress = Six }));
         nodes.Simulation.Record("n1").SecondNotServing.Should().Equal("web");
 
