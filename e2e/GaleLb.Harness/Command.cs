@@ -9,7 +9,7 @@ public sealed record CommandResult(int ExitCode, string Output, string Errors)
 }
 
 /// <summary>Runs commands and waits for their end.</summary>
-public static partial class Command
+public static class Command
 {
     /// <exception cref="TimeoutException">The command did not end within 5 minutes and was killed.</exception>
     public static Task<CommandResult> RunAsync(string file, params IEnumerable<string> arguments) =>
@@ -58,6 +58,10 @@ public static partial class Command
 
         return new(process.ExitCode, await output, await errors);
     }
+
+    /// <summary>Runs a command in a network namespace.</summary>
+    public static Task<CommandResult> InAsync(NetworkNamespace space, string file, params IEnumerable<string> arguments) =>
+        RunAsync("nsenter", [$"--net={space.Path}", file, .. arguments]);
 
     /// <summary>Runs a command. Throws an exception with its output unless it exits with 0.</summary>
     public static async Task<string> SucceedAsync(string file, params IEnumerable<string> arguments)
