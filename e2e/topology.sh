@@ -53,6 +53,7 @@
 #   GALE_FAILOVER            failover, with the service addresses .50 to .52 of both families: with "bgp" of the service network, otherwise
 #                            of the public one. Without it, the service is on the replicas' own addresses
 #   GALE_SERVICE_NETWORK     1 or 9: the network of these addresses
+#   GALE_ADDRESSES (3)       how many of these addresses each family has
 #   GALE_CLUSTER_KEY         the file of the cluster key
 #   GALE_NODE_TOKEN          the file with the token of a node
 #   GALE_FLOWS               the value of established_flows and half_open_flows

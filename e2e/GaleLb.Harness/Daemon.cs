@@ -6,6 +6,7 @@ namespace GaleLb.Harness;
 /// <summary>A process that runs in a namespace until it is stopped. Its output is appended to a log.</summary>
 public sealed partial class Daemon : IDisposable
 {
+    private const int HangUp = 1;
     private const int KillSignal = 9;
     private const int Terminate = 15;
     private const int Stop = 19;
@@ -77,6 +78,9 @@ public sealed partial class Daemon : IDisposable
             daemon._process.WaitForExit();
         }
     }
+
+    /// <summary>Sends SIGHUP.</summary>
+    public void Reload() => Signal(HangUp);
 
     public void Pause() => Signal(Stop);
 

@@ -8,9 +8,10 @@ public static class Repository
     /// <summary>The number of this release, which all projects get from Directory.Build.props.</summary>
     public static string Version { get; } = typeof(Repository).Assembly.GetName().Version!.ToString(3);
 
+    /// <summary>Returns the path of an executable in bin, or in the directory that GALE_E2E_BIN names.</summary>
     public static string Binary(string name)
     {
-        var path = Path.Combine(Root, "bin", name);
+        var path = Path.Combine(Root, Environment.GetEnvironmentVariable("GALE_E2E_BIN") is { Length: > 0 } other ? other : "bin", name);
         return File.Exists(path) ? path : throw new FileNotFoundException($"{path} is missing: ./build.sh build makes it.", path);
     }
 

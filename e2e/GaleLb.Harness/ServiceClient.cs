@@ -70,6 +70,9 @@ public sealed class Load : IAsyncDisposable
     /// <summary>No request begins while so many are under way, so that a slow machine is not overloaded more and more.</summary>
     public int RunningMax { get; init; } = int.MaxValue;
 
+    /// <summary>The results of the requests that have ended so far, ordered by their start.</summary>
+    public ImmutableArray<Answer> Answers => [.. _answers.OrderBy(answer => answer.At)];
+
     /// <summary>Waits until this number of requests have begun and ended, with or without success.</summary>
     public Task ContinueAsync(int requests)
     {
@@ -83,7 +86,7 @@ public sealed class Load : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await _running;
-        return [.. _answers.OrderBy(answer => answer.At)];
+        return Answers;
     }
 
     public async ValueTask DisposeAsync()

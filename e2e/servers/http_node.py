@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The service of a node in the demo and the end-to-end tests: HTTP/1.1 that answers with the node's name.
 
-    http_node.py NAME ADDRESS PORT
+    http_node.py NAME ADDRESS PORT      an empty ADDRESS stands for all addresses of both IP versions
 
     GET /           the name and a line feed
     GET /bytes/N    N bytes, the name over and over

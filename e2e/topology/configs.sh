@@ -2,11 +2,14 @@
 # Part of topology.sh: the configuration files of replicas and nodes. Its help lists the variables that change them.
 
 lb_config() { # N DIRECTORY
-	local n peers=() port=$'clients_port = 8080\n' network=1 public='net_interface_public = "pub"' role=''
+	local n family addresses='' peers=() port=$'clients_port = 8080\n' network=1 public='net_interface_public = "pub"' role=''
 	[[ ${GALE_WITNESS:-} != "$1" ]] || public='' role='role = "witness"'
 	[[ ${GALE_FAILOVER:-} != bgp ]] || network=9
 	network=${GALE_SERVICE_NETWORK:-$network}
 	[[ ${GALE_SERVICES:-default} == default ]] || port=''
+	for family in 4 6; do
+		for ((n = 50; n < 50 + ${GALE_ADDRESSES:-3}; n++)); do addresses+="${addresses:+, }\"$(address "$network" "$n" $family)\""; done
+	done
 	for ((n = 1; n <= ${GALE_LISTED:-$replicas}; n++)); do peers+=("    { ip = \"10.98.2.$n\", port = 9090 },"); done
 	[[ -z ${GALE_CLUSTER_KEY:-} ]] || printf '[security]\ncluster_key = "%s"\n\n' "$GALE_CLUSTER_KEY"
 	cat <<CONFIG
@@ -20,7 +23,7 @@ net_interface_private = "priv"
 ${port}$public
 ${GALE_PROTOCOLS:+protocols = [$GALE_PROTOCOLS]}
 ${GALE_FAILOVER:+failover = \"$GALE_FAILOVER\"
-addresses = [\"10.98.$network.50\", \"10.98.$network.51\", \"10.98.$network.52\", \"fd98:$network::50\", \"fd98:$network::51\", \"fd98:$network::52\"]}
+addresses = [$addresses]}
 
 [node_health]
 checks_before_routing = ${GALE_CHECKS_BEFORE_ROUTING:-3}

@@ -59,8 +59,12 @@ public sealed class Cluster : IAsyncDisposable
         var cluster = new Cluster(topology, shape, Repository.Scratch(Path.Combine(Lane.Directory, name)));
         try
         {
-            cluster._captures.Add(SwitchCapture.Begin(Topology.PublicSwitch, cluster.PathOf("switch-pub")));
-            cluster._captures.Add(SwitchCapture.Begin(Topology.PrivateSwitch, cluster.PathOf("switch-priv")));
+            if (shape.HasCaptures)
+            {
+                cluster._captures.Add(SwitchCapture.Begin(Topology.PublicSwitch, cluster.PathOf("switch-pub")));
+                cluster._captures.Add(SwitchCapture.Begin(Topology.PrivateSwitch, cluster.PathOf("switch-priv")));
+            }
+
             if (shape.HasKey)
             {
                 cluster._key = await ClusterKey.CreateAsync(cluster.Directory);
@@ -86,7 +90,7 @@ public sealed class Cluster : IAsyncDisposable
 
                 await cluster.WriteAsync($"lb-{replica}/lb.toml",
                     await Topology.ReplicaConfigAsync(replica, cluster.Directory, [.. shape.Settings, .. settings])
-                        + cluster._credentials?.OfReplica(replica));
+                        + cluster._credentials?.OfReplica(replica) + shape.StaticNodes);
             }
 
             await shape.Prepare(cluster);
@@ -187,7 +191,7 @@ public sealed class Cluster : IAsyncDisposable
                     .Count(character => character == '\n') == Shape.DatagramAddresses(node).Length);
         }
 
-        if (!_nodes.TryGetValue(node, out var running) || !running.IsRunning)
+        if (!Shape.HasStaticNodes && (!_nodes.TryGetValue(node, out var running) || !running.IsRunning))
         {
             await RestartNodeAsync(node);
         }

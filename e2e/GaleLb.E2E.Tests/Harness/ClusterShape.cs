@@ -47,6 +47,15 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     /// <summary>The only node for IPv6 in a cluster that is not wide; 0 for none.</summary>
     public int IPv6Node { get; init; }
 
+    /// <summary>Whether the HTTP service of each node listens on all its addresses, of both IP versions.</summary>
+    public bool HasSecondAddresses { get; init; }
+
+    /// <summary>Whether the files of the replicas list the nodes, which then have no gale-node.</summary>
+    public bool HasStaticNodes { get; init; }
+
+    /// <summary>Whether each switch has a <see cref="SwitchCapture"/>.</summary>
+    public bool HasCaptures { get; init; } = true;
+
     public string XdpMode { get; init; } = "auto";
 
     public string Decapsulation { get; init; } = "auto";
@@ -102,6 +111,16 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
             $"GALE_PROTOCOLS={(HasDatagrams ? "\"tcp\", \"udp\"" : "")}",
             .. HasShortTimeouts ?? StartsReleased ? Timeouts.Short : ["GALE_ELECTION_TIMEOUT=1s"]];
 
+    /// <summary>The last part of each replica's configuration.</summary>
+    public string StaticNodes => string.Concat(Nodes.Where(_ => HasStaticNodes).Select(node => $"""
+
+        [[nodes]]
+        name = "node-{node}"
+        ip = "{NodeAddress(node)}"
+        {(HasSecondAddresses ? $"second_ip = '{Topology.Address(2, 10 + node, AddressFamily.InterNetworkV6)}'" : "")}
+
+        """));
+
     /// <summary>Environment variables for topology.sh, for a node.</summary>
     public ImmutableArray<string> NodeSettings(int node) =>
         [.. Settings, $"GALE_DECAPSULATION={Decapsulation}", $"GALE_FAMILY={(Family(node) == AddressFamily.InterNetworkV6 ? 6 : 4)}"];
@@ -110,9 +129,11 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
 
     /// <summary>
     /// The address on which a node's HTTP service listens. In a wide cluster it includes addresses that gale-node adds later.
+    /// Null stands for all addresses of both IP versions.
     /// </summary>
-    public IPAddress ListenAddress(int node) => (IsWide, Family(node)) switch
+    public IPAddress? ListenAddress(int node) => (IsWide, Family(node)) switch
     {
+        _ when HasSecondAddresses => null,
         (false, _) => NodeAddress(node),
         (true, AddressFamily.InterNetworkV6) => IPAddress.IPv6Any,
         _ => IPAddress.Any,

@@ -15,7 +15,8 @@ public static class FailureBundle
         $"/api/v1/services/{Cluster.Service}/ring?consistency=local", "/api/v1/events?consistency=local", "/metrics"];
 
     /// <summary>Writes the bundle and returns its directory.</summary>
-    public static async Task<string> WriteAsync(Cluster cluster, string test, Exception error)
+    /// <param name="hasMaps">Whether it has the kernel's maps. Reading them takes much processor time from other clusters.</param>
+    public static async Task<string> WriteAsync(Cluster cluster, string test, Exception error, bool hasMaps = true)
     {
         var bundle = Repository.Scratch(Path.Combine("failed", test));
         await File.WriteAllTextAsync(Path.Combine(bundle, "error.txt"), error.ToString());
@@ -42,7 +43,11 @@ public static class FailureBundle
             await File.WriteAllTextAsync(Path.Combine(directory, "links.txt"), links.ToString());
         }
 
-        await DumpMapsAsync(Path.Combine(bundle, "maps"));
+        if (hasMaps)
+        {
+            await DumpMapsAsync(Path.Combine(bundle, "maps"));
+        }
+
         return bundle;
     }
 

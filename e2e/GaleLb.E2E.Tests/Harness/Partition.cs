@@ -52,7 +52,15 @@ public static class Partition
         await CutAsync(other, one);
     }
 
-    /// <summary>Removes all rules, so that all packets arrive again.</summary>
+    /// <summary>
+    /// Lets a switch drop the frames from some ports to others, and no further ones. This also affects packets that replicas forward.
+    /// </summary>
+    public static Task SetSwitchCutsAsync(NetworkNamespace @switch, IEnumerable<(string From, string To)> ports) => Command.SucceedAsync(
+        "nsenter", $"--net={@switch.Path}", "nft",
+        $"add table bridge {Table}; delete table bridge {Table}; table bridge {Table} {{ chain links {{ type filter hook forward priority 0; "
+        + string.Concat(ports.Select(cut => $"iifname {cut.From} oifname {cut.To} drop; ")) + "}; }");
+
+    /// <summary>Removes all rules of replicas and nodes, so that all packets arrive again.</summary>
     public static async Task HealAsync()
     {
         foreach (var space in Cluster.AllReplicas.Select(Topology.Replica)

@@ -16,6 +16,7 @@ public sealed class RoutingDaemons : IDisposable
 {
     private static readonly string Unpacked = Path.Combine(Repository.Root, ".build", "bird");
     private readonly List<Daemon> _running = [];
+    private Func<IReadOnlyCollection<int>, Task>? _reconfigureRouter;
 
     public static string? Executable { get; } =
         new[] { Path.Combine(Unpacked, "bird"), "/usr/sbin/bird" }.FirstOrDefault(File.Exists);
@@ -37,7 +38,14 @@ public sealed class RoutingDaemons : IDisposable
             // Both the address and the port of a connection count, as on real routers.
             await router.Space.SetAsync("net.ipv4.fib_multipath_hash_policy", "1");
             await router.Space.SetAsync("net.ipv6.fib_multipath_hash_policy", "1");
-            await daemons.StartAsync(router.Space, Path.Combine(directory, "bird-router"), OfRouter(router, detection));
+            var home = Path.Combine(directory, "bird-router");
+            await daemons.StartAsync(router.Space, home, OfRouter(router, detection, shut: []));
+            var bird = daemons._running[^1];
+            daemons._reconfigureRouter = async shut =>
+            {
+                await WriteAsync(home, OfRouter(router, detection, shut));
+                bird.Reload();
+            };
             return daemons;
         }
         catch
@@ -48,35 +56,37 @@ public sealed class RoutingDaemons : IDisposable
     }
 
     /// <summary>Whether the client reaches a service address of each IP version through exactly these replicas.</summary>
-    public static async Task<bool> HasRoutesThroughAsync(params IReadOnlyList<int> replicas)
-    {
-        foreach (var family in new[] { AddressFamily.InterNetwork, AddressFamily.InterNetworkV6 })
-        {
-            var bits = family == AddressFamily.InterNetwork ? 32 : 128;
-            var shown = await Command.SucceedAsync(
-                "ip", "-n", Topology.Client.Name, family == AddressFamily.InterNetwork ? "-4" : "-6", "route", "show",
-                $"{Topology.Address(9, 50, family)}/{bits}");
-            if (!Cluster.AllReplicas.Where(replica => shown.Contains($"via {Topology.Address(1, replica, family)} "
-                + "")).SequenceEqual(replicas))
-            {
-                return false;
-            }
-        }
+    public static async Task<bool> HasRoutesThroughAsync(params IReadOnlyList<int> replicas) =>
+        (await NextHopsAsync(AddressFamily.InterNetwork)).SequenceEqual(replicas)
+        && (await NextHopsAsync(AddressFamily.InterNetworkV6)).SequenceEqual(replicas);
 
-        return true;
+    /// <summary>Returns the replicas through which the client reaches the first service address of an IP version.</summary>
+    public static async Task<IReadOnlyList<int>> NextHopsAsync(AddressFamily family)
+    {
+        var (option, bits) = family == AddressFamily.InterNetwork ? ("-4", 32) : ("-6", 128);
+        var shown = await Command.SucceedAsync(
+            "ip", "-n", Topology.Client.Name, option, "route", "show", $"{Topology.Address(9, 50, family)}/{bits}");
+        return [.. Cluster.AllReplicas.Where(replica => shown.Contains($"via {Topology.Address(1, replica, family)} "))];
     }
+
+    /// <summary>Lets the router shut down its sessions with these replicas, and allow those with all others.</summary>
+    public Task SetShutSessionsAsync(IReadOnlyCollection<int> replicas) =>
+        (_reconfigureRouter ?? throw new InvalidOperationException("These daemons have no router of their own."))(replicas);
 
     public void Dispose() => _running.ForEach(daemon => daemon.Dispose());
 
     public async Task StartAsync(NetworkNamespace space, string directory, string configuration)
     {
         Directory.CreateDirectory(directory);
-        await File.WriteAllTextAsync(Path.Combine(directory, "bird.conf"), $"log stderr all;\n{configuration}");
+        await WriteAsync(directory, configuration);
         // The path of a socket can have only 107 bytes.
         _running.Add(Daemon.Start(
             space, Path.Combine(directory, "log"), "/usr/bin/env", "-C", directory,
             $"LD_LIBRARY_PATH={Unpacked}", Executable!, "-f", "-c", "bird.conf", "-s", "control"));
     }
+
+    private static Task WriteAsync(string directory, string configuration) =>
+        File.WriteAllTextAsync(Path.Combine(directory, "bird.conf"), $"log stderr all;\n{configuration}");
 
     /// <summary>The configuration in the manual, with the addresses of the test network.</summary>
     private static string OfReplicas(RoutingClient router, string detection)
@@ -93,7 +103,7 @@ public sealed class RoutingDaemons : IDisposable
         return BgpPage.Edit(manual, names);
     }
 
-    private static string OfRouter(RoutingClient router, string detection)
+    private static string OfRouter(RoutingClient router, string detection, IReadOnlyCollection<int> shut)
     {
         var sessions =
             from replica in Cluster.AllReplicas
@@ -102,6 +112,7 @@ public sealed class RoutingDaemons : IDisposable
                 protocol bgp {
                     local {{router.Address(family.Kind)}} as 65000;
                     neighbor {{Topology.Address(router.Network, replica, family.Kind)}} as 65001;
+                    disabled {{(shut.Contains(replica) ? "yes" : "no")}};
                     bfd on;
                     connect retry time 1;
                     error wait time 1, 1;
