@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+using System.Text.RegularExpressions;
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests.Partitions;
+
+/// <summary>Links of a cluster that fail together, and what follows from their states. docs/internals/partitions.md has the names.</summary>
+internal sealed partial record FaultSet(Variant Variant, string Name)
+{
+    /// <summary>The end of a private link that stands for all nodes. The other ends are the digits of the replicas.</summary>
+    public const char Nodes = 'N';
+
+    public const char PublicLink = 'P', PublicCable = 'C', Sessions = 'B';
+
+    /// <summary>Whether the fault begins while no client tries.</summary>
+    public bool IsIdle => Parts.Contains("idle");
+
+    /// <summary>The directions of private links that lose all frames.</summary>
+    public IEnumerable<(char From, char To)> PrivateCuts => Parts.SelectMany<string, (char, char)>(part => part switch
+    {
+        [var from, 't', 'o', var to] => [(from, to)],
+        [var one, var other and not (PublicLink or PublicCable or Sessions)] => [(one, other), (other, one)],
+        _ => [],
+    });
+
+    /// <summary>Whether one balancer reaches the clients, the nodes and a majority. Then all new clients must be served.</summary>
+    public bool CanServe => Variant.Balancers.Any(balancer =>
+        !Without(PublicLink).Concat(Without(PublicCable)).Concat(Without(Sessions)).Contains(balancer)
+        && IsUp(End(balancer), Nodes)
+        && Cluster.AllReplicas.Count(other => Reaches(balancer, other)) > Cluster.AllReplicas.Length / 2);
+
+    /// <summary>Whether the variant has all these links.</summary>
+    public bool Exists => (Variant.HasBgp || Without(Sessions).IsEmpty)
+        && !(Variant.HasWitness && Parts.Any(part => part.Contains('3') && part.Any(char.IsUpper)));
+
+    private string[] Parts => Name.Split('+');
+
+    public static bool IsName(string word) => word == "none" || word.Split('+').All(Part().IsMatch);
+
+    /// <summary>Returns the replicas that lose their <see cref="PublicLink"/>, <see cref="PublicCable"/> or <see cref="Sessions"/>.</summary>
+    public ImmutableArray<int> Without(char kind) => [.. Cluster.AllReplicas.Where(replica => Parts.Contains($"{replica}{kind}"))];
+
+    /// <summary>Whether two replicas are the same, or their link works in both directions.</summary>
+    public bool Reaches(int replica, int other) => IsUp(End(replica), End(other));
+
+    public override string ToString() => $"{Variant.Name}:{Name}";
+
+    private static char End(int replica) => (char)('0' + replica);
+
+    private bool IsUp(char one, char other) => !PrivateCuts.Any(cut => cut == (one, other) || cut == (other, one));
+
+    [GeneratedRegex(@"^(12|13|23|[123][NPCB]|(?<from>[123N])to(?!\k<from>)[123N]|idle)$", RegexOptions.ExplicitCapture, Timeout.Infinite)]
+    private static partial Regex Part();
+}
