@@ -85,6 +85,10 @@ usage: ./build.sh VERB [arguments]
                                 Services of type LoadBalancer on real clusters; gets its programs itself; needs root
   sim [--seeds N] [--seed S]    the deterministic simulator of address leases; sim --help lists all options
   slips [FILTER]                mistakes in networks, firewalls, servers and files, each of which must be named or harmless; needs root
+  partitions [VARIANT...] [SET...] [--lanes N] [--watch SECONDS] [--programs DIRECTORY] [--json FILE]
+                                sets of failed links, such as 12+1N, with which clients must be served and health must be right;
+                                docs/internals/partitions.md has the names; --lanes: so many clusters at a time; --watch: each set
+                                at least so long; --programs: those of that directory, without building any; needs root
   soak [MINUTES] [SEED] [--events all|N,...] [--release COMMIT]
                                 random set-ups under random events, as clients see them; --events: only these of one seed;
                                 --release: with the programs of that commit; needs root
@@ -121,7 +125,7 @@ trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
 deps | build | package | lint | advisories | check | test | coverage | mutants | paused | nightly | demo | e2e | kernels | bench | guides | \
-	release | native | elsewhere | kubernetes | sim | slips | soak | upgrade | fuzz | fmt | clean)
+	release | native | elsewhere | kubernetes | sim | slips | partitions | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
 help | -h | --help) if (($#)); then full_usage; else usage; fi ;;

@@ -10,6 +10,47 @@ verb_slips() {
 	totals
 }
 
+verb_partitions() { # [VARIANT...] [SET...] [--lanes N] [--watch SECONDS] [--programs DIRECTORY] [--json FILE]
+	local words=() json="" name results=.build/e2e/partitions
+	while (($#)); do
+		case $1 in
+		--lanes | --watch)
+			[[ ${2:-} =~ ^[1-9][0-9]{0,3}$ ]] || die 2 "partitions: $1 needs a whole number"
+			if [[ $1 == --lanes ]]; then export GALE_E2E_LANES=$2; else export GALE_PARTITIONS_WATCH=$2; fi
+			shift
+			;;
+		--programs)
+			for name in gale-lb gale-node galectl; do
+				[[ -n ${2:-} && -x $2/$name ]] || die 2 "partitions: --programs needs a directory that has $name"
+			done
+			export GALE_E2E_BIN=$2
+			shift
+			;;
+		--json)
+			[[ -n ${2:-} && ! -d $2 && -d $(dirname "$2") ]] || die 2 "partitions: --json needs a file in a directory that exists"
+			json=$2
+			shift
+			;;
+		-*) die 2 "partitions: unknown option $1; --lanes, --watch, --programs and --json are known" ;;
+		*) words+=("$1") ;;
+		esac
+		shift
+	done
+	need_root partitions
+	install_bird
+	[[ -n ${GALE_E2E_BIN:-} ]] || build_all release
+	build_tests e2e/GaleLb.E2E.Tests
+	rm -rf "$results"
+	echo "finished sets appear in $results/results.txt"
+	GALE_PARTITIONS=${words[*]} GALE_HANG_TIMEOUT=${GALE_HANG_TIMEOUT:-600m} \
+		run_tests --filter 'Category=Partitions' --partial e2e/GaleLb.E2E.Tests
+	if [[ -f $results/results.json ]]; then
+		cat "$results/results.txt"
+		[[ -z $json ]] || cp "$results/results.json" "$json"
+	fi
+	totals
+}
+
 verb_soak() { # [MINUTES [SEED]] [--events all|N,...] [--release COMMIT]
 	local numbers=() events="" release="" commit tree=""
 	while (($#)); do

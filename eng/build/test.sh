@@ -3,7 +3,7 @@
 
 # Tests that run for as long as one lets them have a verb of their own.
 no_campaigns='Category!=Soak&Category!=Faults&Category!=Routing&Category!=Release&Category!=Pictures&Category!=Search&Category!=Long'
-no_campaigns+='&Category!=Slips'
+no_campaigns+='&Category!=Slips&Category!=Partitions'
 
 # Each test matches exactly one of these. All end-to-end tests are Extended.
 readonly short_tests='(Category!=Extended|Category=Short)' other_tests='Category=Extended&Category!=Short'

@@ -179,6 +179,8 @@ class Project:
         root = "sudo " if os.geteuid() == 0 else ""
         if self.short == "E2E" and method and self.options.verb in ("native", "e2e", "slips"):
             again = f"{root}./build.sh e2e {method}"  # with release builds
+        if self.options.verb == "partitions":
+            again = f"{root}./build.sh partitions {os.environ['GALE_PARTITIONS']}".strip()
         again = again or f"{root}./build.sh test {self.short}" + (f" --filter {method}" if method else "")
         failures.append((name, again))
         # A fixture that fails, fails all tests of its class by the same text.
