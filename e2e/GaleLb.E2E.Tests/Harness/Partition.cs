@@ -57,7 +57,8 @@ public static class Partition
     /// </summary>
     public static Task SetSwitchCutsAsync(NetworkNamespace @switch, IEnumerable<(string From, string To)> ports) => Command.SucceedAsync(
         "nsenter", $"--net={@switch.Path}", "nft",
-        $"add table bridge {Table}; delete table bridge {Table}; table bridge {Table} {{ chain links {{ type filter hook forward priority 0; "
+        $"add table bridge {Table}; delete table bridge {Table}; "
+        + $"table bridge {Table} {{ chain links {{ type filter hook forward priority 0; "
         + string.Concat(ports.Select(cut => $"iifname {cut.From} oifname {cut.To} drop; ")) + "}; }");
 
     /// <summary>Removes all rules of replicas and nodes, so that all packets arrive again.</summary>

@@ -4,7 +4,7 @@ using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Partitions;
 
-/// <summary>Links of a cluster that fail together, and what follows from their states. docs/internals/partitions.md has the names.</summary>
+/// <summary>Links that fail together, and what follows from their states. docs/internals/partitions.md has the names.</summary>
 internal sealed partial record FaultSet(Variant Variant, string Name)
 {
     /// <summary>The end of a private link that stands for all nodes. The other ends are the digits of the replicas.</summary>
@@ -37,7 +37,7 @@ internal sealed partial record FaultSet(Variant Variant, string Name)
 
     public static bool IsName(string word) => word == "none" || word.Split('+').All(Part().IsMatch);
 
-    /// <summary>Returns the replicas that lose their <see cref="PublicLink"/>, <see cref="PublicCable"/> or <see cref="Sessions"/>.</summary>
+    /// <summary>Returns the replicas without <see cref="PublicLink"/>, <see cref="PublicCable"/> or <see cref="Sessions"/>.</summary>
     public ImmutableArray<int> Without(char kind) => [.. Cluster.AllReplicas.Where(replica => Parts.Contains($"{replica}{kind}"))];
 
     /// <summary>Whether two replicas are the same, or their link works in both directions.</summary>

@@ -54,10 +54,14 @@ internal sealed class PartitionSite : IAsyncDisposable
     public async Task ApplyAsync(FaultSet set)
     {
         await Partition.SetSwitchCutsAsync(
-            Topology.PrivateSwitch, from cut in set.PrivateCuts from one in Ports(cut.From) from other in Ports(cut.To) select (one, other));
+            Topology.PrivateSwitch,
+            from cut in set.PrivateCuts from one in Ports(cut.From) from other in Ports(cut.To) select (one, other));
         await Partition.SetSwitchCutsAsync(
             Topology.PublicSwitch,
-            set.Without(FaultSet.PublicLink).SelectMany(replica => new[] { ($"lb-{replica}", "\"*\""), ("\"*\"", $"lb-{replica}") }));
+            from replica in set.Without(FaultSet.PublicLink)
+            from other in Cluster.AllReplicas.Select(number => $"lb-{number}").Append("client")
+            from cut in new[] { ($"lb-{replica}", other), (other, $"lb-{replica}") }
+            select cut);
         foreach (var replica in Variant.Balancers)
         {
             await BgpSite.IpAsync(
@@ -130,7 +134,8 @@ internal sealed class PartitionSite : IAsyncDisposable
         await _cluster.DisposeAsync();
     }
 
-    private static IEnumerable<string> Ports(char end) => end == FaultSet.Nodes ? Shape.Nodes.Select(node => $"node-{node}") : [$"lb-{end}"];
+    private static IEnumerable<string> Ports(char end) =>
+        end == FaultSet.Nodes ? Shape.Nodes.Select(node => $"node-{node}") : [$"lb-{end}"];
 
     private static async Task AddRoutesAsync()
     {

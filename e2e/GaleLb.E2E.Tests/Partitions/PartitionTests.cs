@@ -35,7 +35,8 @@ public sealed class PartitionTests
         await Task.WhenAll(Enumerable.Range(0, lanes).Select(lane => Task.Run(async () =>
         {
             Lane.Enter(lane + 1);
-            for (var variant = sets[lane * sets.Count / lanes].Variant; Take(variant, orAnother: true) is { } first; variant = first.Variant)
+            var variant = sets[lane * sets.Count / lanes].Variant;
+            while (Take(variant, orAnother: true) is { } first)
             {
                 await UseClusterAsync(first);
             }
@@ -110,7 +111,7 @@ public sealed class PartitionTests
         }
     }
 
-    /// <summary>Takes the next set of a variant, or else one of the variant of which most are left. Returns null if there is none.</summary>
+    /// <summary>Takes the next set of a variant, or else one of the variant with the most sets left; null if there is none.</summary>
     private FaultSet? Take(Variant variant, bool orAnother)
     {
         lock (_waiting)
