@@ -18,8 +18,8 @@ internal sealed record Observation(
     /// <summary>After this time without a failed request or a move, the cluster has settled.</summary>
     private const double Calm = 12;
 
-    /// <summary>Some rules of the replicas act only after 20 s.</summary>
-    private static readonly double Shortest = Campaign.Setting("GALE_PARTITIONS_WATCH", 25);
+    /// <summary>Some rules first act after more than 20 s without any sign, so each set outlasts the promised time.</summary>
+    private static readonly double Shortest = Campaign.Setting("GALE_PARTITIONS_WATCH", 35);
 
     /// <summary>When the fault began, to find it in the logs.</summary>
     public DateTime Began { get; init; }
