@@ -90,9 +90,11 @@ public sealed partial class DotNextReplica
         // DotNext has not seen the answers to this leader's heartbeats.
         if (SinceConfirmed(Term) is { } ago)
             _cluster.Confirmed(ago);
-        // Only the leader of the present term can release this replica from its promise.
-        if (request.Transfer && request.Term == (request.PreVote ? Term : Term.Next()))
+        if (IsAskedByLeader(request))
             _cluster.ForgetLeader();
+        // If this replica succeeded its leader in an earlier term, that voter would end the leadership at once.
+        if (request.PreVote && _inForce.IsVoter(request.From))
+            Heard(request.Term);
         bool waits = request is { PreVote: true, Transfer: false } && AwaitsNewerLogThan(new LogEnd(request.LastIndex, request.LastTerm));
         if (Loss == LogLoss.Certain || isBound || waits)
             return new VoteResponse(Self, request.From, Term, request.PreVote, Granted: false);

@@ -9,8 +9,10 @@ namespace GaleLb.Consensus;
 /// others vote for it although they hear a leader. </content>
 public sealed partial class DotNextReplica
 {
-    /// <summary>The leader of this term has asked this replica to campaign, and until when it does, by <see cref="Now"/>.</summary>
-    private (Term Of, long Until) _succeeds;
+    /// <summary>
+    /// The term whose leader has asked this replica to campaign, the term of that election, and until when it does, by <see cref="Now"/>.
+    /// </summary>
+    private (Term Of, Term In, long Until) _succeeds;
 
     /// <summary>
     /// The last term in which this leader has requested a transfer. The request can arrive at any time, and makes members vote in spite of
@@ -24,6 +26,9 @@ public sealed partial class DotNextReplica
     /// <summary>The last proposal that this leader has accepted. It reaches the log a moment later.</summary>
     private volatile ProposedEntry? _lastProposed;
 
+    /// <summary>The last member that has asked for a pre-vote as the successor of the leader of a term.</summary>
+    private (Term Of, MemberId Id) _knownSuccessor;
+
     private bool _campaignsFirst;
 
     /// <summary>Whether this replica campaigns at the request of the last leader. A second candidacy is an ordinary one.</summary>
@@ -31,7 +36,26 @@ public sealed partial class DotNextReplica
     internal bool IsSuccessorIn(Term term, bool preVote)
     {
         lock (_gate)
-            return Now < _succeeds.Until && term == (preVote ? _succeeds.Of : _succeeds.Of.Next());
+            return Now < _succeeds.Until && term == (preVote ? _succeeds.Of : _succeeds.In);
+    }
+
+    /// <summary>
+    /// Whether the leader of the present term has asked for an election. Only that one can release this replica from its promise. A
+    /// successor that skips terms has shown with its pre-vote who has asked.
+    /// </summary>
+    private bool IsAskedByLeader(VoteRequest request)
+    {
+        if (!request.Transfer)
+            return false;
+        lock (_gate)
+        {
+            Term term = Term;
+            if (!request.PreVote)
+                return request.Term == term.Next() || (request.Term > term && _knownSuccessor == (term, request.From));
+            if (request.Term == term)
+                _knownSuccessor = (term, request.From);
+            return request.Term == term;
+        }
     }
 
     public async Task<bool> TransferLeadershipAsync(MemberId to, CancellationToken cancellation)
@@ -122,7 +146,7 @@ public sealed partial class DotNextReplica
     internal async Task CampaignAsync()
     {
         lock (_gate)
-            _succeeds = (Term, Now + (long)_options.ElectionTimeoutMax.TotalMilliseconds);
+            _succeeds = (Term, Term.Next(), Now + (long)_options.ElectionTimeoutMax.TotalMilliseconds);
         EndRepetition(mayCampaign: false);
         await _cluster.CampaignAsync(_stop.Token);
     }

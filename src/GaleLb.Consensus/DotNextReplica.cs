@@ -321,7 +321,11 @@ public sealed partial class DotNextReplica : IReplica
     {
         _cluster.BeginCandidacy();
         lock (_gate)
+        {
+            if (Term == _succeeds.Of && _heardTerm > _succeeds.Of)
+                _succeeds.In = _heardTerm.Next();
             return _heardTerm;
+        }
     }
 
     /// <summary>

@@ -137,6 +137,16 @@ public sealed class VoteRuleTests
         (await member.VoteAsync(Third, term: 3, last: (1, 1))).Granted.Should().BeFalse();
     }
 
+    [Fact]
+    public async Task Vote_SuccessorSkipsTermsAfterItsPreVote_IsGrantedSoonAfterAHeartbeat()
+    {
+        await using ScriptedMember member = await StartAsync();
+        (await member.VoteAsync(Third, term: 1, last: (1, 1), preVote: true)).Granted.Should().BeTrue();
+        await member.AppendAsync(Second, term: 1, previous: (1, 1));
+
+        (await member.VoteAsync(Third, term: 3, last: (1, 1))).Granted.Should().BeTrue();
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
