@@ -12,6 +12,7 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _unfinished = [];
+    private readonly Dictionary<PartitionOutcome, int> _partitions = [];
     private int _running;
     private int _runs;
     private int _failed;
@@ -48,6 +49,8 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
             $"{Summary} {_runs} seeds, {_failed} failed{unfinished}, {_acknowledged:N0} writes acknowledged, {_leaders:N0} leaders "
             + $"elected, {_taken:N0} addresses taken, {_compared:N0} digests compared, {_missedChanges} changes of members missed, "
             + $"{_rollbacks} rollbacks with {_repairs} logs set aside, "
+            + $"{_partitions.Values.Sum()} partial partitions ({_partitions.GetValueOrDefault(PartitionOutcome.NoCandidate)} without a "
+            + $"candidate, {_partitions.GetValueOrDefault(PartitionOutcome.Disturbed)} disturbed by delays), "
             + $"{seconds:F0} s, {Environment.CpuUsage.TotalTime.TotalSeconds / _runs:F2} s of processor time per seed");
         return _failed;
     }
@@ -112,6 +115,8 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
             _missedChanges += result.HasMissedChange ? 1 : 0;
             _rollbacks += result.Repairs is null ? 0 : 1;
             _repairs += result.Repairs ?? 0;
+            if (result.Partition is { } outcome)
+                _partitions[outcome] = _partitions.GetValueOrDefault(outcome) + 1;
             if (result.Unfinished.Length > 0)
                 _unfinished[result.Unfinished] = _unfinished.GetValueOrDefault(result.Unfinished) + 1;
             if (result.Violations.Count == 0)

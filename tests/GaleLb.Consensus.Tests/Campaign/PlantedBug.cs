@@ -52,6 +52,9 @@ internal enum PlantedBug
 
     /// <summary>A leader waits for the failover time of its own file.</summary>
     WaitByOwnFile,
+
+    /// <summary>A successor's requests for votes do not say that the leader has asked for the election.</summary>
+    TransferUnmarked,
 }
 
 /// <summary>Plants a bug in everything around the replicas of one run.</summary>
@@ -71,6 +74,7 @@ internal sealed class Planter(PlantedBug bug)
             !plan.Has(FaultKind.PowerFailure) && plan.Faults.Any(f => f is { DamagesEnd: true, Machines: not [Fault.Leader] }),
         PlantedBug.HigherTermIgnored => plan.Faults is [.., { Kind: FaultKind.LaterTerm }],
         PlantedBug.ApplyDependsOnReplica => plan.HasState,
+        PlantedBug.TransferUnmarked => !plan.HasRollback,
         PlantedBug.QuorumAssumed or PlantedBug.EarlierLeaderForgotten or PlantedBug.ReassignEarly =>
             plan is { HasState: true, LeaseReads: false } && plan.Has(FaultKind.Isolate),
         PlantedBug.WaitByOwnFile => plan.ChangesFailoverTime && plan.Has(FaultKind.Isolate),
@@ -111,6 +115,8 @@ internal sealed class Planter(PlantedBug bug)
     {
         if (bug == PlantedBug.UnknownCandidateRefused && message is CalledMessage { Body: VoteResponse vote } answer)
             return answer with { Body = vote with { Granted = vote.Granted && voters(vote.From).Contains(vote.To) } };
+        if (bug == PlantedBug.TransferUnmarked && message is CalledMessage { Body: VoteRequest request } asking)
+            return asking with { Body = request with { Transfer = false } };
         if (bug != PlantedBug.HigherTermIgnored || message is not CalledMessage call)
             return message;
         if (!call.IsAnswer)

@@ -15,6 +15,8 @@ internal sealed class PunctualClock : IAsyncDisposable
     private readonly int _intervals;
     private readonly Task _running;
     private long _timeouts;
+    private long _delays;
+    private long _begunAt = Stopwatch.GetTimestamp();
 
     public PunctualClock(TimeSpan electionTimeout)
     {
@@ -23,6 +25,11 @@ internal sealed class PunctualClock : IAsyncDisposable
     }
 
     public long Timeouts => Volatile.Read(ref _timeouts);
+
+    /// <summary>How often this process was late, including a delay that has not ended yet.</summary>
+    public long Delays => (IsLate ? 1 : 0) + Volatile.Read(ref _delays);
+
+    private bool IsLate => Stopwatch.GetElapsedTime(Volatile.Read(ref _begunAt)) > Interval + LateMax;
 
     public async ValueTask DisposeAsync()
     {
@@ -36,9 +43,11 @@ internal sealed class PunctualClock : IAsyncDisposable
         int inTime = 0;
         while (!_stop.IsCancellationRequested)
         {
-            long start = Stopwatch.GetTimestamp();
+            Volatile.Write(ref _begunAt, Stopwatch.GetTimestamp());
             await Task.Delay(Interval, CancellationToken.None);
-            inTime = Stopwatch.GetElapsedTime(start) <= Interval + LateMax ? inTime + 1 : 0;
+            inTime = IsLate ? 0 : inTime + 1;
+            if (inTime == 0)
+                Interlocked.Increment(ref _delays);
             if (inTime < _intervals)
                 continue;
             inTime = 0;

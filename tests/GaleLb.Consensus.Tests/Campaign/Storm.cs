@@ -15,9 +15,10 @@ namespace GaleLb.Consensus.Tests.Campaign;
 /// <param name="Compared">How often a state or a forwarding table was compared with another one.</param>
 /// <param name="HasMissedChange">Whether the plan's <see cref="Absence"/> took place.</param>
 /// <param name="Repairs">The logs that were set aside after a <see cref="Rollback"/>; null if the run had none.</param>
+/// <param name="Partition">How the <see cref="PartialPartition"/> ended; null if the run had none.</param>
 internal sealed record StormResult(
     StormPlan Plan, IReadOnlyList<string> Violations, IReadOnlyList<string> Members, string Unfinished, int Acknowledged, int Leaders,
-    int Taken, int Compared, bool HasMissedChange, int? Repairs);
+    int Taken, int Compared, bool HasMissedChange, int? Repairs, PartitionOutcome? Partition);
 
 /// <summary>
 /// Runs one seed: replicas with the real engine suffer the faults of a <see cref="StormPlan"/> while clients write and read. Then a
@@ -166,6 +167,14 @@ internal sealed class Storm : IAsyncDisposable
 
         _workload?.Stop();
         violations.AddRange(_workload?.Violations ?? []);
+        PartitionOutcome? partitioned = null;
+        if (!_plan.HasRollback && violations.Count == 0 && unfinished.Length == 0)
+        {
+            PartialPartition partition = new(_cluster, _machines, _network, _injector, new Random(_plan.Seed), _clock, Trace);
+            partitioned = await partition.RunAsync();
+            violations.AddRange(partition.Violation is { } violation ? [violation] : []);
+        }
+
         violations.AddRange(_safety.Violations);
         violations.AddRange(_injector.Failures);
         if (_plan.HasRollback && violations.Count == 0 && unfinished.Length == 0)
@@ -176,7 +185,7 @@ internal sealed class Storm : IAsyncDisposable
 
         return new StormResult(
             _plan, violations, violations.Count > 0 ? [.. _cluster.Running.Select(Describe)] : [], unfinished, _clients.Acknowledged,
-            _safety.Leaders, _workload?.Taken ?? 0, _safety.Compared, _hasMissedChange, _rollback?.Repairs);
+            _safety.Leaders, _workload?.Taken ?? 0, _safety.Compared, _hasMissedChange, _rollback?.Repairs, partitioned);
     }
 
     private string Lacking() => _workload is not null && AreUpToDate() ? "an address has no holder" : "a replica is not up to date";

@@ -48,7 +48,7 @@ internal sealed record StormPlan
     /// <summary>The change of members that one replica misses before the faults begin.</summary>
     public MissedChange Missed { get; init; }
 
-    /// <summary>Whether the run ends with a <see cref="Rollback"/>.</summary>
+    /// <summary>Whether the run ends with a <see cref="Rollback"/>. The others end with a <see cref="PartialPartition"/>.</summary>
     public bool HasRollback => !HasState;
 
     public bool Has(FaultKind kind) => Faults.Any(fault => fault.Kind == kind);

@@ -64,6 +64,18 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         _side.Registry.Liveness("n1").Passes.Should().Be(2);
     }
 
+    [Fact]
+    public async Task Round_SilenceAtSecondAddresses_DiffersFromNoneAndFromNoWord()
+    {
+        _side.Registry.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { SecondSilent = ["web"] });
+        _side.Registry.Hear(NodeSide.Heartbeat("n2", "10.98.2.102") with { SecondSilent = [] });
+        _side.Registry.Hear(NodeSide.Heartbeat("n3", "10.98.2.103"));
+
+        await RoundAsync();
+
+        _received.Select(h => h.SecondSilent).Should().Equal(new SilentServices { Services = { "web" } }, new SilentServices(), null!);
+    }
+
     /// <summary>Without them, the leader could not tell a silent node from a late follower.</summary>
     [Fact]
     public async Task Leaving_NothingNewWasHeard_HasAnEmptyBatchAtTimes()
