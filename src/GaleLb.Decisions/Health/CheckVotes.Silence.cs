@@ -40,7 +40,7 @@ internal sealed partial class CheckVotes
         (_changes ??= [])[change] = dueAt;
         return count.Now >= dueAt ? isOut : !isIn;
 
-        bool HasBetterNode() => count.MajorityNodes.Exists(service, votes[0].Address.AddressFamily, count);
+        bool HasBetterNode() => count.MajorityNodes.Exists(service, votes[0].Address, count);
     }
 
     private static bool AreComplete(int votes, VoteCount count) => votes >= (2 * count.Quorum) - 1;

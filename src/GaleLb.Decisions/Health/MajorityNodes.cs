@@ -1,4 +1,4 @@
-using System.Net.Sockets;
+using System.Net;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
@@ -15,13 +15,14 @@ internal sealed class MajorityNodes(Func<NodeRecord, CheckVotes?> votesOf)
     /// <summary>A search through all nodes that found none is repeated after this time.</summary>
     private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly Dictionary<(string Service, AddressFamily Family), (string? Node, TimeSpan At)> _found = [];
+    private readonly Dictionary<(string Service, bool IsIPv6), (string? Node, TimeSpan At)> _found = [];
 
-    /// <param name="family">The IP version in which the node must be reached.</param>
-    public bool Exists(ServiceRecord service, AddressFamily family, VoteCount count)
+    /// <param name="like">An address of the IP version in which the node must be reached.</param>
+    public bool Exists(ServiceRecord service, IPAddress like, VoteCount count)
     {
         ClusterState state = count.State;
-        if (_found.TryGetValue((service.Name, family), out (string? Node, TimeSpan At) last))
+        bool isIPv6 = IsIPv6(like);
+        if (_found.TryGetValue((service.Name, isIPv6), out (string? Node, TimeSpan At) last))
         {
             if (last.Node is null && count.Now - last.At < SearchInterval)
                 return false;
@@ -32,14 +33,14 @@ internal sealed class MajorityNodes(Func<NodeRecord, CheckVotes?> votesOf)
         if (_found.Count > 2 * state.Services.Count)
             _found.Clear();
         string? found = state.Nodes.Values.FirstOrDefault(IsReached)?.Name;
-        _found[(service.Name, family)] = (found, count.Now);
+        _found[(service.Name, isIPv6)] = (found, count.Now);
         return found is not null;
 
         bool IsReached(NodeRecord node)
         {
             if (node.IsSuspect || !(service.HasAsRegular(node) || service.HasAsBackup(node)))
                 return false;
-            bool isAtSecond = node.Place?.Address.AddressFamily != family;
+            bool isAtSecond = IsIPv6(node.Place!.Address) != isIPv6;
             if (isAtSecond && !service.UsesSecondOf(node))
                 return false;
             if (!node.IsStatic)
@@ -49,4 +50,6 @@ internal sealed class MajorityNodes(Func<NodeRecord, CheckVotes?> votesOf)
             return votes.Length >= count.Quorum && 2 * forwarders.Count(vote => vote.Reaches(service.Name)) > forwarders.Length;
         }
     }
+
+    private static bool IsIPv6(IPAddress address) => address.GetAddressBytes().Length == 16;
 }
