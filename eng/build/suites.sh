@@ -282,10 +282,10 @@ verb_kubernetes() {
 }
 
 verb_sim() {
-	step "simulator" build-sim dotnet build tests/GaleLb.State.Tests -c Release -v quiet
+	step "simulator" build-sim dotnet build tests/GaleLb.Simulation.Tests -c Release -v quiet
 	# Whoever repeats a run needs the code it ran: a seed means nothing without it.
 	GALE_COMMIT=$(git describe --always --dirty 2>/dev/null || true) \
-		spawn dotnet tests/GaleLb.State.Tests/bin/Release/net10.0/GaleLb.State.Tests.dll "$@"
+		spawn dotnet tests/GaleLb.Simulation.Tests/bin/Release/net10.0/GaleLb.Simulation.Tests.dll "$@"
 }
 
 # A benchmark NAME is bench/NAME/run.sh, a fuzzer NAME is tests/fuzz/NAME.sh; each takes the rest of the arguments.

@@ -1,9 +1,9 @@
 using GaleLb.Decisions.Leases;
+using GaleLb.Simulation.Tests.Leases;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
-using GaleLb.State.Tests.Simulation.Leases;
 
 namespace GaleLb.Consensus.Tests.Campaign;
 

@@ -1,7 +1,7 @@
+using GaleLb.Simulation.Tests.Leases;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
-using GaleLb.State.Tests.Simulation.Leases;
 using GaleLb.TestKit;
 
 namespace GaleLb.Consensus.Tests.Campaign;

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using GaleLb.Simulation.Tests.Leases;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
-using GaleLb.State.Tests.Simulation.Leases;
 
 namespace GaleLb.Consensus.Tests.Campaign;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
-using GaleLb.State.Tests.Simulation.Leases;
+using GaleLb.Simulation.Tests.Leases;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 /// <summary>The command line of the simulator.</summary>
 internal sealed record SimulationOptions

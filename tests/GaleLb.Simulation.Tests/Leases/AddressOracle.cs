@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace GaleLb.State.Tests.Simulation.Leases;
+namespace GaleLb.Simulation.Tests.Leases;
 
 /// <summary>Checks that no two machines use an address at the same time, each by its own clock. Not thread-safe.</summary>
 /// <param name="trace">Gets a line whenever a machine begins to use an address.</param>

@@ -1,6 +1,6 @@
 using System.ComponentModel;
 
-namespace GaleLb.State.Tests.Simulation.Leases;
+namespace GaleLb.Simulation.Tests.Leases;
 
 /// <summary>Bugs that show whether the simulator finds such ones. They are planted around the production code, never in it.</summary>
 internal enum LeaseBug

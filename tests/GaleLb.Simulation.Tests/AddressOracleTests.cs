@@ -1,7 +1,7 @@
 using System.Net;
-using GaleLb.State.Tests.Simulation.Leases;
+using GaleLb.Simulation.Tests.Leases;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 public sealed class AddressOracleTests
 {

@@ -1,8 +1,9 @@
+using GaleLb.Simulation.Tests.Leases;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
-using GaleLb.State.Tests.Simulation.Leases;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 /// <summary>One run: machines, their network and a queue of events in simulated time. Everything follows from the seed.</summary>
 internal sealed class World

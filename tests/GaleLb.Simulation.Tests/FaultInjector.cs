@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Leases;
+using GaleLb.Simulation.Tests.Leases;
+using GaleLb.State;
 using GaleLb.State.Addresses;
-using GaleLb.State.Tests.Simulation.Leases;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 /// <summary>Causes the faults of one run.</summary>
 internal sealed class FaultInjector

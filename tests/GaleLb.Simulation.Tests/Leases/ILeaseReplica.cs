@@ -1,9 +1,10 @@
 using GaleLb.Decisions.Leases;
+using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 
-namespace GaleLb.State.Tests.Simulation.Leases;
+namespace GaleLb.Simulation.Tests.Leases;
 
 /// <summary>
 /// What leases need from the process of a replica. The simulator implements it with a model, and the fault campaign with the real engine.

@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -6,7 +7,7 @@ using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
-namespace GaleLb.State.Tests.Simulation.Leases;
+namespace GaleLb.Simulation.Tests.Leases;
 
 /// <summary>The commands with which operators and replicas create, move and remove addresses.</summary>
 internal static class AddressCommands

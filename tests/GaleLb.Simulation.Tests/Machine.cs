@@ -1,9 +1,9 @@
 using GaleLb.Decisions.Leases;
+using GaleLb.Simulation.Tests.Leases;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
-using GaleLb.State.Tests.Simulation.Leases;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 /// <summary>A simulated machine with what outlives the replica's process: clock, disk and kernel.</summary>
 internal sealed class Machine

@@ -1,10 +1,11 @@
 using GaleLb.Decisions.Leases;
+using GaleLb.Simulation.Tests.Leases;
+using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
-using GaleLb.State.Tests.Simulation.Leases;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 /// <summary>
 /// One process of a replica, with the least of Raft that keeps the promises of <see cref="ILeaseReplica"/>: terms, votes, and rounds that a

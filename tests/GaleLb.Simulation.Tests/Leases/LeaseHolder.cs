@@ -3,7 +3,7 @@ using GaleLb.Decisions.Leases;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 
-namespace GaleLb.State.Tests.Simulation.Leases;
+namespace GaleLb.Simulation.Tests.Leases;
 
 /// <summary>
 /// Calls the production <see cref="HeldAddresses"/> as <c>AddressHolder</c> of gale-lb does. It accepts an answer however late it comes.

@@ -1,6 +1,6 @@
-using GaleLb.State.Tests.Simulation.Leases;
+using GaleLb.Simulation.Tests.Leases;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 /// <summary>A short part of the search. `./build.sh sim` runs as much of it as you want.</summary>
 [Trait("Category", "Extended")]

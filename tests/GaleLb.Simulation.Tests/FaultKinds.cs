@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 /// <summary>What can go wrong in a run. docs/internals/simulator.md describes each kind.</summary>
 [Flags]

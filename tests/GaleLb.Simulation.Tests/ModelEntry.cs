@@ -1,8 +1,9 @@
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Rules;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 /// <summary>An entry of the model's log. It stands for the whole log up to it, and has the members and the state that result.</summary>
 internal sealed record ModelEntry(Term Term, Membership Members, ClusterState State)

@@ -1,9 +1,10 @@
 using GaleLb.Decisions.Leases;
+using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 
-namespace GaleLb.State.Tests.Simulation.Leases;
+namespace GaleLb.Simulation.Tests.Leases;
 
 /// <summary>Calls the production <see cref="AddressLeases"/> as <c>AddressLeader</c> of gale-lb does, but with callbacks.</summary>
 /// <param name="fitnessOf">How well each replica serves clients; null if that is unknown.</param>

@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Reflection;
-using GaleLb.State.Tests.Simulation.Leases;
+using GaleLb.Simulation.Tests.Leases;
 
-namespace GaleLb.State.Tests.Simulation;
+namespace GaleLb.Simulation.Tests;
 
 /// <summary>Runs one seed after the other, and prints how to repeat each one that fails.</summary>
 internal sealed class SimulationRunner(SimulationOptions options, TextWriter output, TextWriter trace)
