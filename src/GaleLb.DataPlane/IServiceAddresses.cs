@@ -40,7 +40,10 @@ public interface IServiceAddresses
     /// </summary>
     void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases);
 
-    /// <summary>Drops segments without a flow for some seconds, instead of refusing them. Their copies may be on their way.</summary>
+    /// <summary>Drops segments without a flow for some seconds, instead of refusing them.</summary>
+    void PauseResets();
+
+    /// <summary>Like <see cref="PauseResets"/>, but only if flows are copied. The copies may be on their way.</summary>
     void ExpectCopies();
 
     /// <summary>Looks for the sessions of the routing daemon that announces the routed addresses.</summary>

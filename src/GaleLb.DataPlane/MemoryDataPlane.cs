@@ -154,6 +154,11 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public void ExpectCopies() => ExpectsCopies = true;
 
+    /// <summary>When <see cref="PauseResets"/> was last called, on the <see cref="LeaseClock"/>.</summary>
+    public TimeSpan? ResetsPausedAt { get; private set; }
+
+    public void PauseResets() => ResetsPausedAt = LeaseClock;
+
     public Netlink.BgpSockets ReadBgpSockets() => new(Listens: false, Connections: 0);
 
     public (bool Attached, string? Obstacle) Attachment => (Status.Attached, Status.Obstacle);

@@ -17,13 +17,6 @@ namespace GaleLb.DataPlane.Addresses;
 internal sealed partial class MovingAddresses : IDisposable
 {
     /// <summary>
-    /// After an address has come here, or routers have spread connections anew, the last copies may still be on their way. After a crash,
-    /// they come from the next process of that machine. Segments without a flow are dropped for so long, and so repeated. Otherwise they
-    /// would be refused.
-    /// </summary>
-    private static readonly TimeSpan ArrivalTime = TimeSpan.FromSeconds(5);
-
-    /// <summary>
     /// How long a replica that has handed an address over still opens connections for it: much longer than the new holder takes to announce
     /// it. Neighbours send packets here until then.
     /// </summary>
@@ -45,6 +38,7 @@ internal sealed partial class MovingAddresses : IDisposable
     private readonly Segment _private;
     private readonly GaleLeaseFlag _flags;
     private readonly bool _expectsCopies;
+    private readonly ResetPause _resets;
     private readonly Dictionary<GaleAddress, Held> _held = [];
 
     /// <summary>What is in the map, but for claims.</summary>
@@ -59,7 +53,6 @@ internal sealed partial class MovingAddresses : IDisposable
     /// <summary>The addresses that were applied last; null before the first time.</summary>
     private IPAddress[]? _last;
     private ImmutableArray<GaleAddress> _lastKeys;
-    private TimeSpan? _arrived;
     private bool _hasApplied;
     private volatile bool _isShared;
     private volatile string? _failure;
@@ -71,9 +64,9 @@ internal sealed partial class MovingAddresses : IDisposable
     /// <exception cref="BpfException">The kernel refused.</exception>
     public MovingAddresses(
         KernelMaps maps, NetworkSnapshot network, ImmutableArray<Link> publicLinks, Link privateLink, GaleLeaseFlag flags,
-        bool expectsCopies, TimeSpan extension)
+        bool expectsCopies, ResetPause resets, TimeSpan extension)
     {
-        (_maps, _flags, _expectsCopies) = (maps, flags, expectsCopies);
+        (_maps, _flags, _expectsCopies, _resets) = (maps, flags, expectsCopies, resets);
         _lifetime = InterfaceAddress.MovingLifetime + extension;
         _addresses = new TemporaryAddresses(_lifetime);
         try
@@ -207,11 +200,7 @@ internal sealed partial class MovingAddresses : IDisposable
     }
 
     /// <inheritdoc cref="IServiceAddresses.ExpectCopies"/>
-    public void ExpectCopies()
-    {
-        lock (_gate)
-            ExpectCopies(BootClock.Now);
-    }
+    public void ExpectCopies() => ExpectCopies(BootClock.Now);
 
     /// <summary>Applies the leases of all service addresses that move. Called often, also if nothing has changed.</summary>
     /// <returns>The held addresses that were missing on their interface.</returns>
@@ -273,12 +262,7 @@ internal sealed partial class MovingAddresses : IDisposable
                 Volatile.Write(ref _known, [.. _last]);
             }
 
-            if (_arrived is { } since && now >= since + ArrivalTime)
-            {
-                _maps.ExpectFlows(false);
-                _arrived = null;
-            }
-
+            _resets.EndIfDue(now);
             UpdateRelayFlag();
             foreach (Segment segment in _segments)
             {
@@ -419,11 +403,8 @@ internal sealed partial class MovingAddresses : IDisposable
 
     private void ExpectCopies(TimeSpan now)
     {
-        if (!_expectsCopies)
-            return;
-        if (_arrived is null)
-            _maps.ExpectFlows(true);
-        _arrived = now;
+        if (_expectsCopies)
+            _resets.Begin(now);
     }
 
     private void Keep(Held mine, IPAddress address, TimeSpan now)

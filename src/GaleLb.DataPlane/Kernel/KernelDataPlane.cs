@@ -144,9 +144,11 @@ public sealed partial class KernelDataPlane : IDataPlane
 
     public string? FenceFloating() => _machine.FenceFloating();
 
-    public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases) => _leased.Routed?.Apply(leases);
+    public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases) => _leased.RouteAddresses(leases);
 
     public void ExpectCopies() => _leased.Moving?.ExpectCopies();
+
+    public void PauseResets() => _leased.Resets.Begin(BootClock.Now);
 
     public BgpSockets ReadBgpSockets() => BgpSockets.Read();
 

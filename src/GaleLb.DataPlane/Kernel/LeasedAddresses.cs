@@ -17,6 +17,7 @@ internal sealed class LeasedAddresses : IDisposable
     public LeasedAddresses(KernelSetup setup, NetworkSnapshot network, Rollback rollback)
     {
         _setup = setup;
+        Resets = new ResetPause(setup.Maps);
         DataPlaneOptions options = setup.Options;
         TimeSpan extension = options.FailoverTime.Extension;
         if (options.MovesAddresses)
@@ -26,7 +27,8 @@ internal sealed class LeasedAddresses : IDisposable
                 flags |= GaleLeaseFlag.Keep;
             if (options.RoutesAddresses)
                 flags |= GaleLeaseFlag.Routed;
-            Moving = new MovingAddresses(setup.Maps, network, setup.Links.Public, setup.Links.Private, flags, options.CopyFlows, extension);
+            Moving = new MovingAddresses(
+                setup.Maps, network, setup.Links.Public, setup.Links.Private, flags, options.CopyFlows, Resets, extension);
             rollback.OnFailure(Moving.Dispose);
         }
 
@@ -41,6 +43,8 @@ internal sealed class LeasedAddresses : IDisposable
             }
         }
     }
+
+    public ResetPause Resets { get; }
 
     /// <summary>The addresses that move between replicas; null if none do.</summary>
     public MovingAddresses? Moving { get; }
@@ -66,6 +70,12 @@ internal sealed class LeasedAddresses : IDisposable
         copier?.Hold(Moving.Sources, BootClock.Now + _setup.Options.FailoverTime.ShortLease);
         Sources?.Apply(leases, Moving.InUse);
         return addedAgain;
+    }
+
+    public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases)
+    {
+        Routed?.Apply(leases);
+        Resets.EndIfDue(BootClock.Now);
     }
 
     /// <summary>

@@ -66,6 +66,8 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public void ExpectCopies() => inner.ExpectCopies();
 
+    public void PauseResets() => inner.PauseResets();
+
     public Func<BgpSockets>? Bgp { get; set; }
 
     public BgpSockets ReadBgpSockets() => Bgp?.Invoke() ?? inner.ReadBgpSockets();
