@@ -32,7 +32,7 @@ public sealed partial class DotNextReplica
 
     private Handicaps HandicapsOf(MemberId member, SenderState reported)
     {
-        Handicaps handicaps = Calls.Transport.IsWitness(member) ? Handicaps.Witness : Handicaps.None;
+        Handicaps handicaps = Calls.Transport.HandicapsOf(member);
         if (reported.IsDiskFull)
             handicaps |= Handicaps.FullDisk;
         if (reported.HasFailingCalls)

@@ -9,12 +9,18 @@ public enum Handicaps
     /// <summary>It only votes. While a balancer leads, the loss of the witness disturbs nobody.</summary>
     Witness = 1,
 
+    /// <summary>It does not reach a balancer that runs. That one would get neither leases nor changes.</summary>
+    MissesBalancer = 2,
+
     /// <summary>It would refuse changes.</summary>
-    FullDisk = 2,
+    FullDisk = 4,
+
+    /// <summary>It does not reach the only balancer that can serve some clients.</summary>
+    MissesOnlyServer = 8,
 
     /// <summary>It exchanges heartbeats, but its other calls reach no quorum, as when its link loses large packets.</summary>
-    FailingCalls = 4,
+    FailingCalls = 16,
 
     /// <summary>It lacks committed entries, or has not applied them. Until it has, it would renew no lease of an address.</summary>
-    Behind = 8,
+    Behind = 32,
 }

@@ -9,8 +9,8 @@ public interface IPeerTransport
 {
     void Send(Message message);
 
-    /// <summary>Whether a member, which may be this replica, only votes.</summary>
-    bool IsWitness(MemberId member);
+    /// <summary>The handicaps that the engine cannot see itself, of a member that may be this replica.</summary>
+    Handicaps HandicapsOf(MemberId member);
 
     /// <summary>Whether the last ordinary call to another member has worked. Unlike heartbeats, such calls need large packets.</summary>
     bool CanCall(MemberId member);

@@ -8,15 +8,12 @@ namespace GaleLb.Consensus;
 /// The consensus engine, as the rest of the program uses it. An engine keeps the log, elects a leader and applies committed
 /// entries to the <see cref="IReplicatedStateMachine"/> that it was opened with. Thread-safe.
 /// </summary>
-public interface IReplica : IStatusSource, IAsyncDisposable
+public interface IReplica : ILeadership, IAsyncDisposable
 {
     MemberId Self { get; }
 
     /// <summary>The last membership in the log. Cheaper than <see cref="IStatusSource.Status"/>.</summary>
     Membership Membership { get; }
-
-    /// <summary>Whether this replica is the leader. Cheaper than <see cref="IStatusSource.Status"/>.</summary>
-    bool IsLeading { get; }
 
     /// <summary>The first entries of the log, committed or not. Empty if a snapshot has replaced them.</summary>
     ImmutableArray<Entry> FirstEntries { get; }
@@ -72,9 +69,6 @@ public interface IReplica : IStatusSource, IAsyncDisposable
 
     /// <summary>Proposes a new configuration, which differs from the current one in a single member.</summary>
     Task<ProposalResult> ChangeMembershipAsync(Func<Membership, Membership> change, CancellationToken cancellation);
-
-    /// <summary>Returns true when another member is the leader, and false after an election timeout.</summary>
-    Task<bool> TransferLeadershipAsync(MemberId to, CancellationToken cancellation);
 }
 
 public enum ProposalOutcome : byte

@@ -5,7 +5,7 @@ namespace GaleLb.Consensus.Tests;
 
 internal sealed class NoTransport : IPeerTransport
 {
-    public bool IsWitness(MemberId member) => false;
+    public Handicaps HandicapsOf(MemberId member) => Handicaps.None;
 
     public bool CanCall(MemberId member) => false;
 

@@ -280,7 +280,8 @@ internal sealed partial class TestCluster(int count, SnapshotPolicy? snapshots =
 
     private sealed class Wire(TestCluster cluster, Node from) : IPeerTransport
     {
-        public bool IsWitness(MemberId member) => NumberOf(member) is { } number && number == cluster.Witness;
+        public Handicaps HandicapsOf(MemberId member) =>
+            NumberOf(member) is { } number && number == cluster.Witness ? Handicaps.Witness : Handicaps.None;
 
         public bool CanCall(MemberId member) => NumberOf(member) is { } number && cluster.CanCall(from.Number, number);
 

@@ -22,6 +22,9 @@ public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnr
 
     public bool IsLost => IsUnreached || IsBlocked;
 
+    /// <summary>Whether a node has answered a probe. Nodes also count as answering before their first one.</summary>
+    public bool HasPassed => Answering > 0 && Span != ProbeSpan.Empty;
+
     /// <summary>Whether probes of this replica have passed while those of another one were failing.</summary>
     public bool Outdoes(ServiceReach other)
     {
@@ -57,6 +60,17 @@ public sealed record ReplicaFitness(
 {
     public static ReplicaFitness Unknown { get; } = new(
         TakesAddresses: false, IsCurrent: false, IsOutdated: false, ImmutableSortedDictionary<string, ServiceReach>.Empty, LogIndex.Zero);
+
+    public bool IsWitness { get; init; }
+
+    /// <summary>Null if it does not say, as before its first decision and in releases up to 0.4.0.</summary>
+    public LeaderRank? Rank { get; init; }
+
+    /// <summary>The other replicas to which its calls get through.</summary>
+    public ImmutableArray<MemberId> Calls { get; init; } = [];
+
+    /// <summary>Whether its routing daemon runs without a BGP session, so that no router knows of its addresses.</summary>
+    public bool LacksSession { get; init; }
 
     /// <inheritdoc cref="LeaseRequest.Networks"/>
     public PublicNetworks? Networks { get; init; }
@@ -109,6 +123,9 @@ public sealed record ReplicaFitness(
     }
 
     public bool Reaches(string service) => Of(service).Answering > 0;
+
+    /// <summary>Whether it reaches both the clients and a node of a service, whether it takes addresses now or not.</summary>
+    public bool CanServe(string service) => Reaches(service) && !LacksSession && !Addresses.Values.Any(address => address.IsImpaired);
 
     /// <summary>Whether clients of an address, or of any if it is null, can reach this replica and not the other one.</summary>
     public bool HasBetterAccess(ReplicaFitness other, IPAddress? address) => address is null

@@ -12,25 +12,37 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// <summary>The fitness of a replica as a part of its introduction.</summary>
 internal static class FitnessCodec
 {
-    public static Fitness Write(ReplicaFitness fitness) => new()
+    public static Fitness Write(ReplicaFitness fitness)
     {
-        TakesAddresses = fitness.TakesAddresses,
-        Current = fitness.IsCurrent,
-        Outdated = fitness.IsOutdated,
-        PublicLinks = { NetworksCodec.Write(fitness.Networks) },
-        Floating = { OffersCodec.Write(fitness.Floating, withDetails: true) },
-        Services = { fitness.Services.Select(Write) },
-        Addresses = { fitness.Addresses.Select(Write) },
-    };
+        Fitness message = new()
+        {
+            TakesAddresses = fitness.TakesAddresses,
+            Current = fitness.IsCurrent,
+            Outdated = fitness.IsOutdated,
+            LacksSession = fitness.LacksSession,
+            Calls = { fitness.Calls.Select(member => member.Value) },
+            PublicLinks = { NetworksCodec.Write(fitness.Networks) },
+            Floating = { OffersCodec.Write(fitness.Floating, withDetails: true) },
+            Services = { fitness.Services.Select(Write) },
+            Addresses = { fitness.Addresses.Select(Write) },
+        };
+        if (fitness.Rank is { } rank)
+            message.LeaderRank = (uint)rank;
+        return message;
+    }
 
     public static ReplicaFitness Read(Introduction introduction) => introduction.Fitness is not { } message
-        ? ReplicaFitness.Unknown
+        ? ReplicaFitness.Unknown with { IsWitness = introduction.Witness }
         : new ReplicaFitness(
             message.TakesAddresses, message.Current, message.Outdated,
             message.Services.DistinctBy(s => s.Service, StringComparer.Ordinal).ToImmutableSortedDictionary(
                 s => s.Service, Read, StringComparer.Ordinal),
             new LogIndex(introduction.KernelIndex))
         {
+            IsWitness = introduction.Witness,
+            Rank = message.HasLeaderRank ? (LeaderRank)message.LeaderRank : null,
+            Calls = [.. message.Calls.Select(id => new MemberId(id))],
+            LacksSession = message.LacksSession,
             Networks = NetworksCodec.Read(message.PublicLinks),
             Floating = OffersCodec.Read(message.Floating),
             Addresses = message.Addresses.Where(a => Read(a.Address) is not null).DistinctBy(a => a.Address)
