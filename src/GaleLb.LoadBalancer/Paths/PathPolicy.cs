@@ -77,15 +77,18 @@ internal static class PathPolicy
         };
     }
 
-    /// <summary>Whether a path needs a probe, to show that this replica fares otherwise than another one at the same time.</summary>
+    /// <summary>
+    /// Whether a path needs a probe, to show that this replica fares otherwise than another one at the same time. A failing path may have
+    /// been repaired since its last probe, so it also gets one when the other replica begins to fail.
+    /// </summary>
     public static bool IsOlderThan(PathRecord known, ServiceReach other, TimeSpan now)
     {
         ProbeSpan span = other.Shown;
         if (span.Since < 2 * ProbeSpan.ReportDelay)
             return false;
         // A single failing node is no reason to keep up with the constant probes of 0.2.0.
-        bool differs = known.Answers ? other.Answering == 0 : other is { Answering: > 0, Span: not null };
-        return differs && !(now - known.ProbedAt <= span.Since - ProbeSpan.ReportDelay);
+        bool mayDiffer = known.Answers ? other.Answering == 0 : other.Span is not null;
+        return mayDiffer && !(now - known.ProbedAt <= span.Since - ProbeSpan.ReportDelay);
     }
 
     /// <summary>A node may take a service address only for UDP, by a NAT rule. Neither gale-node nor a probe sees that.</summary>

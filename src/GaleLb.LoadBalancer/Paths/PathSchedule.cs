@@ -1,5 +1,6 @@
 using GaleLb.State;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Paths;
 
@@ -29,16 +30,17 @@ internal sealed class PathSchedule
 
     /// <summary>When one of the old failures of each node was last retried, and when all of them were.</summary>
     private Dictionary<string, TimeSpan> _retriedAt = [], _releasedAt = [];
+
+    /// <summary>For each node that has left out its turn because clients confirm it: a sampled path, and when it caught up.</summary>
+    private readonly Dictionary<string, (ClientPath Path, TimeSpan? TakenAt)> _postponed = new(StringComparer.Ordinal);
     private IEnumerator<string>? _nodes;
     private TimeSpan? _begunAt;
 
     /// <param name="needed">Paths for which a decision about addresses or an outage waits.</param>
     /// <param name="doubted">Paths that clients, gale-node or other replicas doubt.</param>
-    /// <param name="isConfirmed">Whether clients have lately succeeded on a path.</param>
-    public List<ClientPath> Next(
-        ClusterState state, PathTable table, IEnumerable<ClientPath> needed, IEnumerable<ClientPath> doubted,
-        Func<ClientPath, bool> isConfirmed, TimeSpan now)
+    public List<ClientPath> Next(PathRound round, IEnumerable<ClientPath> needed, IEnumerable<ClientPath> doubted)
     {
+        (ClusterState state, PathTable table, TimeSpan now) = (round.State, round.Table, round.Now);
         _doubtedAt = _doubtedAt.Where(path => now - path.Value < Period).ToDictionary();
         ILookup<bool, ClientPath> isOld = table.Unusual.Where(path => path.Value.IsTroubled)
             .OrderBy(path => (path.Value.Health != PathHealth.Suspect, path.Value.ProbedAt))
@@ -54,7 +56,7 @@ internal sealed class PathSchedule
         ];
         foreach (ClientPath path in chosen.Where(doubts.Contains))
             _doubtedAt[path] = now;
-        return [.. chosen.Union(InTurn(state, table, isConfirmed, now))];
+        return [.. chosen.Union(TakePostponed(round)).Union(InTurn(round))];
     }
 
     /// <summary>A failure is repeated after 2, 4, 8 and 12 s, and then after half of its age.</summary>
@@ -89,14 +91,38 @@ internal sealed class PathSchedule
         return due;
     }
 
-    /// <summary>Goes through the nodes, and takes the path to each that has waited longest.</summary>
-    private List<ClientPath> InTurn(ClusterState state, PathTable table, Func<ClientPath, bool> isConfirmed, TimeSpan now)
+    /// <summary>
+    /// Gives nodes the turn that they have left out, as soon as their clients are gone. Otherwise a fault just after the last client
+    /// would move no address until the next turn.
+    /// </summary>
+    private List<ClientPath> TakePostponed(PathRound round)
     {
+        List<ClientPath> paths = [];
+        foreach ((string node, (ClientPath path, TimeSpan? takenAt)) in _postponed.ToArray())
+        {
+            if (!path.AllowsProbes(round.State) || round.Now - takenAt >= Period)
+            {
+                _postponed.Remove(node);
+            }
+            else if (takenAt is null && paths.Count < InTurnMax && IsDue(path, round))
+            {
+                _postponed[node] = (path, round.Now);
+                paths.Add(path);
+            }
+        }
+
+        return paths;
+    }
+
+    /// <summary>Goes through the nodes, and takes the path to each that has waited longest.</summary>
+    private List<ClientPath> InTurn(PathRound round)
+    {
+        ClusterState state = round.State;
         if (_nodes is null)
         {
-            if (now - _begunAt < Period)
+            if (round.Now - _begunAt < Period)
                 return [];
-            (_nodes, _begunAt) = (state.Nodes.Keys.GetEnumerator(), now);
+            (_nodes, _begunAt) = (state.Nodes.Keys.GetEnumerator(), round.Now);
         }
 
         List<ClientPath> paths = [];
@@ -108,17 +134,29 @@ internal sealed class PathSchedule
                 break;
             }
 
-            if (state.FindNode(_nodes.Current) is { } node)
-                paths.AddRange(PathsTo(node).Where(IsDue).OrderBy(path => table[path].ProbedAt).Take(1));
+            if (state.FindNode(_nodes.Current) is { } node && _postponed.GetValueOrDefault(node.Name).TakenAt is null)
+                paths.AddRange(TakeTurn(node, round));
         }
 
         return paths;
-
-        IEnumerable<ClientPath> PathsTo(NodeRecord node) =>
-            state.Services.Values.Where(service => service.Definition.Probes).SelectMany(service => ClientPath.Probed(service, node));
-
-        bool IsDue(ClientPath path) => !table[path].IsTroubled && !table.Running.ContainsKey(path) && !CanWait(path);
-
-        bool CanWait(ClientPath path) => now - table[path].ProbedAt < ConfirmedPeriod && isConfirmed(path);
     }
+
+    private ClientPath[] TakeTurn(NodeRecord node, PathRound round)
+    {
+        IEnumerable<ServiceRecord> services = round.State.Services.Values.Where(service => service.Definition.Probes);
+        ClientPath[] all = [.. services.SelectMany(service => ClientPath.Probed(service, node))];
+        ClientPath[] due = [.. all.Where(path => IsDue(path, round)).OrderBy(path => round.Table[path].ProbedAt).Take(1)];
+        _postponed.Remove(node.Name);
+        if (due.Length == 0 && Array.FindIndex(all, IsPostponed) is >= 0 and int index)
+            _postponed[node.Name] = (all[index], null);
+        return due;
+
+        bool IsPostponed(ClientPath path) => CanWait(path, round) && round.SampleOf(path.Service).Contains(path);
+    }
+
+    private static bool IsDue(ClientPath path, PathRound round) =>
+        !round.Table[path].IsTroubled && !round.Table.Running.ContainsKey(path) && !CanWait(path, round);
+
+    private static bool CanWait(ClientPath path, PathRound round) =>
+        round.Now - round.Table[path].ProbedAt < ConfirmedPeriod && round.IsConfirmed(path);
 }

@@ -90,7 +90,7 @@ internal sealed class PathWatcher(
             Faults = [.. readFaults().Where(fault => ClientPath.Probed(state, fault.Service, fault.Node).Any())],
         };
         ClientPath[] needed = [.. PathDoubts.FindNeeded(round), .. _arrivals.FindUnprobed(round), .. _answers.FindOutdated(_table)];
-        List<ClientPath> due = _schedule.Next(state, _table, needed, _doubts.Find(round, OtherVerdicts()), round.IsConfirmed, now);
+        List<ClientPath> due = _schedule.Next(round, needed, _doubts.Find(round, OtherVerdicts()));
         Task asking = PublicSide?.FollowAsync(round, view.Table, handshakes) ?? Task.CompletedTask;
         Task both = Task.WhenAll(ProbeAsync(due, round, view.Table), asking);
         // An error on one side must not hide the results of the other.
