@@ -2,39 +2,28 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Facts;
-using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.State.Addresses;
-using GaleLb.State.Log;
-using GaleLb.State.Nodes;
-using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Addresses;
 
 /// <summary>
-/// Offers service addresses to the local routing daemon while this replica is ready, except those that another replica serves better, and
-/// those that are withdrawn for lack of nodes. Runs only with failover = "bgp".
+/// Puts the service addresses of the last <see cref="ServingDecision"/> on lo, where the routing daemon finds them. It tells the other
+/// replicas before a planned change. Runs only with failover = "bgp".
 /// </summary>
 /// <param name="forwardAfterStop">How long the kernel opens connections after this process has stopped.</param>
 internal sealed class AddressAnnouncer(
-    MemberId self, StateStore store, IDataPlane dataPlane, LatestFitness latestFitness, ICopyFlusher copies, Func<bool> isReady,
-    TimeSpan forwardAfterStop, TimeProvider time, ILogger<AddressAnnouncer> log)
-    : PeriodicWork(Interval, time, log, Work.Leases)
+    IServiceAddresses dataPlane, LatestFitness latest, ICopyFlusher copies, TimeSpan forwardAfterStop, TimeProvider time,
+    ILogger<AddressAnnouncer> log)
+    : PeriodicWork(ServingMonitor.Interval, time, log, Work.Leases)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
-
     /// <summary>A replica that does not answer delays a planned change of routes by this time.</summary>
     private static readonly TimeSpan TellingTimeout = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
-    private ImmutableSortedDictionary<string, ServiceRecord>? _services;
-    private ImmutableArray<(IPAddress Address, IEnumerable<string> Services)> _addresses = [];
-
-    /// <summary>The addresses that are withdrawn because another replica serves them better, or this one is cut off.</summary>
-    private HashSet<IPAddress> _yielded = [];
-    private bool _hasBeenReady;
+    private ImmutableSortedDictionary<IPAddress, string> _logged = ServingDecision.Starting.Withheld;
     private volatile bool _isOffered;
     private volatile bool _isStopping;
 
@@ -63,7 +52,7 @@ internal sealed class AddressAnnouncer(
                 return;
             }
 
-            Offer(isOffered: false);
+            Offer(latest.Decision with { Unrouted = "this replica stops" });
         }
 
         await Task.Delay(RoutedAddresses.Withdrawal, Time);
@@ -73,17 +62,15 @@ internal sealed class AddressAnnouncer(
     {
         if (_isStopping)
             return;
-        bool ready = isReady(), isRelieved = IsRelieved(), isLeaving = _isOffered && isRelieved;
-        if (ready && _isOffered == isRelieved)
+        ServingDecision decision = latest.Decision;
+        bool isLeaving = _isOffered && decision.IsRelieved;
+        if (isLeaving || (!_isOffered && decision.Unrouted is null))
             await PrepareChangeAsync();
         lock (_gate)
         {
             if (_isStopping)
                 return;
-            _hasBeenReady |= ready;
-            // During the start, the kernel still forwards for an earlier process, whose addresses may be there.
-            if (_hasBeenReady || !dataPlane.TakesNewFlows)
-                Offer(ready && !isRelieved);
+            Offer(decision);
         }
 
         if (isLeaving)
@@ -97,49 +84,32 @@ internal sealed class AddressAnnouncer(
         await copies.AnnounceRouteChangeAsync().WaitAsync(TellingTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Whether this replica leaves all clients to others. A drained one serves only while no other does.</summary>
-    private bool IsRelieved()
+    private void Offer(ServingDecision decision)
     {
-        FitnessView fitness = latestFitness.View with { Drained = store.State.DrainedMembers };
-        if (!fitness.Drained.Contains(self))
-            return fitness.YieldsAll;
-        return _isOffered ? fitness.HasRelief : !fitness.IsLastResort;
-    }
-
-    private void Offer(bool isOffered)
-    {
-        State.ClusterState state = store.State;
-        if (!ReferenceEquals(state.Services, _services))
-        {
-            ILookup<IpKey, string> services = ServiceAddresses.ServicesAt(state);
-            (_services, _addresses) = (state.Services, [.. ServiceAddresses.Of(state).Select(a => (a.Value, services[a.Key]))]);
-        }
-
-        Yield();
-        TimeSpan until = isOffered ? dataPlane.LeaseClock + (Interval * 4) : TimeSpan.Zero;
-        HashSet<IPAddress> withdrawn = [.. _yielded, .. state.WithdrawnAddresses];
+        if (decision.Routes is not { } routes)
+            return;
+        LogWithheld(decision.Withheld);
+        if (decision.PausesResets)
+            dataPlane.PauseResets();
+        bool isOffered = decision.Unrouted is null;
+        TimeSpan until = isOffered ? dataPlane.LeaseClock + (ServingMonitor.Interval * 4) : TimeSpan.Zero;
         dataPlane.RouteAddresses(
-            [.. _addresses.Select(a => new ServiceAddressLease(a.Address, withdrawn.Contains(a.Address) ? TimeSpan.Zero : until))]);
+            [.. routes.Select(route => new ServiceAddressLease(route.Address, route.IsOffered ? until : TimeSpan.Zero))]);
         if (isOffered == _isOffered)
             return;
         _isOffered = isOffered;
-        Log.LogInformation("Service addresses are {Where}", isOffered ? "on lo, for the routing daemon" : "not on lo any more");
+        if (isOffered)
+            Log.LogInformation("Service addresses are on lo, for the routing daemon");
+        else
+            Log.LogInformation("Service addresses are not on lo any more: {Reason}", decision.Unrouted);
     }
 
-    private void Yield()
+    private void LogWithheld(ImmutableSortedDictionary<IPAddress, string> withheld)
     {
-        FitnessView fitness = latestFitness.View;
-        if (_yielded.Count == 0 && !fitness.Own.IsImpaired)
-            return;
-        HashSet<IPAddress> yielded = [.. _addresses.Where(a => Yields(a.Address, a.Services)).Select(a => a.Address)];
-        string reason = fitness.CutOff.IsEmpty ? "another replica serves it better" : "this replica reaches neither a leader nor a node";
-        foreach (IPAddress address in yielded.Except(_yielded))
+        foreach ((IPAddress address, string reason) in withheld.RemoveRange(_logged.Keys))
             Log.LogWarning("Service address {Address} is withdrawn here, because {Reason}", address, reason);
-        foreach (IPAddress address in _yielded.Except(yielded))
+        foreach (IPAddress address in _logged.Keys.Except(withheld.Keys))
             Log.LogInformation("Service address {Address} is no longer withdrawn here", address);
-        _yielded = yielded;
-
-        bool Yields(IPAddress at, IEnumerable<string> services) =>
-            services.All(fitness.CutOff.Contains) || fitness.IsReplaced(services, _yielded.Contains(at), at);
+        _logged = withheld;
     }
 }

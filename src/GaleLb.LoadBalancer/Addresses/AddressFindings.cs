@@ -1,6 +1,6 @@
 using GaleLb.Configuration;
 using GaleLb.DataPlane.Addresses;
-using GaleLb.LoadBalancer.Facts;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.Platform;
 using GaleLb.State;
@@ -34,6 +34,21 @@ internal static class AddressFindings
             Subjects = [.. AddressesOf(machine)],
         }),
     ];
+
+    /// <summary>Finds why routers do not bring clients here.</summary>
+    public static IEnumerable<Finding> OfRoutes(FitnessView fitness, ServingDecision decision)
+    {
+        if (fitness.Own.LacksSession)
+            yield return new(FindingCode.BgpSessionMissing, "the routing daemon has no BGP session, so no router knows of this replica");
+        if (decision.AwaitingRoute.IsEmpty)
+            yield break;
+        string addresses = List(decision.AwaitingRoute.Select(address => address.ToString()));
+        yield return new(
+            FindingCode.InterfaceFault,
+            $"this replica has no default route for the clients of {addresses}, and leaves them to a replica that has one; add the route, "
+            + "or check the router's advertisements")
+        { Subject = "default route" };
+    }
 
     private static IEnumerable<string> AddressesOf(IEnumerable<AddressConflict> machine) =>
         machine.Select(c => c.Address.ToString()).Order(NaturalOrder.Instance);

@@ -5,6 +5,7 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Floating;
@@ -25,11 +26,10 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// Holds the service addresses that the log assigns to this replica: renews their leases through the leader, and passes them to the data
 /// plane. Runs with failover = "arp", and for NAT source addresses alone with "bgp".
 /// </summary>
-/// <param name="isReady">Whether this replica can take clients' connections.</param>
 /// <param name="configured">The failover_time of this replica's file.</param>
 internal sealed class AddressHolder(
     IReplica replica, StateStore store, AddressLeader leader, LeaseHeartbeats heartbeats, PeerNetwork network, IServiceAddresses dataPlane,
-    LatestFitness fitness, ICopyFlusher copies, Func<bool> isReady, FailoverTime configured, TimeProvider time, ILogger<AddressHolder> log)
+    LatestFitness fitness, ICopyFlusher copies, FailoverTime configured, TimeProvider time, ILogger<AddressHolder> log)
     : PeriodicWork(configured.Interval, time, log, Work.Leases)
 {
     /// <summary>Several times what another replica takes to announce an address once it has the lease.</summary>
@@ -124,9 +124,10 @@ internal sealed class AddressHolder(
     {
         PublicNetworks? networks = dataPlane.ReadPublicNetworks(fitness.View.Networks.AreSeveral);
         _networks = networks is null ? ClusterNetworks.None : fitness.View.Networks.With([new(replica.Self, networks)]);
-        bool releasesAll = fitness.View.ReleasesAddresses || LacksLinkDuringUpgrade();
+        ServingDecision decision = fitness.Decision;
+        bool isReady = decision.Unready is null, releasesAll = decision.ReleasesAddresses || LacksLinkDuringUpgrade();
         bool isLeaving = _isStopping || (_hasBeenReady && releasesAll);
-        bool takes = !isLeaving && isReady() && Sources.AreNamed(store.State);
+        bool takes = !isLeaving && isReady && Sources.AreNamed(store.State);
         // Before, the state may lack addresses that an earlier process held. The kernel must not begin to answer for those.
         _hasBeenReady |= takes || IsWitness;
         if (!_hasBeenReady)
@@ -135,7 +136,7 @@ internal sealed class AddressHolder(
         if (!_isApplied)
             Apply(_held);
         ReplicaStatus status = replica.Status;
-        ImmutableSortedDictionary<string, FloatingOffer> offers = Floating?.Offer(isReady(), _isStopping) ?? FloatingOffer.None;
+        ImmutableSortedDictionary<string, FloatingOffer> offers = Floating?.Offer(isReady, _isStopping) ?? FloatingOffer.None;
         LeaseRequest request = _held.Ask(takes, status.Term, replica.SinceLeaderBefore(status.Term)) with
         {
             OnlySources = OnlySources,

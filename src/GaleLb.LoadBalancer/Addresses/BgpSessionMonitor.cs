@@ -6,8 +6,8 @@ using GaleLb.LoadBalancer.Runtime;
 namespace GaleLb.LoadBalancer.Addresses;
 
 /// <summary>
-/// Watches whether the local routing daemon has a session. Without one, no router knows of the addresses on lo, so no other replica may
-/// leave its clients to this one. It never withdraws an address.
+/// Watches whether the local routing daemon has a session. Without one, no router knows of the addresses on lo, so this replica serves no
+/// clients.
 /// </summary>
 internal sealed class BgpSessionMonitor(IServiceAddresses dataPlane, TimeProvider time, ILogger<BgpSessionMonitor> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)

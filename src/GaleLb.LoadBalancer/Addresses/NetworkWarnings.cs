@@ -1,6 +1,6 @@
 using System.Net;
 using GaleLb.Decisions.Leases;
-using GaleLb.LoadBalancer.Facts;
+using GaleLb.Decisions.Serving;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;

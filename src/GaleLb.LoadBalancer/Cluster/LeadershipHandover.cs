@@ -1,15 +1,16 @@
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>
-/// Transfers leadership from a witness, or from a replica whose calls fail, once another voter has ranked better for some time. Such a
-/// replica must be able to lead, since after a failure it may be the only one with all committed entries. The engine itself makes way for
-/// better disks.
+/// Transfers leadership from a replica with <see cref="Handicaps"/>, once another voter has ranked better for some time. Such a replica
+/// must be able to lead, since after a failure it may be the only one with all committed entries. The engine itself makes way for better
+/// disks.
 /// </summary>
-internal sealed class LeadershipHandover(IReplica replica, StateStore store, TimeProvider time, ILogger<LeadershipHandover> log)
+internal sealed class LeadershipHandover(
+    ILeadership replica, IStateSource store, LatestFitness fitness, TimeProvider time, ILogger<LeadershipHandover> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log, Work.Nodes)
 {
     /// <summary>Until then, the service addresses of a failed replica have moved. A transfer in between would delay that.</summary>
@@ -40,7 +41,9 @@ internal sealed class LeadershipHandover(IReplica replica, StateStore store, Tim
             _delay = DelayMin;
         // The state of a new cluster comes from the file of a balancer.
         bool isUrgent = own.HasFlag(Handicaps.Witness) && !store.State.IsBootstrapped;
-        if (isUrgent || Time.GetElapsedTime(_since.Value) >= _delay)
+        // Longer delays protect clients from interruptions. While they fail anyway, earlier attempts do not count.
+        TimeSpan delay = own.HasFlag(Handicaps.MissesOnlyServer) ? DelayMin : _delay;
+        if (isUrgent || Time.GetElapsedTime(_since.Value) >= delay)
             await TransferAsync(own, successor, stop);
     }
 
@@ -55,6 +58,7 @@ internal sealed class LeadershipHandover(IReplica replica, StateStore store, Tim
     private async Task TransferAsync(Handicaps own, MemberProgress successor, CancellationToken stop)
     {
         (_since, _triedAt) = (null, Time.GetTimestamp());
+        string? reason = fitness.Decision.RankReason;
         bool isTransferred = await replica.TransferLeadershipAsync(successor.Id, stop);
         // Calls also fail under a load that moves with the leadership, so a transfer does not prove that they are cured.
         bool hasFailingCalls = own.HasFlag(Handicaps.FailingCalls);
@@ -66,6 +70,10 @@ internal sealed class LeadershipHandover(IReplica replica, StateStore store, Tim
             Log.LogWarning(
                 "This replica {Result} leadership to {Member}: its heartbeats reach the others, but its calls do not. Check the MTU of its "
                 + "private network, and its load", result, successor.Id);
+        }
+        else if (reason is not null)
+        {
+            Log.LogWarning("This replica {Result} leadership to {Member}, because {Reason}", result, successor.Id, reason);
         }
         else
         {

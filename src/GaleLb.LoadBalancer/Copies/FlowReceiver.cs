@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using GaleLb.Consensus;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
@@ -9,27 +9,12 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Copies;
 
 /// <summary>Inserts copies of other replicas' flows into this replica's kernel. Thread-safe.</summary>
-internal sealed class FlowReceiver(
-    IFlowCopier copier, PeerNetwork network, IStatusSource replica, TimeProvider time, ILogger<FlowReceiver> log)
+internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, TimeProvider time, ILogger<FlowReceiver> log)
 {
-    /// <summary>Every replica sends something each second. If nobody does for so long, they are gone, or this one is cut off.</summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
-
-    /// <summary>A replica that has no leader for longer is not waiting for an election. It has lost the quorum.</summary>
-    private static readonly TimeSpan ElectionTime = TimeSpan.FromSeconds(2);
-
-    /// <summary>
-    /// A replica that can be reached replaces a stream that hangs within this time. If it sends nothing, it cannot connect to this one.
-    /// </summary>
-    private static readonly TimeSpan StreamPatience = 2 * FlowStream.AnswerTimeout;
-
     /// <summary>
     /// If a source address is neither in the log nor reported for so long, the copies of its connections only take up room.
     /// </summary>
     private static readonly TimeSpan AbandonedTime = TimeSpan.FromMinutes(10);
-
-    /// <summary>Most L2 and L3 connections need no copy, so clients wait no longer than this for a replica that lacks some.</summary>
-    private static readonly TimeSpan DirectPatience = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
 
@@ -50,12 +35,7 @@ internal sealed class FlowReceiver(
     /// <summary>Those that have done so at least once.</summary>
     private readonly HashSet<MemberId> _everComplete = [];
     private long? _heardAt;
-
-    /// <summary>When this replica was first and last seen with a leader; null while it is cut off from the quorum.</summary>
-    private (long First, long Last)? _contact;
-    private bool _hasAll;
-    private long? _readySince;
-    private bool _isReadyForDirect;
+    private int _endedSilences;
 
     /// <summary>The replicas whose connections did not all have room here when they were last copied.</summary>
     private readonly HashSet<MemberId> _refused = [];
@@ -66,60 +46,32 @@ internal sealed class FlowReceiver(
     /// <summary>Called before another replica announces or withdraws its routes.</summary>
     public required Action RoutesChange { get; init; }
 
-    /// <summary>Prolongs <see cref="Silence"/>, so that a replica stays ready through a stall that its leases outlast.</summary>
+    /// <summary>Prolongs <see cref="CopyFacts.Silence"/>, so that a replica stays ready through a stall that its leases outlast.</summary>
     public required TimeSpan SilenceExtension { get; init; }
 
-    /// <summary>Whether this replica stays ready without a leader while the other machines show that they have none either.</summary>
-    public required Func<bool> OutlastsStoppedReplicas { get; init; }
+    private bool IsSilent => _heardAt is { } last && time.GetElapsedTime(last) >= CopyFacts.Silence + SilenceExtension;
 
-    /// <summary>
-    /// Whether this replica has had the L4 flows of all others since it started, or was cut off. Before, connections would end if it took
-    /// over an address. That others start or fail changes nothing, and with a leader it does not wait for those that send nothing.
-    /// </summary>
-    public bool HasAll
-    {
-        get
-        {
-            lock (_gate)
-            {
-                NoticeSilence();
-                return _hasAll |= copier is NoNatFlows || AreComplete(peer => peer is { Introduction.TakesFlows: true });
-            }
-        }
-    }
-
-    /// <summary>
-    /// Delays the moment at which this replica becomes ready until it has the L2 and L3 flows of the others. It never ends the readiness:
-    /// the last replica must go on alone.
-    /// </summary>
-    /// <param name="isReady">Whether it is ready in all other respects.</param>
-    public bool IsReadyForDirect(bool isReady)
+    /// <summary>Returns what has arrived from each replica.</summary>
+    public CopyFacts Read()
     {
         lock (_gate)
         {
-            NoticeSilence();
-            _readySince = isReady ? _readySince ?? time.GetTimestamp() : null;
-            if (_readySince is not { } since)
-                return _isReadyForDirect = false;
-            return _isReadyForDirect |= Direct is not { IsInUse: true } || time.GetElapsedTime(since) >= DirectPatience
-                || AreComplete(peer => peer is { Introduction.TakesDirectFlows: true });
+            bool isSilent = IsSilent;
+            IEnumerable<PeerRecord> peers = network.Directory.All;
+            return new CopyFacts
+            {
+                NatSenders = [.. peers.Where(peer => peer is { Introduction.TakesFlows: true }).Select(Describe)],
+                DirectSenders = Direct is { IsInUse: true }
+                    ? [.. peers.Where(peer => peer is { Introduction.TakesDirectFlows: true }).Select(Describe)]
+                    : [],
+                IsSilent = isSilent,
+                EndedSilences = _endedSilences,
+            };
+
+            CopySender Describe(PeerRecord peer) => new(
+                network.IsAvailable(peer), !isSilent && _complete.Contains(peer.Id),
+                _lastMessage.TryGetValue(peer.Id, out (long Stream, long At) message) ? time.GetElapsedTime(message.At) : null);
         }
-    }
-
-    /// <summary>
-    /// Whether all senders that can be reached have sent everything. If none has, this replica must have had a leader for so long that
-    /// they would have been heard.
-    /// </summary>
-    private bool AreComplete(Func<PeerRecord, bool> isSender)
-    {
-        PeerRecord[] senders = [.. network.Directory.All.Where(isSender)];
-        TimeSpan connected = _contact is var (first, last) ? time.GetElapsedTime(first, last) : TimeSpan.Zero;
-        if (senders.Any(peer => network.IsAvailable(peer) && !_complete.Contains(peer.Id) && MaySend(peer.Id)))
-            return false;
-        return senders.Length == 0 || connected >= Silence || senders.Any(peer => _complete.Contains(peer.Id));
-
-        bool MaySend(MemberId peer) => connected < StreamPatience
-            || (_lastMessage.TryGetValue(peer, out (long Stream, long At) message) && time.GetElapsedTime(message.At) < StreamPatience);
     }
 
     /// <summary>Whether a replica has sent all its flows and copies since this process started.</summary>
@@ -141,35 +93,17 @@ internal sealed class FlowReceiver(
             if (isLate && _lastMessage[peer].Stream != stream)
                 throw new TimeoutException("the message is late, and another stream of flows has replaced this one");
             _lastMessage[peer] = (stream, time.GetTimestamp());
-            NoticeSilence();
+            if (IsSilent)
+                EndSilence();
             _heardAt = time.GetTimestamp();
         }
     }
 
-    /// <summary>Returns whether this replica has kept its contact with the quorum since the last call, but for elections.</summary>
-    private bool FollowLeader()
+    /// <summary>This replica may have been cut off, so it asks all others for their flows again.</summary>
+    private void EndSilence()
     {
-        ReplicaStatus status = replica.Status;
-        bool mayGoOnAlone = OutlastsStoppedReplicas() && _hasAll;
-        bool isInTouch = status.LeaderContact || (mayGoOnAlone && network.RulesOutAnotherQuorum(status));
-        // A process that was paused may hear its leader again before it looks.
-        TimeSpan gapMax = isInTouch ? Silence + SilenceExtension : ElectionTime;
-        bool isKept = _contact is var (_, last) && time.GetElapsedTime(last) < gapMax;
-        if (!isKept)
-            _contact = null;
-        if (isInTouch)
-            _contact = (_contact?.First ?? time.GetTimestamp(), time.GetTimestamp());
-        return isKept;
-    }
-
-    private void NoticeSilence()
-    {
-        bool isConnected = FollowLeader();
-        if (_heardAt is not { } last || time.GetElapsedTime(last) < Silence + SilenceExtension)
-            return;
+        _endedSilences++;
         _complete.Clear();
-        // Beside a quorum, it is the others that are gone, and nobody serves clients better.
-        _hasAll &= isConnected;
         // Without a quorum nobody has a source address, and its connections wait for one.
         foreach (GaleAddress address in _reported.Keys.ToArray())
             _reported[address] = time.GetTimestamp();

@@ -44,6 +44,9 @@ internal static class FindingCode
         "Put the node on the replicas' segment, or use L4 or L3", seconds: 3);
     public static readonly string AddressUnserved = Define(
         "address_unserved", Outage, Leader, "no replica holds or announces a service or floating address", seconds: 5);
+    public static readonly string BgpSessionMissing = Define(
+        "bgp_session_missing", Risk, Replica, "the [routing daemon](../operations/bgp.md) beside a replica has no BGP session",
+        "Check that the daemon runs, and its sessions on both sides", seconds: 5);
     public static readonly string AddressConflict = Define(
         "address_conflict", Outage, Replica,
         "[another machine](../operations/failover.md#address-conflicts) answers for a service address");

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Consensus;
-using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.FindingModel;
-using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
@@ -11,6 +10,7 @@ using GaleLb.Platform;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Events;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Findings;
 
@@ -21,15 +21,19 @@ namespace GaleLb.LoadBalancer.Findings;
 /// </remarks>
 /// <param name="address">The address of this replica.</param>
 /// <param name="forwards">Whether this replica forwards packets.</param>
-/// <param name="addresses">Knows the addresses that this replica holds; null if addresses do not move.</param>
+/// <param name="readServed">Returns the addresses that this replica holds, or that routers know of; null if addresses do not move.</param>
 internal sealed class FindingBoard(
-    string address, bool forwards, IReplica replica, StateStore store, PeerNetwork network, FindingSources sources, LatestPaths paths,
-    IServiceAddresses? addresses, LatestFindings latest, TimeProvider time, ILogger<FindingBoard> log)
+    string address, bool forwards, ILeadership replica, IStateSource store, PeerNetwork network, FindingSources sources,
+    LatestPaths paths, Func<IEnumerable<IPAddress>>? readServed, LatestFindings latest, TimeProvider time, ILogger<FindingBoard> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
+    /// <summary>When one outage turns into another, as when suspect nodes leave, its finding follows within this time.</summary>
+    private static readonly TimeSpan GapMax = TimeSpan.FromSeconds(5);
+
     private readonly LastingFindings _lasting = new(time);
     private readonly FindingLog _changes = new(time, log);
     private volatile FindingReport? _report;
+    private long? _outageAt;
 
     /// <summary>What this replica sends to the others; null before the first round.</summary>
     public FindingReport? Report => _report;
@@ -37,21 +41,18 @@ internal sealed class FindingBoard(
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         ReplicaStatus status = replica.Status;
-        PeerRecord?[] members =
-            [.. status.Membership.Members.Where(m => !m.Vacant && m.Id != replica.Self).Select(m => network.Directory.Find(m.Id))];
+        MemberId[] members = [.. status.Membership.Members.Where(m => !m.Vacant && m.Id != status.Self).Select(m => m.Id)];
         ReplicaFindings[] others =
-        [
-            .. members.Where(peer => peer is { Refusal: null, Introduction: not null } && network.IsReachable(peer))
-                .Select(peer => FindingCodec.Read(peer!.Introduction!)),
-        ];
+            [.. PeerReports.Read(network).Where(report => members.Contains(new MemberId(report.MemberId))).Select(FindingCodec.Read)];
         PathVerdict[] verdicts = [.. paths.Verdicts];
         HashSet<PathVerdict> refuted = [.. others.SelectMany(o => o.Verdicts).Concat(verdicts).Where(v => v.State == PathState.Refuted)];
         (ClusterState state, bool leads) = (store.State, replica.IsLeading);
-        IReadOnlySet<IPAddress>? served = addresses?.HeldAddresses.ToHashSet();
-        ClientImpact impact = new(state, replica.Self, forwards, served);
+        IReadOnlySet<IPAddress>? served = readServed?.Invoke().ToHashSet();
+        ClientImpact impact = new(state, status.Self, forwards, served);
         bool followsReport = !leads && others.Any(other => other.Leads);
         // Followers time the leader's findings too, so that an election interrupts none.
-        Finding[] all = Describe(_lasting.Of(AskSources(stop)).Where(IsRelevant), impact);
+        Finding[] present = [.. AskSources(stop)];
+        Finding[] all = Describe(_lasting.Of(present).Where(IsRelevant), impact);
         ILookup<bool, Finding> isBeyond = all.ToLookup(finding => finding.IsBeyondChecks);
         ReplicaFindings own = new(address, forwards, [.. isBeyond.SelectMany(SelectFairly)], Excess(true), SelectDecisive(verdicts))
         {
@@ -63,7 +64,7 @@ internal sealed class FindingBoard(
         // All replicas use the same order, so that they show the same messages for a finding of the cluster.
         ImmutableArray<ReplicaFindings> reports = [.. others.Append(own).OrderBy(report => report.Replica, StringComparer.Ordinal)];
         ImmutableArray<VisibleFinding> visible = Merge(reports, refuted);
-        int forwarding = members.Count(peer => FindingCodec.Forwards(peer?.Introduction)) + (forwards ? 1 : 0);
+        int forwarding = members.Count(id => FindingCodec.Forwards(network.Directory.Find(id)?.Introduction)) + (forwards ? 1 : 0);
         _report = FindingCodec.Write(leads ? own : own with { Findings = own.Findings.RemoveAll(IsOfLeader) });
         FindingsView view = new(visible, reports, forwarding)
         {
@@ -71,7 +72,11 @@ internal sealed class FindingBoard(
             MissesRunningReplicas = status.LeaderContact && reports.Length < status.Membership.Quorum,
             HasNodes = state.Services.Values.Any(service => service.Input.Nodes > 0),
             HasFloating = !state.Floating.IsEmpty,
+            MayStillFail = _outageAt is { } at && Time.GetElapsedTime(at) < GapMax
+                && Array.Exists(present, finding => impact.Weigh(finding).Severity == Severity.Outage),
         };
+        if (view.Worst == Severity.Outage)
+            _outageAt = Time.GetTimestamp();
         latest.Publish(view);
         _changes.Write(view.Visible.Where(f => f.Key.Replica.Length == 0 || f.Key.Replica == address), all.Select(KeyOf));
         return ValueTask.CompletedTask;

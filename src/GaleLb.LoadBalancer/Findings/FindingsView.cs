@@ -35,7 +35,7 @@ internal sealed record VisibleFinding(FindingKey Key, string Message, Severity S
     };
 }
 
-/// <summary>What this replica and the members that it reaches report, at one moment.</summary>
+/// <summary>What this replica and the other members report, at one moment.</summary>
 /// <param name="Visible">The worst come first.</param>
 /// <param name="ForwardingMembers">The number of members that forward packets, also of those that cannot be reached.</param>
 internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, ImmutableArray<ReplicaFindings> Reports, int ForwardingMembers)
@@ -54,6 +54,9 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
     public bool HasNodes { get; init; }
 
     public bool HasFloating { get; init; }
+
+    /// <summary>Whether an outage has just ended, but this replica sees a further one that is too young to be shown.</summary>
+    public bool MayStillFail { get; init; }
 
     /// <inheritdoc cref="Finding.IsBeyondChecks"/>
     public IEnumerable<VisibleFinding> BeyondChecks =>
@@ -88,6 +91,7 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
         { HasNodes: false, HasFloating: true } when Reports.Any(report => report.Served?.Count > 0) => "floating addresses are held",
         { HasNodes: false, HasFloating: true } => "no floating address has a holder yet",
         { HasNodes: false } => "no service has a node for clients",
+        { MayStillFail: true } => "clients have just failed, and may still do so",
         _ => "clients are served",
     };
 

@@ -1,4 +1,6 @@
 using System.Net;
+using GaleLb.DataPlane;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State;
 using GaleLb.State.Addresses;
@@ -8,6 +10,10 @@ namespace GaleLb.LoadBalancer.Findings;
 /// <summary>Finds the service addresses that no replica reports as held or announced. The log only says who should have them.</summary>
 internal static class UnservedAddresses
 {
+    /// <summary>Returns the addresses that this replica reports. One on lo brings no clients without a BGP session.</summary>
+    public static IEnumerable<IPAddress> ServedHere(IServiceAddresses dataPlane, FitnessView fitness) =>
+        fitness.Own.LacksSession ? [] : dataPlane.HeldAddresses;
+
     /// <param name="hasLog">Whether this replica has been in a cluster.</param>
     public static IEnumerable<Finding> Find(ClusterState state, FindingsView view, bool hasLog)
     {
@@ -24,7 +30,7 @@ internal static class UnservedAddresses
         if (!state.IsBootstrapped && hasLog && served.Count == 0)
             return [new(FindingCode.AddressUnserved, "No replica within reach holds or announces any address. Restore the quorum.")];
         string message = view.HasLeader
-            ? "No replica holds or announces the address. Check /readyz and the public link of each replica."
+            ? "No replica holds or announces the address. Check /readyz, the public link and any BGP sessions of each replica."
             : "No replica within reach holds or announces the address, because there is no leader. Restore the quorum.";
         string ofFloating = view.HasLeader
             ? "No replica holds the floating address. galectl addresses shows their checks. If a server needs the address to "

@@ -1,10 +1,11 @@
+using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.Configuration.Options;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
-using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Facts;
@@ -28,7 +29,7 @@ internal sealed class AddressModule : IAsyncDisposable
 {
     private const string LastResort = "this replica is drained, but goes on serving, because no replica that is not drained is ready";
 
-    private static readonly TimeSpan ReadinessInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan StandInInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>A replica that stands back needs two rounds of fitness and an introduction to notice that this one stops.</summary>
     private static readonly TimeSpan StandInTime = TimeSpan.FromSeconds(3);
@@ -40,15 +41,11 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly AddressHolder? _holder;
     private readonly AddressAnnouncer? _announcer;
     private readonly BgpSessionMonitor? _sessions;
-    private readonly DefaultRouteWait? _routeWait;
-    private readonly FitnessMonitor _fitness;
+    private readonly ServingMonitor _serving;
     private readonly WithdrawalLeader _withdrawals;
     private readonly ProgramLink? _programs;
     private readonly FloatingChecker? _checker;
     private readonly CopyFlusher _flusher;
-    private volatile Readout? _ready;
-    private volatile bool _canRoute;
-    private volatile bool _isStopping;
 
     /// <param name="paths">Null if this replica watches no paths.</param>
     public AddressModule(ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, IPathReach? paths)
@@ -69,10 +66,14 @@ internal sealed class AddressModule : IAsyncDisposable
             _checker = new FloatingChecker(Floating, store, dataPlane, checks, _programs, own, _time, context.Log<FloatingChecker>());
         }
 
-        if (context.Failover == AddressFailover.Bgp && paths is not null && dataPlane.Public is { } observer)
-            paths = _routeWait = new DefaultRouteWait(paths, observer, store, _time);
-        _fitness = new FitnessMonitor(
-            replica, store, plane.Tables, network, dataPlane, paths, Floating, TakesClients, fitness, _time, context.Log<FitnessMonitor>());
+        _serving = new ServingMonitor(
+            CreateSetup(), replica, store, plane.Tables, network, dataPlane, fitness, _time, context.Log<ServingMonitor>())
+        {
+            Paths = paths,
+            Public = dataPlane.Public,
+            Floating = Floating,
+            ReadLocal = ReadLocalFacts,
+        };
 
         // The replica that leads need not be one that holds or announces addresses.
         Leader = new AddressLeader(replica, store, cluster.Proposer, fitness, _time, context.Log<AddressLeader>());
@@ -89,8 +90,7 @@ internal sealed class AddressModule : IAsyncDisposable
             _sessions = new BgpSessionMonitor(dataPlane, _time, context.Log<BgpSessionMonitor>());
             // Without its source addresses, this replica opens no connections. Others take them over when it stops.
             TimeSpan forwardAfterStop = dataPlane.Copier is null ? plane.Options.ForwardAfterStop : TimeSpan.Zero;
-            _announcer = new AddressAnnouncer(
-                replica.Self, store, dataPlane, fitness, _flusher, CanRoute, forwardAfterStop, _time, context.Log<AddressAnnouncer>());
+            _announcer = new AddressAnnouncer(dataPlane, fitness, _flusher, forwardAfterStop, _time, context.Log<AddressAnnouncer>());
         }
 
         bool onlyAnnounces = _announcer is not null && dataPlane.Copier is null;
@@ -118,7 +118,7 @@ internal sealed class AddressModule : IAsyncDisposable
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
-        new PeriodicWork?[] { _fitness, _withdrawals, _flusher.Sender, _holder, _sessions, _announcer, Idle, _programs, _checker }
+        new PeriodicWork?[] { _serving, _withdrawals, _flusher.Sender, _holder, _sessions, _announcer, Idle, _programs, _checker }
             .OfType<PeriodicWork>();
 
     private FitnessView Fitness => _context.Facts.Fitness.View;
@@ -133,10 +133,10 @@ internal sealed class AddressModule : IAsyncDisposable
     /// <summary>Lets others take the addresses of this replica over, before it stops.</summary>
     public async Task HandOverAsync(TimeSpan timeout)
     {
-        bool serves = TakesClients();
-        _isStopping = true;
+        bool serves = Fitness.Own.TakesAddresses;
+        _serving.NoteStop();
         for (long since = _time.GetTimestamp(); serves && AwaitsStandIn() && _time.GetElapsedTime(since) < StandInTime;)
-            await Task.Delay(ReadinessInterval, _time);
+            await Task.Delay(StandInInterval, _time);
         // Until routers send all clients elsewhere, new connections come here. The other replicas need them at once.
         if (_announcer is not null)
             await _flusher.FlushUntilAsync(_announcer.StopAsync());
@@ -148,7 +148,7 @@ internal sealed class AddressModule : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _withdrawals.DisposeAsync();
-        await _fitness.DisposeAsync();
+        await _serving.DisposeAsync();
         foreach (PeriodicWork part in new PeriodicWork?[] { _holder, _sessions, _announcer, _checker, _programs }.OfType<PeriodicWork>())
             await part.DisposeAsync();
         await StopSendingAsync();
@@ -159,15 +159,11 @@ internal sealed class AddressModule : IAsyncDisposable
         IDataPlane dataPlane = _plane.DataPlane;
         if (dataPlane.Copier is null && dataPlane.DirectCopier is null)
             return null;
-        return new FlowReceiver(
-            dataPlane.Copier ?? NoNatFlows.Instance, _context.Network, _context.Replica, _time, _context.Log<FlowReceiver>())
+        return new FlowReceiver(dataPlane.Copier ?? NoNatFlows.Instance, _context.Network, _time, _context.Log<FlowReceiver>())
         {
             Direct = dataPlane.DirectCopier,
             RoutesChange = dataPlane.ExpectCopies,
             SilenceExtension = _plane.Options.FailoverTime.Extension,
-            // A firewall that rejects looks like a stop. A majority then ends the routes here by claiming the source addresses,
-            // and this replica needs its copies before it returns. No claim arrives for addresses that move by BGP.
-            OutlastsStoppedReplicas = () => _canRoute && !_plane.Options.AnnounceSourceAddresses,
         };
     }
 
@@ -190,7 +186,7 @@ internal sealed class AddressModule : IAsyncDisposable
     {
         IReplica replica = _context.Replica;
         return new AddressHolder(
-            replica, _context.Store, Leader, Heartbeats, _context.Network, _plane.DataPlane, _context.Facts.Fitness, _flusher, IsReady,
+            replica, _context.Store, Leader, Heartbeats, _context.Network, _plane.DataPlane, _context.Facts.Fitness, _flusher,
             _plane.Options.FailoverTime, _time, _context.Log<AddressHolder>())
         {
             Sources = new SourceAddresses(
@@ -205,10 +201,11 @@ internal sealed class AddressModule : IAsyncDisposable
 
     private void AddFindings(FindingSources findings)
     {
-        findings.AddWarnings(() => Fitness.IsLastResort ? [new Finding(FindingCode.DrainOverridden, LastResort)] : []);
+        LatestFitness latest = _context.Facts.Fitness;
+        findings.AddWarnings(() => latest.Decision.IsLastResort ? [new Finding(FindingCode.DrainOverridden, LastResort)] : []);
         findings.AddWarnings(FindAddressFaults);
         findings.Add(() => Idle?.Findings ?? []);
-        findings.Add(() => _routeWait?.Findings ?? []);
+        findings.Add(() => AddressFindings.OfRoutes(latest.View, latest.Decision));
         if (Floating is null)
             return;
         findings.Add(Floating.ReadFindings);
@@ -232,45 +229,51 @@ internal sealed class AddressModule : IAsyncDisposable
         await _flusher.StopAsync();
     }
 
-    /// <summary>
-    /// Whether clients can be routed here. To begin, this replica needs leases for its source addresses. Without a quorum it can go on with
-    /// those that it has, but if it was cut off, it may lack copies of new connections.
-    /// </summary>
-    private bool CanRoute()
+    private ServingSetup CreateSetup()
     {
-        IFlowCopier? copier = _plane.DataPlane.Copier;
-        return _canRoute = IsReady() && (copier is null || _plane.Options.SourceAddresses.All(
-            source => _canRoute ? _plane.DataPlane.HeldAddresses.Contains(source) : copier.Sources.Contains(GaleAddress.From(source))));
+        AddressMode mode = _context.Failover switch
+        {
+            AddressFailover.Arp => AddressMode.Leased,
+            AddressFailover.Bgp => AddressMode.Routed,
+            _ => AddressMode.Fixed,
+        };
+        bool hasSources = _plane.DataPlane.Copier is not null;
+        return new ServingSetup(_context.Replica.Self, mode)
+        {
+            IsWitness = _plane.Options.IsWitness,
+            HasSources = hasSources,
+            AnnouncesSources = hasSources && _plane.Options.AnnounceSourceAddresses,
+            Extension = _plane.Options.FailoverTime.Extension,
+        };
     }
 
-    /// <summary>Whether another replica may leave its clients to this one.</summary>
-    private bool TakesClients()
+    private LocalFacts ReadLocalFacts() => new()
     {
-        if (_isStopping || _plane.Options.IsWitness || _sessions is { LacksSession: true })
-            return false;
-        return _announcer?.IsOffering ?? (_holder is null ? Forwards() : IsReady());
-    }
+        Obstacle = ReadObstacle(),
+        KernelTakesFlows = _plane.DataPlane.TakesNewFlows,
+        HasLink = _plane.DataPlane.CanHoldAddresses,
+        Sources = ReadSources(),
+        IsAnnouncing = _announcer is { IsOffering: true },
+        LacksSession = _sessions is { LacksSession: true },
+        Copies = Copies?.Read() ?? new CopyFacts(),
+    };
 
-    private bool Forwards()
+    private string? ReadObstacle()
     {
         ReplicaStatus status = _context.Replica.Status;
-        bool isAccepted = _cluster.Settings.Refusal is null && !status.IsContradicted;
-        return isAccepted && _plane.DataPlane.TakesNewFlows && _plane.Missing(status.Bootstrap) is null;
+        if (status.IsContradicted)
+            return "the log of this replica has another history";
+        string? refusal = _plane.DataPlane.TakesNewFlows ? null : "this replica refuses new connections";
+        return _cluster.Settings.Refusal ?? refusal ?? _plane.Missing(status.Bootstrap);
     }
 
-    /// <summary>As /readyz, but it needs a link to clients and no vote. Leases are renewed more often than that changes.</summary>
-    private bool IsReady()
+    private SourceUse ReadSources()
     {
-        if (_ready is { } last && _time.GetElapsedTime(last.At) < ReadinessInterval)
-            return last.IsReady;
-        bool isReady = Forwards() && _plane.DataPlane.CanHoldAddresses && Copies is not { HasAll: false };
-        isReady = Copies?.IsReadyForDirect(isReady) ?? isReady;
-        // Just after a start, the last round of fitness may have known no other replica.
-        if (isReady && _routeWait is not null)
-            isReady = _routeWait.Admits(() => Fitness with { Others = _fitness.ReadOthers() }, _plane.DataPlane.Copier is not null);
-        _ready = new Readout(_time.GetTimestamp(), isReady);
-        return isReady;
+        if (_plane.DataPlane.Copier is not { } copier)
+            return SourceUse.Absent;
+        ImmutableArray<IPAddress> own = _plane.Options.SourceAddresses;
+        if (own.All(source => copier.Sources.Contains(GaleAddress.From(source))))
+            return SourceUse.Leased;
+        return own.All(_plane.DataPlane.HeldAddresses.Contains) ? SourceUse.Kept : SourceUse.Absent;
     }
-
-    private sealed record Readout(long At, bool IsReady);
 }

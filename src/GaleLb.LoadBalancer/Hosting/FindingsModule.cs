@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
@@ -31,9 +32,10 @@ internal sealed class FindingsModule : IAsyncDisposable
         // The time until the view is stale begins now, since opening a large log can take as long.
         facts.Findings.Publish(FindingsView.Empty);
         Paths = CreatePathWatcher(plane, nodes);
+        Func<IEnumerable<IPAddress>> readServed = () => UnservedAddresses.ServedHere(plane.DataPlane, facts.Fitness.View);
         Board = new FindingBoard(
             context.Identity.Address, plane.Forwards, context.Replica, context.Store, context.Network, facts.Sources, facts.Paths,
-            context.Failover == AddressFailover.None ? null : plane.DataPlane, facts.Findings, context.Time, context.Log<FindingBoard>());
+            context.Failover == AddressFailover.None ? null : readServed, facts.Findings, context.Time, context.Log<FindingBoard>());
         FindingLeader leader = new(
             facts.Findings, context.Replica, context.Store, cluster.Proposer, context.Time, context.Log<FindingLeader>());
         _work = new WorkList(Paths, Board, leader);

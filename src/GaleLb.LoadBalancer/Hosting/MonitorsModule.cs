@@ -28,7 +28,7 @@ internal sealed class MonitorsModule : IAsyncDisposable
             new FailedNodeMonitor(ofSuspects: true, replica, nodes.Health, connects, time, context.Log<FailedNodeMonitor>()),
             new ReplicaStatusMonitor(context, plane, cluster, nodes),
             new NodeChangeLog(store, context.Facts.CatchUp, time, context.Log<NodeChangeLog>()),
-            new LeadershipHandover(replica, store, time, context.Log<LeadershipHandover>()));
+            new LeadershipHandover(replica, store, context.Facts.Fitness, time, context.Log<LeadershipHandover>()));
     }
 
     /// <summary>It also answers other replicas, so it is stopped separately, after their port.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 
 namespace GaleLb.LoadBalancer.Paths;
 
@@ -10,10 +11,10 @@ internal interface IPathReach
     /// <inheritdoc cref="ReplicaFitness.Addresses"/>
     ImmutableSortedDictionary<IPAddress, AddressAccess>? Access { get; }
 
-    /// <summary>Whether no node at all has lately answered a client or a probe. The reach covers only some nodes.</summary>
+    /// <inheritdoc cref="PathFacts.HearsNoNode"/>
     bool HearsNoNode { get; }
 
-    /// <summary>The services that have had no probe yet. Their reach is the same as if clients had refuted failed probes.</summary>
+    /// <inheritdoc cref="PathFacts.Unprobed"/>
     IEnumerable<string> Unprobed { get; }
 
     /// <summary>Returns the reach of the services that have nodes; null before the first round with a table in the kernel.</summary>

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;
@@ -23,6 +24,8 @@ public sealed class AddressAnnouncerTests : IAsyncDisposable
     private readonly SoleReplica _replica;
     private readonly StateStore _store;
     private readonly MemoryDataPlane _dataPlane;
+    private readonly LatestFitness _fitness = new();
+    private ServingState _serving = new(new ServingSetup(SoleReplica.Id, AddressMode.Routed));
     private AddressAnnouncer _announcer;
     private bool _isReady = true;
 
@@ -74,6 +77,18 @@ public sealed class AddressAnnouncerTests : IAsyncDisposable
         _dataPlane.RefuseNewFlows(true);
         await RoundAsync();
         _dataPlane.Routed.Should().ContainSingle("new connections would fail here").Which.Until.Should().Be(TimeSpan.Zero);
+    }
+
+    [Fact]
+    public async Task Round_DecisionPausesResets_TellsTheDataPlane()
+    {
+        await RoundAsync();
+        _dataPlane.ResetsPausedAt.Should().BeNull();
+
+        _fitness.Publish(_fitness.Decision with { PausesResets = true });
+        await _announcer.RunOnceAsync(CancellationToken.None);
+
+        _dataPlane.ResetsPausedAt.Should().Be(_dataPlane.LeaseClock);
     }
 
     [Fact]
@@ -130,11 +145,15 @@ public sealed class AddressAnnouncerTests : IAsyncDisposable
     }
 
     private AddressAnnouncer Start(TimeSpan forwardAfterStop) =>
-        new(
-            SoleReplica.Id, _store, _dataPlane, new LatestFitness(), new ScriptedFlusher(), () => _isReady, forwardAfterStop, _time,
-            NullLogger<AddressAnnouncer>.Instance);
+        new(_dataPlane, _fitness, new ScriptedFlusher(), forwardAfterStop, _time, NullLogger<AddressAnnouncer>.Instance);
 
-    private ValueTask RoundAsync() => _announcer.RunOnceAsync(CancellationToken.None);
+    private ValueTask RoundAsync()
+    {
+        LocalFacts local = new() { Obstacle = _isReady ? null : "no table", KernelTakesFlows = _dataPlane.TakesNewFlows };
+        _serving = _serving.Next(new ServingFacts(_time.GetElapsedTime(0), _store.State, _replica.Membership) { Local = local });
+        _fitness.Publish(_serving.Decision);
+        return _announcer.RunOnceAsync(CancellationToken.None);
+    }
 
     private static ServiceDefinition Service(string name, IPAddress address) =>
         new(name, [address], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80);

@@ -1,14 +1,17 @@
 using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Tests.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Services;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;
 
@@ -18,20 +21,25 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
     private static readonly MemberId Other = new(0x22);
 
     private readonly HolderSide _side = new();
+    private readonly NodeSide _peers = new();
     private readonly WatchedPaths _own = new(failover: AddressFailover.Bgp) { Obstacle = "no route", Gateways = [] };
     private readonly WatchedPaths _other = new(failover: AddressFailover.Bgp);
-    private readonly DefaultRouteWait _wait;
+    private readonly LatestFitness _fitness = new();
+    private ServingMonitor? _monitor;
     private bool _otherServes = true;
 
     public DefaultRouteWaitTests()
     {
         ServiceDefinition web = new("web", [WatchedPaths.Address], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80);
         _side.Replica.Apply(new AddService(web)).IsOk.Should().BeTrue();
-        _wait = new DefaultRouteWait(_own.Monitor, _own, _side.Store, _side.Time);
     }
+
+    private IEnumerable<Finding> Findings => AddressFindings.OfRoutes(_fitness.View, _fitness.Decision);
 
     public async ValueTask DisposeAsync()
     {
+        await (_monitor?.DisposeAsync() ?? default);
+        await _peers.DisposeAsync();
         await _own.DisposeAsync();
         await _other.DisposeAsync();
         await _side.DisposeAsync();
@@ -46,7 +54,7 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
     public async Task Start_WithSources_WaitsOnlyOnceAndWhileThatHelps(string end)
     {
         (await AdmitsAsync(), await AdmitsAsync()).Should().Be((false, false));
-        _wait.Findings.Should().ContainSingle().Which.Message.Should().Contain("no default route for the clients of 203.0.113.10,");
+        Findings.Should().ContainSingle().Which.Message.Should().Contain("no default route for the clients of 203.0.113.10,");
 
         _own.Obstacle = end == "the route arrives" ? null : "no route";
         _other.Obstacle = end == "the other loses its route" ? "no route" : null;
@@ -57,7 +65,7 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
 
         (_own.Obstacle, _other.Obstacle, _otherServes) = ("no route", null, true);
         (await AdmitsAsync()).Should().BeTrue();
-        _wait.Findings.Should().BeEmpty();
+        Findings.Should().BeEmpty();
     }
 
     [Fact]
@@ -78,7 +86,7 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
         ReplicaFitness other = _other.Fitness with { Addresses = _other.Fitness.Addresses.Add(second, new() { Unrouted = client }) };
         ReplicaFitness own = other with { Addresses = ReplicaFitness.Unknown.Addresses.Add(second, new() { HasRoutes = canServe }) };
 
-        _wait.Admits(() => new(SoleReplica.Id, own, FitnessView.Empty.Others.Add(Other, other)), hasSources: true).Should().Be(canServe);
+        AdmitsAtOnce(own, other).Should().Be(canServe);
     }
 
     [Theory]
@@ -89,9 +97,8 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
         await _other.RunAsync(2);
         ReplicaFitness own = ReplicaFitness.Unknown with { Services = _other.Fitness.Services.SetItem("web", new(3, 3, false)) };
         ReplicaFitness other = _other.Fitness with { Services = own.Services.SetItem("web", new(3, isUnreached ? 0 : 3, isUnreached)) };
-        FitnessView view = new(SoleReplica.Id, own, FitnessView.Empty.Others.Add(Other, other));
 
-        _wait.Admits(() => view, hasSources: true).Should().Be(isUnreached);
+        AdmitsAtOnce(own, other).Should().Be(isUnreached);
     }
 
     [Theory]
@@ -120,7 +127,7 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
     {
         (await AdmitsAsync(hasSources: false), await AdmitsAsync(hasSources: false)).Should().Be((false, true));
 
-        _wait.Access![WatchedPaths.Address].IsImpaired.Should().BeTrue();
+        _fitness.View.Own.Addresses[WatchedPaths.Address].IsImpaired.Should().BeTrue();
     }
 
     [Fact]
@@ -144,14 +151,33 @@ public sealed class DefaultRouteWaitTests : IAsyncDisposable
         paths.Fitness.Addresses.Should().BeEmpty();
     }
 
+    private bool AdmitsAtOnce(ReplicaFitness own, ReplicaFitness other)
+    {
+        ServingFacts facts = new(TimeSpan.Zero, _side.Store.State, _side.Replica.Membership)
+        {
+            Paths = new PathFacts { FindUnrouted = _ => IPAddress.Loopback },
+        };
+        return new RouteWait().Next(facts, new(SoleReplica.Id, own, FitnessView.Empty.Others.Add(Other, other)), hasSources: true).Admits;
+    }
+
+    /// <summary>The other replica hears what this one has decided so far, and answers before the next decision.</summary>
     private async Task<bool> AdmitsAsync(bool hasSources = true)
     {
         await _own.RunAsync(2);
-        ReplicaFitness own = _own.Fitness with { Addresses = _wait.Access! };
-        _other.Hear(own);
+        _other.Hear(_fitness.View.Own);
         await _other.RunAsync(2);
-        ReplicaFitness other = _other.Fitness with { TakesAddresses = _otherServes };
-        FitnessView view = new(SoleReplica.Id, own, FitnessView.Empty.Others.Add(Other, other));
-        return _wait.Admits(() => view, hasSources);
+        Rpc.V1.Fitness other = FitnessCodec.Write(_other.Fitness with { TakesAddresses = _otherServes });
+        _peers.Meet(new Rpc.V1.Introduction { MemberId = Other.Value, Address = "127.0.0.2:9090", Fitness = other });
+        _monitor ??= new ServingMonitor(
+            new ServingSetup(SoleReplica.Id, AddressMode.Routed) { HasSources = hasSources }, _side.Replica, _side.Store, _peers.Tables,
+            _peers.Network, _side.DataPlane, _fitness, _side.Time, NullLogger<ServingMonitor>.Instance)
+        {
+            Paths = _own.Monitor,
+            Public = _own,
+            Floating = null,
+            ReadLocal = () => new LocalFacts(),
+        };
+        await _monitor.RunOnceAsync(CancellationToken.None);
+        return _fitness.Decision.Unready is null;
     }
 }

@@ -1,5 +1,5 @@
 using GaleLb.Decisions.Leases;
-using GaleLb.LoadBalancer.Facts;
+using GaleLb.Decisions.Serving;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;

@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -34,12 +35,13 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     private LeaseHeartbeats _heartbeats = null!;
     private AddressHolder _holder = null!;
     private uint _version = ClusterState.StateVersionMax;
-    private bool _isReady = true, _answersHeartbeats = true;
+    private bool _answersHeartbeats = true;
     private Action _afterCall = () => { };
     private Func<Task> _flush = () => Task.CompletedTask;
 
     public async Task InitializeAsync()
     {
+        _fitness.Publish(new ServingDecision());
         _leader = await PeerDouble.StartAsync(new MemberId(0x22));
         _leader.Called = request =>
         {
@@ -100,7 +102,8 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     public async Task Renew_ReplicaIsNoLongerReady_SaysSoAtOnceAndEndsItsFormerRequest()
     {
         await RenewAsync();
-        (_isReady, _answer) = (false, null);
+        _fitness.Publish(ServingDecision.Starting);
+        _answer = null;
 
         await RenewAsync();
 
@@ -167,7 +170,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     public async Task Renew_ReplicaYieldsAllServices_TakesNoAddresses()
     {
         await RenewAsync();
-        _fitness.Publish(FitnessView.Empty with { ReleasesAddresses = true });
+        _fitness.Publish(new ServingDecision { ReleasesAddresses = true });
 
         await RenewAsync();
 
@@ -212,7 +215,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     public async Task Renew_OnAWitness_CallsWithoutTakingAddresses()
     {
         await using AddressHolder witness = Holder(isWitness: true);
-        _isReady = false;
+        _fitness.Publish(ServingDecision.Starting);
 
         await witness.RenewAsync(CancellationToken.None);
 
@@ -258,7 +261,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
         _heartbeats = new LeaseHeartbeats(own, () => _kernel.LeaseClock);
         return new AddressHolder(
             _side.Replica, _side.Store, own, _heartbeats, _side.Network, _plane, _fitness,
-            new ScriptedFlusher { Flush = () => _flush() }, () => _isReady, FailoverTime.Default, _side.Time, _log)
+            new ScriptedFlusher { Flush = () => _flush() }, FailoverTime.Default, _side.Time, _log)
         {
             Sources = new(
                 SoleReplica.Id, [Source.Address], _ => true, _side.Cluster.Proposer, _side.Time, NullLogger<SourceAddresses>.Instance),

@@ -1,7 +1,7 @@
 using System.Net;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
-using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Addresses;
 

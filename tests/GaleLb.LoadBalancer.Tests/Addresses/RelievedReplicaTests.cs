@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -23,7 +24,7 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
     private readonly LatestFitness _fitness = new();
     private readonly HolderSide _side = new();
     private readonly NodeSide _peers = new();
-    private readonly FitnessMonitor _monitor;
+    private readonly ServingMonitor _monitor;
     private readonly AddressAnnouncer _announcer;
     private readonly List<bool> _offeredWhenTold = [];
     private Task _told = Task.CompletedTask;
@@ -36,13 +37,18 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
         _side.Replica.Apply(new AddService(Database));
         _side.Replica.Apply(new SetSourceAddresses(SoleReplica.Id, [IPAddress.Parse("10.98.2.51")]));
         _peers.Time.Advance(TimeSpan.FromSeconds(1));
-        _monitor = new FitnessMonitor(
-            _side.Replica, _side.Store, _peers.Tables, _peers.Network, _side.DataPlane,
-            Given.Reach(() => Services(_database), readAccess: () => AtDatabase(_access)),
-            floating: null, () => true, _fitness, _side.Time, NullLogger<FitnessMonitor>.Instance);
+        _monitor = new ServingMonitor(
+            new ServingSetup(SoleReplica.Id, AddressMode.Routed), _side.Replica, _side.Store, _peers.Tables, _peers.Network,
+            _side.DataPlane, _fitness, _side.Time, NullLogger<ServingMonitor>.Instance)
+        {
+            Paths = Given.Reach(() => Services(_database), readAccess: () => AtDatabase(_access)),
+            Public = null,
+            Floating = null,
+            ReadLocal = () => new LocalFacts(),
+        };
         _announcer = new AddressAnnouncer(
-            SoleReplica.Id, _side.Store, _side.DataPlane, _fitness, new ScriptedFlusher { Announce = TellOthersAsync }, () => true,
-            TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance);
+            _side.DataPlane, _fitness, new ScriptedFlusher { Announce = TellOthersAsync }, TimeSpan.Zero, _side.Time,
+            NullLogger<AddressAnnouncer>.Instance);
     }
 
     public async ValueTask DisposeAsync()
@@ -91,6 +97,7 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
         _told = new TaskCompletionSource().Task;
         _side.Replica.Apply(new SetMemberDrain(SoleReplica.Id, IsDrained: true));
 
+        await _monitor.RunOnceAsync(CancellationToken.None);
         ValueTask round = _announcer.RunOnceAsync(CancellationToken.None);
         _announcer.IsOffering.Should().BeTrue();
         _side.Time.Advance(TimeSpan.FromMilliseconds(100));
@@ -125,15 +132,15 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
     {
         _database = Unreached;
         (await CountRoutesAsync()).Should().Be(0);
-        _fitness.View.ReleasesAddresses.Should().BeFalse("routers still send new clients");
+        _fitness.Decision.ReleasesAddresses.Should().BeFalse("routers still send new clients");
 
         _database = Recovering;
         (await CountRoutesAsync()).Should().Be(0);
-        _fitness.View.Should().Match<FitnessView>(view => view.ReleasesAddresses && view.Unfitness != null);
+        _fitness.Decision.Should().Match<ServingDecision>(now => now.ReleasesAddresses && now.Unfitness != null);
 
         _database = Reached;
         (await CountRoutesAsync()).Should().Be(2);
-        _fitness.View.Should().Match<FitnessView>(view => !view.ReleasesAddresses && view.Unfitness == null);
+        _fitness.Decision.Should().Match<ServingDecision>(now => !now.ReleasesAddresses && now.Unfitness == null);
     }
 
     [Theory]
@@ -152,7 +159,7 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
         _database = Unreached;
 
         (await CountRoutesAsync(seconds: 3)).Should().Be(routes);
-        _fitness.View.ReleasesAddresses.Should().BeFalse();
+        _fitness.Decision.ReleasesAddresses.Should().BeFalse();
     }
 
     [Theory]

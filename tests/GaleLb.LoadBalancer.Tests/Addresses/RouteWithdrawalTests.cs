@@ -1,12 +1,13 @@
 using System.Net;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;
 
@@ -18,13 +19,13 @@ public sealed class RouteWithdrawalTests : IAsyncDisposable
 
     private readonly LatestFitness _fitness = new();
     private readonly HolderSide _side = new();
+    private readonly ToldLogger<AddressAnnouncer> _log = new();
     private readonly AddressAnnouncer _announcer;
+    private ServingState _serving = new(new ServingSetup(SoleReplica.Id, AddressMode.Routed));
 
     public RouteWithdrawalTests()
     {
-        _announcer = new AddressAnnouncer(
-            SoleReplica.Id, _side.Store, _side.DataPlane, _fitness, new ScriptedFlusher(), () => true, TimeSpan.Zero, _side.Time,
-            NullLogger<AddressAnnouncer>.Instance);
+        _announcer = new AddressAnnouncer(_side.DataPlane, _fitness, new ScriptedFlusher(), TimeSpan.Zero, _side.Time, _log);
         _side.Replica.Apply(
             new AddService(new ServiceDefinition("second", [Second], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80)));
     }
@@ -42,6 +43,10 @@ public sealed class RouteWithdrawalTests : IAsyncDisposable
         (await OfferedAsync(Unreached, other: Reached)).Should().Equal(Second);
         (await OfferedAsync(Recovering, other: Reached)).Should().Equal(Second);
         (await OfferedAsync(Reached, other: Reached)).Should().HaveCount(2);
+
+        _log.Lines.Skip(1).Should().Equal(
+            "Service address 192.0.2.1 is withdrawn here, because another replica serves it better",
+            "Service address 192.0.2.1 is no longer withdrawn here");
     }
 
     [Fact]
@@ -55,24 +60,37 @@ public sealed class RouteWithdrawalTests : IAsyncDisposable
     [Fact]
     public async Task Round_CutOff_WithdrawsTheLostServicesUntilAllFailAlike()
     {
-        _fitness.Publish(FitnessView.Empty with { Own = With(Unreached), CutOff = ["vip"] });
-        await _announcer.RunOnceAsync(CancellationToken.None);
+        // The probes of the second service have never passed, so their failure proves nothing.
+        ClusterState state = _side.Store.State;
+        ServingFacts working = Facts(Reached, other: null, second: Unreached) with
+        {
+            State = state with { Services = state.Services.SetItem("second", state.Services["second"] with { Ring = new RingId(1) }) },
+        };
+        await OfferedAsync(working);
 
-        _side.DataPlane.HeldAddresses.Should().Equal(Second);
+        PathFacts silent = new() { Services = With(Unreached, second: Unreached).Services, HearsNoNode = true };
+        (await OfferedAsync(working with { HasLeader = false, Paths = silent })).Should().Equal(Second);
         (await OfferedAsync(Recovering, other: Reached)).Should().Equal(Second);
         (await OfferedAsync(Unreached, other: Unreached)).Should().HaveCount(2);
     }
 
-    private static ReplicaFitness With(ServiceReach vip) =>
-        new(true, true, false, ReplicaFitness.Unknown.Services.Add("vip", vip).Add("second", Reached), default);
+    private static ReplicaFitness With(ServiceReach vip, ServiceReach second) =>
+        new(true, true, false, ReplicaFitness.Unknown.Services.Add("vip", vip).Add("second", second), default);
 
-    private async Task<IPAddress[]> OfferedAsync(ServiceReach own, ServiceReach? other)
-    {
-        _fitness.Publish(FitnessView.Empty with
+    private ServingFacts Facts(ServiceReach own, ServiceReach? other, ServiceReach second) =>
+        new(TimeSpan.Zero, _side.Store.State, _side.Replica.Membership)
         {
-            Own = With(own),
-            Others = other is { } reach ? FitnessView.Empty.Others.Add(new(0x22), With(reach)) : FitnessView.Empty.Others,
-        });
+            HasLeader = true,
+            Paths = new PathFacts { Services = With(own, second).Services },
+            Others = other is { } reach ? FitnessView.Empty.Others.Add(new(0x22), With(reach, second)) : FitnessView.Empty.Others,
+        };
+
+    private Task<IPAddress[]> OfferedAsync(ServiceReach own, ServiceReach? other) => OfferedAsync(Facts(own, other, second: Reached));
+
+    private async Task<IPAddress[]> OfferedAsync(ServingFacts facts)
+    {
+        _serving = _serving.Next(facts);
+        _fitness.Publish(_serving.Decision);
         await _announcer.RunOnceAsync(CancellationToken.None);
         return [.. _side.DataPlane.HeldAddresses];
     }

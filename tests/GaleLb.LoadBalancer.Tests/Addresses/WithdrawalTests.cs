@@ -1,8 +1,8 @@
 using System.Net;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
-using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings.Configuration;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -77,19 +77,15 @@ public sealed class WithdrawalTests : IAsyncDisposable
         WithdrawalFindings.Find(Options, _side.State).Select(f => f.Code).Should().Equal(FindingCode.WithdrawalWithoutBgp);
     }
 
-    /// <summary>Asks a new announcer each time, as after a restart.</summary>
+    /// <summary>Asks a new state machine each time, as after a restart.</summary>
     private async Task<bool> IsAnnouncedAfterAsync(int seconds)
     {
         await _leader.RunOnceAsync(CancellationToken.None);
         _side.Time.Advance(TimeSpan.FromSeconds(seconds));
         await _leader.RunOnceAsync(CancellationToken.None);
-        using MemoryDataPlane plane = new(Options, _side.Time);
-        await using AddressAnnouncer announcer =
-            new(
-                SoleReplica.Id, _side.Store, plane, new LatestFitness(), new ScriptedFlusher(), () => true, TimeSpan.Zero, _side.Time,
-                NullLogger<AddressAnnouncer>.Instance);
-        await announcer.RunOnceAsync(CancellationToken.None);
-        return !plane.HeldAddresses.IsEmpty;
+        ServingState started = new(new ServingSetup(SoleReplica.Id, AddressMode.Routed));
+        ServingFacts facts = new(TimeSpan.Zero, _side.State, _side.Replica.Membership);
+        return started.Next(facts).Decision.Routes!.Value.Single().IsOffered;
     }
 
     private void SetNode(bool isUp)

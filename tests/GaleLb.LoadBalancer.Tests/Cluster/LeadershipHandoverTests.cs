@@ -64,6 +64,11 @@ public sealed class LeadershipHandoverTests : IAsyncDisposable
     [InlineData(Handicaps.FailingCalls, Handicaps.FailingCalls, false)]
     [InlineData(Handicaps.FailingCalls, Handicaps.Behind, false)]
     [InlineData(Handicaps.FailingCalls, Handicaps.Witness, true)]
+    [InlineData(Handicaps.MissesBalancer, Handicaps.Witness, true)]
+    [InlineData(Handicaps.MissesBalancer, Handicaps.FullDisk, false)]
+    [InlineData(Handicaps.Witness, Handicaps.MissesBalancer, false)]
+    [InlineData(Handicaps.MissesOnlyServer, Handicaps.FullDisk | Handicaps.MissesBalancer | Handicaps.Witness, true)]
+    [InlineData(Handicaps.MissesOnlyServer, Handicaps.FailingCalls, false)]
     public async Task Round_TransfersOnlyToABetterVoter(Handicaps own, Handicaps other, bool transfers)
     {
         Rank(_side, SoleReplica.Id, own);
@@ -72,6 +77,22 @@ public sealed class LeadershipHandoverTests : IAsyncDisposable
         await RunAsync(6);
 
         _side.Replica.Transfers.Should().HaveCount(transfers ? 1 : 0);
+    }
+
+    [Theory]
+    [InlineData(Handicaps.MissesBalancer, 0)]
+    [InlineData(Handicaps.MissesOnlyServer, 1)]
+    public async Task Round_AfterFailedAttempts_WaitsLongerOnlyWhileClientsAreServed(Handicaps own, int transfers)
+    {
+        Rank(_side, SoleReplica.Id, Handicaps.MissesBalancer);
+        _side.Replica.HandsOver = false;
+        await RunAsync(5 + 10 + 20 + 3);
+        _side.Replica.Transfers.Clear();
+
+        Rank(_side, SoleReplica.Id, own);
+        await RunAsync(6);
+
+        _side.Replica.Transfers.Should().HaveCount(transfers);
     }
 
     [Fact]
@@ -141,7 +162,7 @@ public sealed class LeadershipHandoverTests : IAsyncDisposable
     }
 
     private static LeadershipHandover Of(NodeSide side) =>
-        new(side.Replica, side.Store, side.Time, NullLogger<LeadershipHandover>.Instance);
+        new(side.Replica, side.Store, side.Facts.Fitness, side.Time, NullLogger<LeadershipHandover>.Instance);
 
     private static void Join(NodeSide side, MemberId id, string address, Handicaps handicaps, ulong match)
     {

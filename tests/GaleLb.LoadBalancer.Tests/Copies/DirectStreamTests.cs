@@ -17,6 +17,7 @@ public sealed class DirectStreamTests : IAsyncLifetime
     private PeerDouble _peer = null!;
     private NodeSide _side = null!;
     private FlowReceiver _receiver = null!;
+    private CopyWatch _watch = null!;
     private FlowSender _sender = null!;
     private int _streams, _routeChanges;
 
@@ -33,12 +34,12 @@ public sealed class DirectStreamTests : IAsyncLifetime
     public async Task Flows_OtherReplicaHasStarted_ArriveWithCopiesBeforeItIsReady()
     {
         await LinkAsync();
-        _receiver.IsReadyForDirect(true).Should().BeFalse();
+        _watch.IsReadyForDirect(true).Should().BeFalse();
 
         await _sender.RunOnceAsync(CancellationToken.None);
         await _complete.Task.WaitAsync(TimeSpan.FromMinutes(2));
 
-        _receiver.IsReadyForDirect(true).Should().BeTrue();
+        _watch.IsReadyForDirect(true).Should().BeTrue();
         _there.Inserted.Count(flow => flow.IsCopy).Should().Be(DirectFlow.Sets);
         _here.IsShared.Should().BeTrue();
         DirectFlow changed = new(7, 2, 3);
@@ -73,7 +74,7 @@ public sealed class DirectStreamTests : IAsyncLifetime
         await _sender.RunOnceAsync(CancellationToken.None);
         await _sender.FlushAsync();
 
-        (_streams, _here.IsShared, _receiver.HasAll, _receiver.IsReadyForDirect(true)).Should().Be((0, false, true, true));
+        (_streams, _here.IsShared, _watch.IsReadyForDirect(true)).Should().Be((0, false, true));
     }
 
     [Fact]
@@ -81,14 +82,14 @@ public sealed class DirectStreamTests : IAsyncLifetime
     {
         await LinkAsync();
         _receiver.Begin(Other).Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
-        _receiver.IsReadyForDirect(true).Should().BeTrue();
+        _watch.IsReadyForDirect(true).Should().BeTrue();
         _time.Advance(TimeSpan.FromSeconds(4));
-        _receiver.IsReadyForDirect(true).Should().BeTrue();
+        _watch.IsReadyForDirect(true).Should().BeTrue();
 
-        _receiver.IsReadyForDirect(false).Should().BeFalse();
-        _receiver.IsReadyForDirect(true).Should().BeFalse();
+        _watch.IsReadyForDirect(false).Should().BeFalse();
+        _watch.IsReadyForDirect(true).Should().BeFalse();
         _time.Advance(TimeSpan.FromSeconds(5));
-        _receiver.IsReadyForDirect(true).Should().BeTrue();
+        _watch.IsReadyForDirect(true).Should().BeTrue();
     }
 
     [Fact]
@@ -128,14 +129,13 @@ public sealed class DirectStreamTests : IAsyncLifetime
             }
         };
         _side = await NodeSide.LinkedToAsync(_peer);
-        _receiver = new FlowReceiver(
-            NoNatFlows.Instance, _side.Network, Given.LeaderContact(() => false), _time, new ToldLogger<FlowReceiver>())
+        _receiver = new FlowReceiver(NoNatFlows.Instance, _side.Network, _time, new ToldLogger<FlowReceiver>())
         {
             Direct = _there,
             RoutesChange = () => _routeChanges++,
             SilenceExtension = TimeSpan.Zero,
-            OutlastsStoppedReplicas = () => false,
         };
+        _watch = new CopyWatch(_receiver, _time);
         _sender = new FlowSender(NoNatFlows.Instance, [], _side.Network, _time, new ToldLogger<FlowSender>())
         {
             Direct = _here,

@@ -20,20 +20,21 @@ public sealed class FlowReceiverTests : IAsyncDisposable
     private readonly ManualTime _time = new();
     private readonly Table _table;
     private readonly FlowReceiver _receiver;
+    private readonly CopyWatch _watch;
     private bool _hasLeader;
     private bool _hasRoutes = true;
 
     public FlowReceiverTests()
     {
         _table = new Table(_time);
-        var status = Given.Status(() => _side.Replica.Status with { LeaderContact = _hasLeader });
-        _receiver = new FlowReceiver(_table, _side.Network, status, _time, new ToldLogger<FlowReceiver>())
+        _receiver = new FlowReceiver(_table, _side.Network, _time, new ToldLogger<FlowReceiver>())
         {
             Direct = null,
             RoutesChange = () => { },
             SilenceExtension = TimeSpan.Zero,
-            OutlastsStoppedReplicas = () => _hasRoutes,
         };
+        _watch = new CopyWatch(
+            _receiver, _time, () => _hasLeader || (_hasRoutes && _side.Network.RulesOutAnotherQuorum(_side.Replica.Status)));
     }
 
     public ValueTask DisposeAsync() => _side.DisposeAsync();
@@ -63,7 +64,7 @@ public sealed class FlowReceiverTests : IAsyncDisposable
         Watch(seconds: 9, hasLeader: true).Should().AllBeEquivalentTo(false);
         other.Pass();
 
-        _receiver.HasAll.Should().BeTrue();
+        _watch.HasAll().Should().BeTrue();
     }
 
     [Theory]
@@ -100,7 +101,7 @@ public sealed class FlowReceiverTests : IAsyncDisposable
         Sender other = MeetBalancer(isReachable: true);
         Watch(seconds: 1, hasLeader: true).Should().AllBeEquivalentTo(false);
         other.Pass();
-        _receiver.HasAll.Should().BeTrue();
+        _watch.HasAll().Should().BeTrue();
     }
 
     [Fact]
@@ -111,7 +112,7 @@ public sealed class FlowReceiverTests : IAsyncDisposable
 
         _time.Advance(TimeSpan.FromSeconds(3));
 
-        _receiver.HasAll.Should().BeFalse();
+        _watch.HasAll().Should().BeFalse();
     }
 
     [Fact]
@@ -122,7 +123,7 @@ public sealed class FlowReceiverTests : IAsyncDisposable
 
         _time.Advance(TimeSpan.FromSeconds(2.2));
 
-        _receiver.HasAll.Should().BeTrue();
+        _watch.HasAll().Should().BeTrue();
     }
 
     /// <summary>The other balancer has failed during the start or an outage of the network, or cannot connect to this one.</summary>
@@ -338,7 +339,7 @@ public sealed class FlowReceiverTests : IAsyncDisposable
         for (int quarter = 0; quarter < 4 * seconds; quarter++)
         {
             _time.Advance(TimeSpan.FromMilliseconds(250));
-            seen.Add(_receiver.HasAll);
+            seen.Add(_watch.HasAll());
         }
         return seen;
     }

@@ -27,6 +27,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
     private NodeSide _side = null!;
     private readonly ToldLogger<FlowReceiver> _log = new();
     private FlowReceiver _receiver = null!;
+    private CopyWatch _watch = null!;
     private FlowSender _sender = null!;
     private bool _hasStreamFailed;
     private volatile bool _hasHeardAll = true;
@@ -48,7 +49,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
 
         await _sender.FlushAsync();
         await UntilAsync(() => _there.Numbers.Count == 20_000);
-        await UntilAsync(() => !_there.Forgotten.IsEmpty && _receiver.HasAll);
+        await UntilAsync(() => !_there.Forgotten.IsEmpty && _watch.HasAll());
         _there.Forgotten.Should().AllBeEquivalentTo(Source);
 
         _here.Change(20_000, 20_001);
@@ -82,7 +83,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
                 _here.Sources = [];
         };
 
-        await UntilAsync(() => _receiver.HasAll);
+        await UntilAsync(() => _watch.HasAll());
 
         passes.Should().Be(3);
 
@@ -115,7 +116,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
         (_here.Sources, _here.AllSources) = ([], [Source]);
         await ConnectAsync(TakeAsync);
 
-        await UntilAsync(() => _receiver.HasAll);
+        await UntilAsync(() => _watch.HasAll());
 
         _there.Numbers.Should().HaveCount(20_000);
     }
@@ -131,10 +132,10 @@ public sealed class FlowStreamTests : IAsyncLifetime
         await LinkAsync(TakeAsync);
         _receiver.Begin(Second).Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
         _time.Advance(TimeSpan.FromSeconds(wasCutOff ? 4 : 0));
-        _receiver.HasAll.Should().Be(!wasCutOff);
+        _watch.HasAll().Should().Be(!wasCutOff);
         int passes = _there.Passes;
 
-        await UntilAsync(() => _there.Passes > passes && _receiver.HasAll);
+        await UntilAsync(() => _there.Passes > passes && _watch.HasAll());
         await _sender.FlushAsync();
 
         _there.Numbers.Should().BeEmpty();
@@ -146,7 +147,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
     {
         _hasHeardAll = false;
         await ConnectAsync(TakeAsync);
-        await UntilAsync(() => _receiver.HasAll);
+        await UntilAsync(() => _watch.HasAll());
         _there.Forgotten.Should().BeEmpty();
 
         _hasHeardAll = true;
@@ -186,7 +187,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
         await _sender.FlushAsync();
 
         _here.Reads.Should().Be(0);
-        _receiver.HasAll.Should().BeTrue();
+        _watch.HasAll().Should().BeTrue();
     }
 
     [Fact]
@@ -194,17 +195,17 @@ public sealed class FlowStreamTests : IAsyncLifetime
     {
         await LinkAsync(TakeAsync);
         _side.Meet(new Introduction { MemberId = First.Value, Address = "127.0.0.1:9", TakesFlows = true });
-        _receiver.HasAll.Should().BeFalse();
+        _watch.HasAll().Should().BeFalse();
 
         FlowReceiver.FlowIntake one = _receiver.Begin(First), other = _receiver.Begin(Second);
         one.Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
         other.Take(new FlowBatch { Begins = new FlowPass() });
-        _receiver.HasAll.Should().BeFalse();
+        _watch.HasAll().Should().BeFalse();
         other.Take(new FlowBatch { Ends = true });
-        _receiver.HasAll.Should().BeTrue();
+        _watch.HasAll().Should().BeTrue();
 
         _side.Meet(new Introduction { MemberId = 0x33, Address = "127.0.0.1:10", TakesFlows = true });
-        _receiver.HasAll.Should().BeTrue("this replica must not lose its addresses because another one has started");
+        _watch.HasAll().Should().BeTrue("this replica must not lose its addresses because another one has started");
     }
 
     [Fact]
@@ -213,16 +214,16 @@ public sealed class FlowStreamTests : IAsyncLifetime
         await LinkAsync(TakeAsync);
         FlowReceiver.FlowIntake intake = _receiver.Begin(Second);
         intake.Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
-        _receiver.HasAll.Should().BeTrue();
+        _watch.HasAll().Should().BeTrue();
         _time.Advance(TimeSpan.FromSeconds(2));
-        _receiver.HasAll.Should().BeTrue("the other replica may have failed");
+        _watch.HasAll().Should().BeTrue("the other replica may have failed");
 
         _time.Advance(TimeSpan.FromSeconds(2));
-        _receiver.HasAll.Should().BeFalse("this replica was cut off");
+        _watch.HasAll().Should().BeFalse("this replica was cut off");
         intake.Take(new FlowBatch());
-        _receiver.HasAll.Should().BeFalse();
+        _watch.HasAll().Should().BeFalse();
         intake.Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
-        _receiver.HasAll.Should().BeTrue();
+        _watch.HasAll().Should().BeTrue();
     }
 
     /// <summary>For example because the replica has left the cluster, and its source address with it.</summary>
@@ -320,13 +321,13 @@ public sealed class FlowStreamTests : IAsyncLifetime
     {
         _peer.Copied = copied;
         _side = await NodeSide.LinkedToAsync(_peer);
-        _receiver = new FlowReceiver(_there, _side.Network, Given.LeaderContact(() => false), _time, _log)
+        _receiver = new FlowReceiver(_there, _side.Network, _time, _log)
         {
             Direct = null,
             RoutesChange = () => { },
             SilenceExtension = TimeSpan.Zero,
-            OutlastsStoppedReplicas = () => false,
         };
+        _watch = new CopyWatch(_receiver, _time);
         _sender = new FlowSender(_here, _own, _side.Network, _senderTime, new ToldLogger<FlowSender>())
         {
             HasHeardAll = _ => _hasHeardAll,

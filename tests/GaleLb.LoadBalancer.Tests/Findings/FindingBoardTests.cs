@@ -37,7 +37,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
         _api.Replica.Membership = new([.. Enumerable.Range(1, 3).Select(n => new Member(Id(n), Address(n), MemberRole.Voter))]);
         _latest = new LatestFindings(_api.Time);
         Board = new FindingBoard(
-            Address(1), forwards: true, _api.Replica, _api.Store, _api.Network, _sources, _paths, addresses: null, _latest, _api.Time,
+            Address(1), forwards: true, _api.Replica, _api.Store, _api.Network, _sources, _paths, readServed: null, _latest, _api.Time,
             _log);
         _sources.Add(() => _own);
         Leader = NewLeader();
@@ -68,6 +68,36 @@ public sealed class FindingBoardTests : IAsyncLifetime
         _others.Clear();
         await RunAsync(3);
         (await _api.GetAsync("status")).Column("findings", "replica").Should().Equal("", Address(1));
+    }
+
+    [Fact]
+    public async Task Findings_OfAMemberThatOnlyAnotherOneReaches_AreShown()
+    {
+        Rpc.V1.Introduction third = Report(3, [Silent], []);
+        _others.Remove(3);
+        Report(2, [], []).Relayed.Add(third);
+
+        await RunAsync(1);
+
+        _latest.View.Visible.Select(finding => finding.Key.Replica).Should().Equal(Address(3));
+    }
+
+    [Theory]
+    [InlineData(true, true, "clients have just failed, and may still do so")]
+    [InlineData(true, false, "clients are served")]
+    [InlineData(false, true, "clients are served")]
+    public async Task Summary_BetweenTwoOutages_DoesNotSayThatClientsAreServed(bool hasFailed, bool failsAgain, string summary)
+    {
+        Report(2, [], []);
+        _own = hasFailed ? [Silent] : [];
+        await RunAsync(1);
+
+        _own = failsAgain ? [new(FindingCode.NodesSuspect, "why") { After = TimeSpan.FromMinutes(1) }] : [];
+        await RunAsync(4);
+        _latest.View.Summary.Should().Be(summary);
+
+        await RunAsync(1);
+        _latest.View.Summary.Should().Be("clients are served");
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -106,7 +107,7 @@ public sealed class HealthTests : IAsyncLifetime
     [Fact]
     public void Sources_DrainedReplicaStillServes_NameIt()
     {
-        _api.Fitness = _api.Fitness with { IsLastResort = true };
+        _api.Facts.Fitness.Publish(new ServingDecision { IsLastResort = true });
 
         Codes.Should().Equal("drain_overridden");
     }

@@ -6,8 +6,10 @@ using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
@@ -59,7 +61,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
     {
         Create(failover, copies, isWitness);
 
-        IEnumerable<PeriodicWork> needed = _module.Parts.Where(part => part is not (FitnessMonitor or WithdrawalLeader));
+        IEnumerable<PeriodicWork> needed = _module.Parts.Where(part => part is not (ServingMonitor or WithdrawalLeader));
         string.Join(' ', needed.Select(part => part.GetType().Name)).Should().Be(parts);
     }
 
@@ -82,7 +84,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
         if (obstacle == "stopping")
             await _module.HandOverAsync(TimeSpan.Zero);
 
-        await RunAsync<FitnessMonitor>();
+        await RunAsync<ServingMonitor>();
 
         _side.Facts.Fitness.View.Own.TakesAddresses.Should().Be(takes);
     }
@@ -97,8 +99,8 @@ public sealed class AddressModuleTests : IAsyncLifetime
         Create(AddressFailover.Bgp, paths: paths);
         _kernel.CanHoldAddresses = hasLink;
 
-        await RunAsync<AddressAnnouncer>();
-        await RunAsync<FitnessMonitor>();
+        await AnnounceAsync();
+        await RunAsync<ServingMonitor>();
 
         (IsRouted, _side.Facts.Fitness.View.Own.TakesAddresses).Should().Be((hasLink, hasLink));
     }
@@ -108,17 +110,17 @@ public sealed class AddressModuleTests : IAsyncLifetime
     {
         Create(AddressFailover.Bgp, copies: true);
         _memory.HoldAddresses([new ServiceAddressLease(Source, TimeSpan.MaxValue)]);
-        await RunAsync<AddressAnnouncer>();
+        await AnnounceAsync();
         IsRouted.Should().BeFalse();
 
         _copier.Sources = [GaleAddress.From(Source)];
-        await RunAsync<AddressAnnouncer>();
+        await AnnounceAsync();
         _copier.Sources = [];
-        await RunAsync<AddressAnnouncer>();
+        await AnnounceAsync();
         IsRouted.Should().BeTrue();
 
         _memory.HoldAddresses([]);
-        await RunAsync<AddressAnnouncer>();
+        await AnnounceAsync();
         IsRouted.Should().BeFalse();
     }
 
@@ -147,10 +149,14 @@ public sealed class AddressModuleTests : IAsyncLifetime
             await RunAsync<BgpSessionMonitor>();
         }
 
-        await RunAsync<AddressAnnouncer>();
-        await RunAsync<FitnessMonitor>();
+        await AnnounceAsync();
+        await RunAsync<ServingMonitor>();
 
-        (IsRouted, _side.Facts.Fitness.View.Own.TakesAddresses).Should().Be((true, takes));
+        FitnessView view = _side.Facts.Fitness.View;
+        (IsRouted, view.Own.TakesAddresses).Should().Be((true, takes));
+        UnservedAddresses.ServedHere(_kernel, view).Should().HaveCount(takes ? 1 : 0);
+        AddressFindings.OfRoutes(view, _side.Facts.Fitness.Decision).Select(finding => finding.Code)
+            .Should().Equal(takes ? [] : ["bgp_session_missing"]);
     }
 
     [Fact]
@@ -178,11 +184,11 @@ public sealed class AddressModuleTests : IAsyncLifetime
     public async Task Bgp_LinkIsLost_WithdrawsTheRoutes()
     {
         Create(AddressFailover.Bgp);
-        await RunAsync<AddressAnnouncer>();
+        await AnnounceAsync();
         IsRouted.Should().BeTrue();
 
         _kernel.CanHoldAddresses = false;
-        await RunAsync<AddressAnnouncer>();
+        await AnnounceAsync();
 
         IsRouted.Should().BeFalse();
     }
@@ -194,7 +200,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
     {
         Create(AddressFailover.Bgp, copies);
         _copier.Sources = [GaleAddress.From(Source)];
-        await RunAsync<AddressAnnouncer>();
+        await AnnounceAsync();
 
         Task handOver = _module.HandOverAsync(TimeSpan.Zero);
         // The other replicas are told first, on another thread.
@@ -212,6 +218,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
     public async Task Rounds_WithArp_HoldsTheAddressesUntilTheHandOver(bool copies, int addresses)
     {
         Create(AddressFailover.Arp, copies);
+        await RunAsync<ServingMonitor>();
         AddressHolder holder = _module.Parts.OfType<AddressHolder>().Single();
 
         for (int round = 0; round < 100; round++)
@@ -250,6 +257,12 @@ public sealed class AddressModuleTests : IAsyncLifetime
         _plane.Tables.Release();
         _plane.Tables.Reconcile();
         _module = new AddressModule(context, _plane, _side.Cluster, paths?.Monitor);
+    }
+
+    private async Task AnnounceAsync()
+    {
+        await RunAsync<ServingMonitor>();
+        await RunAsync<AddressAnnouncer>();
     }
 
     private async Task RunAsync<T>()

@@ -5,6 +5,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Probes;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.DataPlane;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Facts;
@@ -22,6 +23,7 @@ internal sealed class HolderSide : IAsyncDisposable
 {
     public static readonly IPAddress Vip = IPAddress.Parse("192.0.2.1");
 
+    private readonly LatestFitness _fitness = new();
     private readonly PeerNetwork _network;
 
     /// <param name="sources">The NAT source addresses in its configuration.</param>
@@ -43,12 +45,12 @@ internal sealed class HolderSide : IAsyncDisposable
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
         CommandProposer proposer = new(Replica, _network, Store, Time);
-        LatestFitness fitness = new();
-        Leader = new(Replica, Store, proposer, fitness, Time, NullLogger<AddressLeader>.Instance);
+        IsReady = true;
+        Leader = new(Replica, Store, proposer, _fitness, Time, NullLogger<AddressLeader>.Instance);
         Floating = new(identity.Endpoint.Address, Store, () => DataPlane.LeaseClock, HolderLog);
         Holder = new AddressHolder(
-            Replica, Store, Leader, new LeaseHeartbeats(Leader, () => DataPlane.LeaseClock), _network, DataPlane, fitness,
-            new ScriptedFlusher(), () => IsReady, FailoverTime.Default, Time, HolderLog)
+            Replica, Store, Leader, new LeaseHeartbeats(Leader, () => DataPlane.LeaseClock), _network, DataPlane, _fitness,
+            new ScriptedFlusher(), FailoverTime.Default, Time, HolderLog)
         {
             OnlySources = onlySources,
             Floating = Floating,
@@ -79,7 +81,11 @@ internal sealed class HolderSide : IAsyncDisposable
 
     public ToldLogger<AddressHolder> HolderLog { get; } = new();
 
-    public bool IsReady { get; set; } = true;
+    public bool IsReady
+    {
+        get => _fitness.Decision.Unready is null;
+        set => _fitness.Publish(value ? new ServingDecision() : ServingDecision.Starting);
+    }
 
     /// <summary>Replicas that have left the cluster.</summary>
     public HashSet<MemberId> Gone { get; } = [];

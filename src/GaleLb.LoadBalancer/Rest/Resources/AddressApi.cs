@@ -3,6 +3,7 @@ using GaleLb.Api;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Local;

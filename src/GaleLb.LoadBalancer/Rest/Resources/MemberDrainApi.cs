@@ -2,6 +2,7 @@ using GaleLb.Api;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Rest.Requests;

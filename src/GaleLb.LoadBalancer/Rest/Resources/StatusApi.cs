@@ -48,7 +48,7 @@ internal sealed class StatusApi(
     /// <summary>Why this replica is not ready for clients; null if it is.</summary>
     private string? Missing() =>
         parts.Settings.Refusal ?? OtherHistory() ?? parts.Missing(WaitingReason.Of(parts)) ?? parts.ControlPlaneTimeout ?? IncompleteLog()
-        ?? sources.Fitness.View.Unfitness ?? Drain();
+        ?? sources.Fitness.Decision.Unfitness ?? Drain();
 
     private string? OtherHistory() => parts.Replica.Status.IsContradicted ? "the log of this replica has another history" : null;
 

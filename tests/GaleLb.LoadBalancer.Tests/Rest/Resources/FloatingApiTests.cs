@@ -1,7 +1,7 @@
 using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.Decisions.Leases;
-using GaleLb.LoadBalancer.Facts;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Addresses;

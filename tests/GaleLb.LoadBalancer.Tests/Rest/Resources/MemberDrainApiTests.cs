@@ -2,7 +2,7 @@ using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Decisions.Leases;
-using GaleLb.LoadBalancer.Facts;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
@@ -61,7 +62,8 @@ public sealed class ReadyTests : IAsyncLifetime
         (await _api.GetAsync("status")).Json.GetProperty("warnings").ToString().Should().Contain("The disk is full.");
         (await AskAsync()).Should().Be((HttpStatusCode.OK, "1"));
 
-        _api.Fitness = _api.Fitness with { Unfitness = "another one is up to date", Unreached = ["web"] };
+        _api.Fitness = _api.Fitness with { Unreached = ["web"] };
+        _api.Facts.Fitness.Publish(new ServingDecision { Unfitness = "another one is up to date" });
         (await AskAsync()).Should().Be((HttpStatusCode.ServiceUnavailable, "0"));
         (await _api.GetMetricsAsync()).Should().Contain("\ngalelb_raft_disk_failed 1\n").And.Contain("\ngalelb_services_unreached 1\n");
     }

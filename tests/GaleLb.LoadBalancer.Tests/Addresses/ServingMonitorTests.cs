@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Consensus;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.Decisions.Leases;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;
@@ -15,7 +17,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace GaleLb.LoadBalancer.Tests.Addresses;
 
 /// <summary>What a replica concludes from its disk, its probes and the introduction of another one, and what it warns of.</summary>
-public sealed class FitnessMonitorTests : IAsyncDisposable
+public sealed class ServingMonitorTests : IAsyncDisposable
 {
     private static readonly ServiceReach Reached = new(2, 2, false), Recovering = new(2, 0, false), Unreached = new(2, 0, true);
 
@@ -24,7 +26,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 
     private readonly LatestFitness _fitness = new();
     private readonly NodeSide _side = new();
-    private readonly FitnessMonitor _monitor;
+    private readonly ServingMonitor _monitor;
     private ImmutableArray<AddressConflict> _conflicts = [];
     private ServiceReach _reach = Reached;
     private ServiceReach? _mail;
@@ -34,14 +36,19 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     private bool _hearsNoNode;
     private ulong _otherIndex = 7;
 
-    public FitnessMonitorTests()
+    public ServingMonitorTests()
     {
         TableView table = new(new ForwardingTable(new LogIndex(7), [], [], []) { Digest = "7" }, InKernel: true, null);
-        _monitor = new FitnessMonitor(
-            Given.Status(() => _side.Replica.Status with { DiskFailure = _disk }), Given.State(() => _state),
-            Given.View(() => table), _side.Network, _side.Plane.DataPlane,
-            Given.Reach(OwnReach, () => _hearsNoNode, unprobed: () => _unprobed), floating: null, () => true, _fitness, _side.Time,
-            NullLogger<FitnessMonitor>.Instance);
+        _monitor = new ServingMonitor(
+            new ServingSetup(SoleReplica.Id, AddressMode.Leased), Given.Status(() => _side.Replica.Status with { DiskFailure = _disk }),
+            Given.State(() => _state), Given.View(() => table), _side.Network, _side.Plane.DataPlane, _fitness, _side.Time,
+            NullLogger<ServingMonitor>.Instance)
+        {
+            Paths = Given.Reach(OwnReach, () => _hearsNoNode, unprobed: () => _unprobed),
+            Public = null,
+            Floating = null,
+            ReadLocal = () => new LocalFacts(),
+        };
     }
 
     private string[] Warnings => AddressFindings.Find(_fitness.View, _side.State, _conflicts, configured: null).Texts();
@@ -55,15 +62,15 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     [Fact]
     public async Task Disk_FailsAndRecovers_IsOutdatedAfterSecondsAndUntilItHasCaughtUp()
     {
-        (await RunAsync(1, Reached)).Own.IsCurrent.Should().BeTrue();
+        (await RunAsync(1, Reached)).View.Own.IsCurrent.Should().BeTrue();
         (_disk, _otherIndex) = ("full", 9);
-        (await RunAsync(2, Reached)).Own.Should().Match<ReplicaFitness>(own => !own.IsCurrent && !own.IsOutdated);
-        (await RunAsync(2, Reached)).Unfitness.Should().Contain("its disk takes no writes");
+        (await RunAsync(2, Reached)).View.Own.Should().Match<ReplicaFitness>(own => !own.IsCurrent && !own.IsOutdated);
+        (await RunAsync(2, Reached)).Decision.Unfitness.Should().Contain("its disk takes no writes");
 
         _disk = null;
-        (await RunAsync(20, Reached)).Own.IsOutdated.Should().BeTrue("it is still behind");
+        (await RunAsync(20, Reached)).View.Own.IsOutdated.Should().BeTrue("it is still behind");
         _otherIndex = 7;
-        (await RunAsync(1, Reached)).Should().Match<FitnessView>(view => view.Own.IsCurrent && view.Unfitness == null);
+        (await RunAsync(1, Reached)).Should().Match<LatestFitness>(now => now.View.Own.IsCurrent && now.Decision.Unfitness == null);
     }
 
     [Fact]
@@ -74,7 +81,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 
         _disk = null;
 
-        (await RunAsync(9, Reached)).Own.IsOutdated.Should().BeTrue();
+        (await RunAsync(9, Reached)).View.Own.IsOutdated.Should().BeTrue();
     }
 
     /// <summary>The other one runs a release that reports no fitness.</summary>
@@ -84,7 +91,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         await RunAsync(1, other: null);
         (_disk, _reach) = ("full", Unreached);
 
-        (await RunAsync(10, other: null)).Unfitness.Should().BeNull();
+        (await RunAsync(10, other: null)).Decision.Unfitness.Should().BeNull();
         Warnings.Should().ContainSingle().Which.Should().StartWith("this replica reaches no node of service web;");
     }
 
@@ -92,13 +99,13 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     public async Task Nodes_AnswerOnlyTheOtherReplica_IsUnfitUntilTheyAnswerReliably()
     {
         _reach = Unreached;
-        (await RunAsync(3, Reached)).Unfitness.Should().Be("this replica reaches no node, and another one does");
+        (await RunAsync(3, Reached)).Decision.Unfitness.Should().Be("this replica reaches no node, and another one does");
         Warnings.Should().ContainSingle();
 
         _reach = Recovering;
-        (await RunAsync(1, Reached)).Unfitness.Should().NotBeNull();
+        (await RunAsync(1, Reached)).Decision.Unfitness.Should().NotBeNull();
         _reach = Reached;
-        (await RunAsync(1, Reached)).Unfitness.Should().BeNull();
+        (await RunAsync(1, Reached)).Decision.Unfitness.Should().BeNull();
         Warnings.Should().BeEmpty();
     }
 
@@ -108,7 +115,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     {
         _reach = Unreached;
 
-        (await RunAsync(3, Unreached)).Unfitness.Should().BeNull();
+        (await RunAsync(3, Unreached)).Decision.Unfitness.Should().BeNull();
         Warnings.Should().BeEmpty();
     }
 
@@ -140,7 +147,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 
         await _monitor.RunOnceAsync(CancellationToken.None);
 
-        _fitness.View.Unfitness.Should().BeNull();
+        _fitness.Decision.Unfitness.Should().BeNull();
     }
 
     [Fact]
@@ -148,7 +155,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     {
         _side.Replica.HasLeaderContact = false;
 
-        (await RunAsync(1, Reached)).Own.IsCurrent.Should().BeFalse();
+        (await RunAsync(1, Reached)).View.Own.IsCurrent.Should().BeFalse();
     }
 
     [Theory]
@@ -188,10 +195,10 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         }
 
         await _monitor.RunOnceAsync(CancellationToken.None);
-        (_fitness.View.CutOff.Contains("web"), _fitness.View.Unfitness is not null).Should().Be((isCutOff, isCutOff));
+        (_fitness.View.CutOff.Contains("web"), _fitness.Decision.Unfitness is not null).Should().Be((isCutOff, isCutOff));
 
         _side.Replica.HasLeaderContact = true;
-        (await RunAsync(1, Unreached)).CutOff.Should().BeEmpty();
+        (await RunAsync(1, Unreached)).View.CutOff.Should().BeEmpty();
     }
 
     /// <summary>The leader can be the last to count as lost, and another replica can be cut off together with this one.</summary>
@@ -215,11 +222,13 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     [Theory]
     [InlineData("unprobed", true)]
     [InlineData("unprobed without a leader", false)]
+    [InlineData("unprobed with UDP", false)]
     [InlineData("failed", false)]
     [InlineData("refuted", false)]
     public async Task PrivateNetwork_IsLostBeforeAProbeOfAServiceHasPassed_CutsItOffOnlyIfItHadNone(string mail, bool isCutOff)
     {
-        _state = _state with { Services = _state.Services.Add("web", Service("web")).Add("mail", Service("mail")) };
+        Protocol protocol = mail == "unprobed with UDP" ? Protocol.Udp : Protocol.Tcp;
+        _state = _state with { Services = _state.Services.Add("web", Service("web", Protocol.Tcp)).Add("mail", Service("mail", protocol)) };
         _mail = mail == "failed" ? Unreached : Unproven;
         _unprobed = mail.StartsWith("unprobed", StringComparison.Ordinal) ? ["mail"] : [];
         _side.Replica.HasLeaderContact = mail != "unprobed without a leader";
@@ -230,12 +239,29 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         await _monitor.RunOnceAsync(CancellationToken.None);
 
         _fitness.View.CutOff.Should().BeEquivalentTo(isCutOff ? ["web", "mail"] : ["web"]);
-        (_fitness.View.Unfitness is not null).Should().Be(isCutOff, "it stays ready while it may serve a service");
+        (_fitness.Decision.Unfitness is not null).Should().Be(isCutOff, "it stays ready while it may serve a service");
     }
 
-    private static ServiceRecord Service(string name) => new()
+    [Fact]
+    public async Task Rank_AnotherReplicaPassesOnAThirdOne_IsAHandicapOfThisReplica()
     {
-        Definition = new(name, [], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80),
+        _side.AddMember(new MemberId(0x22), "127.0.0.2:9090");
+        _side.AddMember(new MemberId(0x33), "127.0.0.3:9090");
+        await RunAsync(1, Reached);
+        _side.Network.HandicapsOf(SoleReplica.Id).Should().Be(Handicaps.None);
+
+        _side.Directory.Find(new MemberId(0x22))!.Introduction!.Relayed.Add(new Rpc.V1.Introduction { MemberId = 0x33 });
+        await _monitor.RunOnceAsync(CancellationToken.None);
+
+        _side.Network.HandicapsOf(SoleReplica.Id).Should().Be(Handicaps.MissesBalancer);
+        FitnessCodec.Read(new() { Fitness = FitnessCodec.Write(_fitness.View.Own) }).Should().Match<ReplicaFitness>(
+            own => own.Rank == LeaderRank.MissesBalancer && own.Calls.Single() == new MemberId(0x22));
+    }
+
+    private static ServiceRecord Service(string name, Protocol protocol) => new()
+    {
+        Ring = new RingId(1),
+        Definition = new(name, [], 80, protocol, ForwardingMode.L4, HashPolicy.FiveTuple, 80),
         Endpoints = [],
         LastChange = LogIndex.Zero,
     };
@@ -246,7 +272,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     private ImmutableSortedDictionary<string, ServiceReach> OwnReach() => _mail is { } mail ? Web(_reach).Add("mail", mail) : Web(_reach);
 
     /// <param name="other">What the other replica reports each second.</param>
-    private async Task<FitnessView> RunAsync(int seconds, ServiceReach? other)
+    private async Task<LatestFitness> RunAsync(int seconds, ServiceReach? other)
     {
         for (int second = 0; second < seconds; second++)
         {
@@ -261,6 +287,6 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
             await _monitor.RunOnceAsync(CancellationToken.None);
         }
 
-        return _fitness.View;
+        return _fitness;
     }
 }
