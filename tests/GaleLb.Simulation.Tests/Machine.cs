@@ -1,5 +1,6 @@
 using GaleLb.Decisions.Leases;
 using GaleLb.Simulation.Tests.Leases;
+using GaleLb.Simulation.Tests.Serving;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 
@@ -19,6 +20,8 @@ internal sealed class Machine
 
     public MemberId Id { get; }
 
+    public int Number => (int)Id.Value;
+
     public string Name => $"replica {Id.Value}";
 
     public int Rate { get; }
@@ -35,7 +38,10 @@ internal sealed class Machine
     /// <summary>The running process; null if there is none.</summary>
     public ModelReplica? Replica { get; set; }
 
-    /// <summary>How well it serves clients, as leaders see it.</summary>
+    /// <summary>The parts of gale-lb that decide whether it serves clients; null in a run that checks only leases.</summary>
+    public ModelBalancer? Balancer { get; set; }
+
+    /// <summary>How well it serves clients, as leaders without a <see cref="Balancer"/> see it.</summary>
     public ReplicaFitness Fitness { get; set; } = ReplicaFitness.Unknown;
 
     public PublicNetworks? Networks { get; set; }

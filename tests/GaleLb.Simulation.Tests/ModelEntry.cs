@@ -13,8 +13,8 @@ internal sealed record ModelEntry(Term Term, Membership Members, ClusterState St
     /// <summary>Compares logs as a voter does.</summary>
     public bool IsNewerThan(ModelEntry other) => Term != other.Term ? Term > other.Term : Index > other.Index;
 
-    public ModelEntry Append(Term term, Command command) =>
-        new(term, Members, CommandRules.Apply(State, Index.Next(), new CommandEnvelope(command), term).State);
+    public ModelEntry Append(Term term, Command command, LogTime time) =>
+        new(term, Members, CommandRules.Apply(State, Index.Next(), new CommandEnvelope(command) { LogTime = time }, term).State);
 
     /// <summary>Appends a change of members, or with the same members the first entry of a leader.</summary>
     public ModelEntry Append(Term term, Membership members) => new(term, members, State with { AppliedIndex = Index.Next() });

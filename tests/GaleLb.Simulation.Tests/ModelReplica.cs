@@ -1,5 +1,6 @@
 using GaleLb.Decisions.Leases;
 using GaleLb.Simulation.Tests.Leases;
+using GaleLb.Simulation.Tests.Serving;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
@@ -9,15 +10,20 @@ namespace GaleLb.Simulation.Tests;
 
 /// <summary>
 /// One process of a replica, with the least of Raft that keeps the promises of <see cref="ILeaseReplica"/>: terms, votes, and rounds that a
-/// quorum answers. Each heartbeat carries the whole log. A leader steps down only when it hears of a later term.
+/// quorum answers. Each heartbeat carries the whole log.
 /// </summary>
+/// <remarks>
+/// Leases must be safe with any elections, so in their runs a leader steps down only when it hears of a later term. With a
+/// <see cref="Machine.Balancer"/>, elections are those of the engine: there are pre-votes, and a leader without a quorum steps down.
+/// </remarks>
 internal sealed class ModelReplica : ILeaseReplica
 {
     private readonly World _world;
     private readonly Machine _machine;
     private readonly LeaseGranter _granter;
+    private readonly Dictionary<MemberId, TimeSpan> _answeredAt = [];
     private MemberId _leader;
-    private TimeSpan _campaignsAt;
+    private TimeSpan _campaignsAt, _electedAt;
 
     /// <summary>When the newest round began that a quorum has answered in this leadership.</summary>
     private TimeSpan? _quorumAt;
@@ -41,6 +47,9 @@ internal sealed class ModelReplica : ILeaseReplica
 
     public bool Leads => _leader == Self;
 
+    /// <summary>Whether it has lately heard its leader or, as the leader, a quorum.</summary>
+    public bool HasLeader => !_leader.IsNone && IsFresh(Leads ? _quorumAt ?? _electedAt : _confirmed.At);
+
     public Membership Members => _machine.Log.Members;
 
     /// <summary>The committed state. A new process has none until it hears a leader.</summary>
@@ -56,7 +65,37 @@ internal sealed class ModelReplica : ILeaseReplica
     {
         DelayCampaign();
         After(TimeSpan.Zero, Tick);
-        After(TimeSpan.Zero, new LeaseHolder(this, _machine.Kernel, _world.Random, _world.Bug) { Networks = () => _machine.Networks }.Run);
+        ModelBalancer? balancer = _machine.Balancer;
+        LeaseHolder holder = new(this, _machine.Kernel, _world.Random, _world.Bug)
+        {
+            Networks = () => _machine.Networks,
+            IsReady = balancer is null ? null : () => balancer.TakesLeases,
+            OnlySources = balancer is { Layout.IsRouted: true },
+        };
+        if (balancer is not { Layout.HasLeases: false })
+            After(TimeSpan.Zero, holder.Run);
+    }
+
+    /// <summary>Whether a member has lately answered this leader.</summary>
+    public bool Hears(MemberId member) => _answeredAt.TryGetValue(member, out TimeSpan at) && IsFresh(at);
+
+    /// <summary>Asks a voter to campaign at once, and steps down if that has had no effect after an election timeout.</summary>
+    public void TransferTo(MemberId successor)
+    {
+        Term term = Term;
+        Send(_world.Find(successor), asked => asked.Campaign());
+        After(Times.ElectionTimeout, () =>
+        {
+            if (Leads && Term == term)
+                StepDown(term);
+        });
+    }
+
+    /// <summary>Lets the leader propose a command, if this replica knows and reaches one.</summary>
+    public void Submit(Command command)
+    {
+        if (!_leader.IsNone)
+            Send(_world.Find(_leader), leader => leader.Propose(command));
     }
 
     public TimeSpan? SinceLeaderBefore(Term term) => Clock - (_confirmed.Term < term ? _confirmed.At : _confirmed.EarlierAt);
@@ -76,7 +115,7 @@ internal sealed class ModelReplica : ILeaseReplica
         if (_world.Bug == LeaseBug.DecideInAnyTerm && command is AssignAddress assign)
             command = assign with { Term = Term };
         if (Leads)
-            Append(_machine.Log.Append(Term, command), command);
+            Append(_machine.Log.Append(Term, command, _world.LogTime), command);
     });
 
     /// <summary>Makes a voter a learner, or a learner a voter. A leader changes one member at a time, and never itself.</summary>
@@ -107,21 +146,57 @@ internal sealed class ModelReplica : ILeaseReplica
         (Term term, ModelEntry log) = (Term, _machine.Log);
         AskQuorum(voter => voter.Vote(term, log), () =>
         {
-            (_leader, _quorumAt) = (Self, null);
+            (_leader, _quorumAt, _electedAt) = (Self, null, Clock);
             Append(_machine.Log.Append(term, Members), "it leads");
         });
     }
 
     /// <summary>A new source address has no holder.</summary>
-    private ReplicaFitness FitnessOf(MemberId member) => member.IsNone ? ReplicaFitness.Unknown : _world.Find(member).Fitness;
+    private ReplicaFitness FitnessOf(MemberId member) =>
+        member.IsNone ? ReplicaFitness.Unknown : _machine.Balancer?.Fitness.Of(member) ?? _world.Find(member).Fitness;
+
+    private bool IsFresh(TimeSpan at) => Clock - at <= 2 * Times.ElectionTimeout;
 
     private void Tick()
     {
-        if (Leads)
+        bool isLikeEngine = _machine.Balancer is not null;
+        if (Leads && isLikeEngine && !HasLeader)
+            StepDown(Term);
+        else if (Leads)
             Round();
+        else if (Clock >= _campaignsAt && isLikeEngine)
+            AskForPreVotes();
         else if (Clock >= _campaignsAt)
             Campaign();
         After(Times.Interval, Tick);
+    }
+
+    private void AskForPreVotes()
+    {
+        DelayCampaign();
+        _leader = MemberId.None;
+        ModelEntry log = _machine.Log;
+        AskQuorum(voter => !voter.HasLeader && !voter._machine.Log.IsNewerThan(log), Campaign);
+    }
+
+    private void StepDown(Term term)
+    {
+        Follow(term, MemberId.None);
+        DelayCampaign();
+    }
+
+    /// <summary>Refuses the heartbeat of an earlier term. In the engine, that ends its leadership.</summary>
+    private bool Refuse(MemberId leader)
+    {
+        Term term = Term;
+        if (_machine.Balancer is null)
+            return false;
+        Send(_world.Find(leader), refused =>
+        {
+            if (refused.Term < term)
+                refused.StepDown(term);
+        });
+        return false;
     }
 
     private void Append(ModelEntry entry, object what)
@@ -153,6 +228,7 @@ internal sealed class ModelReplica : ILeaseReplica
         void Count(MemberId member)
         {
             answered.Add(member);
+            _answeredAt[member] = Clock;
             if (isDone || Term != term || Members.Voters.Count(answered.Contains) < Members.Quorum)
                 return;
             isDone = true;
@@ -184,7 +260,7 @@ internal sealed class ModelReplica : ILeaseReplica
     private bool Hear(MemberId leader, Term term, ModelEntry log, ClusterState committed)
     {
         if (term < Term)
-            return false;
+            return Refuse(leader);
         Follow(term, leader);
         DelayCampaign();
         Confirm();

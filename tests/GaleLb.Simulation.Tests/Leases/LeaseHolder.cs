@@ -17,6 +17,12 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
 
     public Func<PublicNetworks?> Networks { get; init; } = static () => null;
 
+    /// <summary>Whether the replica is ready for addresses; null to decline them at random.</summary>
+    public Func<bool>? IsReady { get; init; }
+
+    /// <inheritdoc cref="LeaseRequest.OnlySources"/>
+    public bool OnlySources { get; init; }
+
     /// <summary>Asks for leases from now on, until the process ends.</summary>
     public void Run()
     {
@@ -31,8 +37,9 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
         (Term term, MemberId leader) = replica.Leadership;
         if (leader.IsNone)
             return;
-        LeaseRequest request = _held.Ask(replica.Clock >= _declinesUntil, term, replica.SinceLeaderBefore(term)) with
+        LeaseRequest request = _held.Ask(IsReady?.Invoke() ?? replica.Clock >= _declinesUntil, term, replica.SinceLeaderBefore(term)) with
         {
+            OnlySources = OnlySources,
             Networks = Networks(),
             FailoverTime = replica.Configured,
         };
