@@ -7,7 +7,8 @@ namespace GaleLb.Simulation.Tests;
 internal sealed record SimulationOptions
 {
     public const string Usage =
-        "usage: sim [--seeds N] [--seed S] [--steps N] [--without KIND]... [--plant BUG] [--list-plants] [--prove-plants] [--trace]";
+        "usage: sim [--seeds N] [--seed S] [--steps N] [--without KIND]... [--plant BUG] [--list-plants] [--prove-plants] [--trace]\n"
+        + "       sim --promise links|seeds [--only WORDS] [--seeds N] [--seed S] [--trace]";
 
     private const string Campaign = "./build.sh fuzz consensus tests the consensus engine and its disk.";
 
@@ -28,6 +29,12 @@ internal sealed record SimulationOptions
     public bool ListPlants { get; init; }
 
     public bool ProvePlants { get; init; }
+
+    /// <summary>The scenarios in which to check that clients are served: "links" or "seeds"; null to check leases instead.</summary>
+    public string? Promise { get; init; }
+
+    /// <summary>The words that the name of each such scenario must have, with slashes between them.</summary>
+    public string Only { get; init; } = "";
 
     public bool Trace { get; init; }
 
@@ -52,6 +59,8 @@ internal sealed record SimulationOptions
                 "--replicas" => Value() is "address" or "all"
                     ? options
                     : throw new FormatException($"{name} {args[i]}: address or all is expected. {Campaign}"),
+                "--promise" => options with { Promise = Value() is "links" or "seeds" ? args[i] : throw NoPromise(args[i]) },
+                "--only" => options with { Only = Value() },
                 "--list-plants" => options with { ListPlants = true },
                 "--prove-plants" => options with { ProvePlants = true },
                 "--trace" => options with { Trace = true },
@@ -67,6 +76,8 @@ internal sealed record SimulationOptions
     public string ToCommand() =>
         $"./build.sh sim --seed {Seed} --steps {Steps}{string.Concat(Without.Each().Select(kind => $" --without {kind.Name()}"))}"
         + $"{(Plant == LeaseBug.None ? "" : $" --plant {Plant}")} --trace";
+
+    private static FormatException NoPromise(string text) => new($"--promise {text}: links or seeds is expected.");
 
     private static ulong Number(string name, string text, ulong min, ulong max) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value) && value >= min && value <= max

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Reflection;
 using GaleLb.Simulation.Tests.Leases;
+using GaleLb.Simulation.Tests.Serving;
 
 namespace GaleLb.Simulation.Tests;
 
@@ -27,6 +28,8 @@ internal sealed class SimulationRunner(SimulationOptions options, TextWriter out
             return 2;
         }
 
+        if (options is { Help: false, Promise: not null })
+            return PromiseRunner.Run(options, output, errors);
         if (!options.Help && !options.ListPlants)
             return new SimulationRunner(options, output, errors).Run() ? 0 : 1;
         foreach (string line in options.Help ? [SimulationOptions.Usage] : SimulationOptions.Bugs.Select(Describe))

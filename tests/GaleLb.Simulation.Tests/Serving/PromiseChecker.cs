@@ -1,0 +1,135 @@
+using System.Net;
+using GaleLb.LoadBalancer.FindingModel;
+using GaleLb.LoadBalancer.Findings;
+
+namespace GaleLb.Simulation.Tests.Serving;
+
+/// <summary>
+/// Checks the promise of docs/operations/failover.md, and what health says, from the moment at which the links stop changing. What it
+/// expects follows from the links alone.
+/// </summary>
+/// <remarks>
+/// <see cref="Promised"/>, <see cref="HasSplitRacks"/> and <see cref="CanElect"/> are exceptions that docs/reference/addresses.md names. A
+/// link that fails for only some nodes of a service is the fourth one, and no scenario has it.
+/// </remarks>
+internal sealed class PromiseChecker(Site site, Scenario scenario)
+{
+    private static readonly TimeSpan Usual = TimeSpan.FromSeconds(30);
+
+    /// <summary>The longest pause between two probes of a failed path, and the time until a second one confirms the repair.</summary>
+    private static readonly TimeSpan ProbePause = TimeSpan.FromSeconds(36);
+
+    /// <summary>Findings take some seconds to end and to spread, after the last client has failed.</summary>
+    private static readonly TimeSpan HealthDelay = TimeSpan.FromSeconds(15);
+
+    private readonly TimeSpan _begunAt = site.World.Now;
+    private readonly FailedLinks _links = site.World.Links;
+    private (bool AreServed, TimeSpan Since) _clients = (true, site.World.Now);
+    private string? _places;
+
+    /// <summary>Whether one balancer reaches the clients, the nodes and a majority of the replicas.</summary>
+    public bool CanBeServed => site.Layout.Balancers.Any(balancer => ReachesClients(balancer) && _links.ReachesNodes(balancer)
+        && ReachesMajority(balancer));
+
+    /// <summary>The time after which clients must be served. Probes show the repair of a long fault of the nodes' link later.</summary>
+    public TimeSpan Promised { get; } = scenario.Layout.Balancers.Any(balancer => scenario.Last.ReachesNodes(balancer)
+        && scenario.Before.Where(set => !set.Links.ReachesNodes(balancer)).Sum(set => set.Seconds) >= 20) ? Usual + ProbePause : Usual;
+
+    /// <summary>How long to watch, so that each path gets a further probe after the promised time.</summary>
+    public TimeSpan Watched => Promised + ProbePause;
+
+    /// <summary>The time from the last change of links to the last moment at which clients failed.</summary>
+    public TimeSpan Outage { get; private set; }
+
+    /// <summary>The first thing that was not as promised; null if there is none.</summary>
+    public string? Violation { get; private set; }
+
+    private TimeSpan Age => site.World.Now - _begunAt;
+
+    /// <summary>
+    /// Whether two balancers with announced source addresses reach each other, but hear of no replica that reaches a majority. To them,
+    /// that looks like the failure of the others, so they keep their routes.
+    /// </summary>
+    private bool HasSplitRacks => site.Layout.Sources == SourceKind.Racks && site.Layout.Balancers.Any(
+        one => site.Layout.Balancers.Any(other => other != one && _links.CanCall(other, one)) && !HearsOfLeader(one));
+
+    /// <summary>Whether Raft can elect a leader. With five voters, each that reaches a majority may have too old a log for that.</summary>
+    private bool CanElect => site.World.Machines.Any(candidate => site.Layout.Replicas < 2 * site.World.Machines.Count(
+        voter => _links.AreLinked(candidate.Number, voter.Number) && !voter.Log.IsNewerThan(candidate.Log)));
+
+    /// <summary>Called several times a second.</summary>
+    public void Look()
+    {
+        bool areServed = site.AreClientsServed();
+        if (areServed != _clients.AreServed)
+            _clients = (areServed, site.World.Now);
+        if (!areServed)
+            Outage = Age;
+        if (Age < Promised || HasSplitRacks)
+            return;
+        string? violation = CanBeServed && CanElect ? FindOutage() ?? FindMove() : null;
+        violation ??= site.Replicas.Select(FindWrongHealth).OfType<string>().FirstOrDefault();
+        if (violation is not null)
+            Violation ??= $"after {Age.TotalSeconds:F0} s, {violation}";
+    }
+
+    private bool ReachesClients(int balancer) => site.Layout.IsRouted ? _links.HasSession(balancer) : _links.HasPublicLink(balancer);
+
+    private bool ReachesMajority(int replica) =>
+        2 * site.Layout.All.Count(other => _links.AreLinked(replica, other)) > site.Layout.Replicas;
+
+    private bool HearsOfLeader(int replica) => site.Layout.All.Any(other => _links.AreLinked(replica, other) && ReachesMajority(other));
+
+    private string? FindOutage()
+    {
+        if (!_clients.AreServed)
+            return $"clients fail: {DescribePlaces()}";
+        // With racks, the answers for open connections follow the routes of the source addresses.
+        IEnumerable<IPAddress> sources = site.Layout.Sources == SourceKind.Racks ? site.Replicas.SelectMany(one => one.Sources) : [];
+        return sources.FirstOrDefault(source => !site.Replicas.Any(replica => site.HasRoute(replica, source))) is { } unrouted
+            ? $"open connections hang, because {unrouted} has no route"
+            : null;
+    }
+
+    private string? FindMove()
+    {
+        string places = DescribePlaces();
+        _places ??= places;
+        return places == _places ? null : $"something moves without a cause, from {_places} to {places}";
+    }
+
+    private string DescribePlaces()
+    {
+        IEnumerable<string> addresses =
+            site.Layout.Addresses.Select(address => $"{address} at '{string.Concat(site.ReceiversOf(address).Select(one => one.Number))}'");
+        return $"leader '{site.World.Leader?.Number}', {string.Join(", ", addresses)}";
+    }
+
+    private string? FindWrongHealth(ModelBalancer replica)
+    {
+        FindingsView health = replica.Health;
+        TimeSpan lasted = site.World.Now - _clients.Since;
+        if (!_clients.AreServed)
+        {
+            bool isWrong = lasted >= Usual && health.Summary.StartsWith("clients are served", StringComparison.Ordinal);
+            return isWrong && CanObserveOutage(replica) ? $"clients fail, but replica {replica.Number} says: {health.Summary}" : null;
+        }
+
+        bool reachesHolders = site.Layout.Addresses.All(address => site.ReceiversOf(address).Any(one => HearsOf(replica.Number, one.Number)));
+        // Nodes that no leader hears may still serve. No replica can tell that from their failure.
+        bool saysOutage = health.Visible.Any(f => f.Severity == Severity.Outage && (CanBeServed || f.Key.Code != FindingCode.NodesSuspect));
+        return lasted >= HealthDelay && reachesHolders && saysOutage
+            ? $"clients are served, but replica {replica.Number} says: {health.Summary}"
+            : null;
+    }
+
+    /// <summary>A replica cannot know that clients fail at another one of which it does not hear, even through a third one.</summary>
+    private bool CanObserveOutage(ModelBalancer replica) => site.Layout.Addresses.Any(address =>
+    {
+        ModelBalancer[] receivers = [.. site.ReceiversOf(address)];
+        return receivers.Length == 0 || receivers.Any(one => !site.Serves(one, address) && HearsOf(replica.Number, one.Number));
+    });
+
+    private bool HearsOf(int replica, int other) =>
+        site.Layout.All.Any(between => _links.AreLinked(replica, between) && _links.AreLinked(between, other));
+}

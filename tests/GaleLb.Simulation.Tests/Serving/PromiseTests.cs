@@ -1,0 +1,109 @@
+namespace GaleLb.Simulation.Tests.Serving;
+
+/// <summary>A short part of the search. `./build.sh sim --promise links` and `--promise seeds` run all of it.</summary>
+public sealed class PromiseTests
+{
+    [Fact]
+    public void Run_LeaderMissesTheOnlyUsefulBalancer_ServesClientsAgain()
+    {
+        PromiseResult result = PromiseRun.Of(Find("arp/sources/3/gale-node/holder1/12+1N+3N"));
+
+        result.Should().Match<PromiseResult>(one => one.CanBeServed && one.Outage > TimeSpan.Zero && one.Violation == null);
+    }
+
+    /// <summary>These are the sets in which real clusters of 0.4.0 stay down, or whose health is wrong.</summary>
+    [Theory]
+    [Trait("Category", "Extended")]
+    [InlineData("bgp/sources/3/gale-node/12+1N+3N", nameof(ServingBug.NoRelay), "clients fail")]
+    [InlineData("arp/sources/3/gale-node/holder1/12+1N+3N", nameof(ServingBug.NoRelay), "clients fail")]
+    [InlineData("arp/sources/3/gale-node/holder2/12+1N+3N", nameof(ServingBug.NoRelay), "clients fail")]
+    [InlineData("arp/sources/3/gale-node/holder2/13+1N+2N", nameof(ServingBug.NoRelay), "clients fail")]
+    [InlineData("bgp/sources/2+witness/gale-node/leader1/12+1N", nameof(ServingBug.NoRelay), "clients fail")]
+    [InlineData("arp/sources/2+witness/gale-node/leader1/holder1/12+1N", nameof(ServingBug.NoRelay), "clients fail")]
+    [InlineData("bgp/sources/3/static/12+1N+3N", nameof(ServingBug.NoRelay), "clients fail")]
+    [InlineData("bgp/sources/3/static/1N+2N", nameof(ServingBug.CountSilence), "clients fail")]
+    [InlineData("bgp/sources/3/static/2N+3N", nameof(ServingBug.CountSilence), "clients fail")]
+    [InlineData("bgp/sources/3/static/1N+23+2N", nameof(ServingBug.CountSilence), "clients fail")]
+    [InlineData("bgp/sources/3/static/23+2N+3N", nameof(ServingBug.CountSilence), "clients fail")]
+    [InlineData("bgp/sources/3/gale-node/1B+2B+3B", nameof(ServingBug.IgnoreSessions), "but replica 1 says: clients are served")]
+    [InlineData("bgp/racks/3/gale-node/2B", nameof(ServingBug.IgnoreSessions), "open connections hang")]
+    public void Run_PlantedBug_IsFound(string name, string bug, string violation)
+    {
+        Scenario scenario = Find(name);
+
+        PromiseRun.Of(scenario, Enum.Parse<ServingBug>(bug)).Violation.Should().Contain(violation);
+        PromiseRun.Of(scenario).Violation.Should().BeNull();
+    }
+
+    /// <summary>Clients have confirmed the holder's paths until the fault, so these get no probes for 15 s.</summary>
+    [Fact]
+    [Trait("Category", "Extended")]
+    public void Run_HolderLosesItsNodesAfterTheLastClient_ServesTheNextOne()
+    {
+        Scenario scenario = Find("arp/sources/3/gale-node/holder1/1N") with { IsQuiet = true };
+
+        Enumerable.Range(1, 10).Select(seed => PromiseRun.Of(scenario with { Seed = (ulong)seed }).Violation)
+            .Should().OnlyContain(violation => violation == null);
+    }
+
+    /// <summary>The standbys retry their paths only every 32 s by then, but the holder's fault lets them do so at once.</summary>
+    [Fact]
+    [Trait("Category", "Extended")]
+    public void Run_StandbysAreRepairedAsTheHolderFails_ServesClientsInTheUsualTime()
+    {
+        Scenario scenario = Find("arp/no-sources/3/gale-node/holder1/1N") with { Before = [(FailedLinks.Parse("2N+3N"), 80)] };
+
+        Enumerable.Range(1, 5).Select(seed => PromiseRun.Of(scenario with { Seed = (ulong)seed }))
+            .Should().OnlyContain(result => result.Violation == null && result.Outage < TimeSpan.FromSeconds(30));
+    }
+
+    [Theory]
+    [Trait("Category", "Extended")]
+    [InlineData("arp/sources/2+witness/gale-node/leader1/holder2", 67)]
+    [InlineData("bgp/no-sources/3/gale-node", 90)]
+    public void Run_EveryCombinationOfALayout_KeepsThePromise(string words, int runs)
+    {
+        (int code, string output, _) = Sim("--promise", "links", "--only", words);
+
+        code.Should().Be(0, output);
+        output.Should().StartWith($"promise: {runs} runs, 0 failed");
+    }
+
+    [Fact]
+    [Trait("Category", "Extended")]
+    public void Run_TheFirstSeeds_KeepThePromise()
+    {
+        (int code, string output, _) = Sim("--promise", "seeds", "--seeds", "80");
+
+        code.Should().Be(0, output);
+    }
+
+    [Fact]
+    [Trait("Category", "Extended")]
+    public void Run_OneSeedTwice_TracesTheSameEvents()
+    {
+        string trace = Sim("--promise", "seeds", "--seed", "3", "--trace").Errors;
+
+        trace.Should().Contain("fault: ").And.Contain(" logs: ");
+        Sim("--promise", "seeds", "--seed", "3", "--trace").Errors.Should().Be(trace);
+    }
+
+    [Theory]
+    [InlineData("--promise all", "--promise all: links or seeds is expected.")]
+    [InlineData("--promise links --only arp/racks", "--only arp/racks: words of one scenario are expected")]
+    public void Run_BadArgument_ReportsAnError(string arguments, string error)
+    {
+        (int code, string output, string errors) = Sim(arguments.Split(' '));
+
+        (code, output).Should().Be((2, ""));
+        errors.Should().StartWith(error);
+    }
+
+    private static Scenario Find(string words) => PromiseRunner.Choose(new SimulationOptions { Promise = "links", Only = words }).Single();
+
+    private static (int Code, string Output, string Errors) Sim(params string[] arguments)
+    {
+        using StringWriter output = new(), errors = new();
+        return (SimulationRunner.Run(arguments, output, errors), output.ToString(), errors.ToString());
+    }
+}

@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+
+namespace GaleLb.Simulation.Tests.Serving;
+
+/// <summary>A working cluster, and the faults that come over it.</summary>
+/// <param name="Holder">The replica that has the service addresses at first. It does not matter with BGP.</param>
+/// <param name="Last">The failed links that stay.</param>
+internal sealed record Scenario(Layout Layout, int Leader, int Holder, FailedLinks Last)
+{
+    /// <summary>The seconds for which a drawn set lasts: from less than any reaction to more than each back-off of probes.</summary>
+    private static readonly int[] Durations = [2, 7, 12, 25, 80];
+
+    /// <summary>The sets of failed links before the last one, and how long each lasts.</summary>
+    public ImmutableArray<(FailedLinks Links, int Seconds)> Before { get; init; } = [];
+
+    /// <summary>Whether no client tries from the last fault until the promised time is over, so that only probes show the faults.</summary>
+    public bool IsQuiet { get; init; }
+
+    /// <summary>Determines the moments of all periodic work, and of the first fault.</summary>
+    public ulong Seed { get; init; } = 1;
+
+    /// <summary>Each combination of failed private links of three replicas, and each of failed public links and sessions.</summary>
+    public static IEnumerable<Scenario> EveryCombination => Layout.OfThree.SelectMany(CombinationsOf)
+        .Select((scenario, index) => scenario with { Seed = (ulong)index + 1 });
+
+    /// <summary>Draws three or five replicas, and up to four sets in a row of failed links of all kinds, also in one direction.</summary>
+    public static Scenario Draw(ulong seed)
+    {
+        Random random = World.RandomOf(seed);
+        Layout[] layouts = [.. Layout.OfThree];
+        Layout layout = layouts[random.Next(layouts.Length)] with { Replicas = random.Next(2) == 0 ? 3 : 5 };
+        int balancers = layout.Balancers.Count();
+        return new Scenario(layout, random.Next(balancers) + 1, random.Next(balancers) + 1, DrawLinks(layout, random))
+        {
+            Before = [.. Enumerable.Range(0, random.Next(4)).Select(_ => (DrawLinks(layout, random), random.GetItems(Durations, 1)[0]))],
+            IsQuiet = random.Next(4) == 0,
+            Seed = seed,
+        };
+    }
+
+    public override string ToString()
+    {
+        string holder = Layout.IsRouted ? "" : $"/holder{Holder}", quiet = IsQuiet ? "/quiet" : "";
+        return $"{Layout}/leader{Leader}{holder}{quiet}{string.Concat(Before.Select(set => $"/{set.Links} for {set.Seconds} s"))}/{Last}";
+    }
+
+    /// <summary>Leaves out the leaders and holders that differ only in their numbers.</summary>
+    private static IEnumerable<Scenario> CombinationsOf(Layout layout)
+    {
+        (int Leader, int Holder)[] starts =
+            [(1, 1), .. layout.IsRouted ? [] : new[] { (1, 2) }, .. layout.HasWitness ? new[] { (3, 1) } : []];
+        IEnumerable<FailedLinks> sets =
+        [
+            .. FailedLinks.AllOf([.. layout.PairLinks, .. layout.NodeLinks]),
+            .. layout.HasStaticNodes ? [] : FailedLinks.AllOf([.. layout.PublicLinks]).Skip(1).Where(HasOneFaultPerReplica),
+        ];
+        return starts.SelectMany(_ => sets, (start, links) => new Scenario(layout, start.Leader, start.Holder, links));
+
+        // A session fails with its link.
+        bool HasOneFaultPerReplica(FailedLinks links) => links.ToString().Split('+').CountBy(name => name[0]).All(same => same.Value == 1);
+    }
+
+    private static FailedLinks DrawLinks(Layout layout, Random random)
+    {
+        int percent = random.GetItems([15, 30, 50], 1)[0];
+        IEnumerable<string> pairs = layout.PairLinks.Where(_ => random.Next(100) < percent).Select(link => random.Next(6) switch
+        {
+            0 => $"{link[0]}>{link[1]}",
+            1 => $"{link[1]}>{link[0]}",
+            _ => link,
+        });
+        IEnumerable<string> nodes = layout.NodeLinks.Where(_ => random.Next(100) < percent + 15);
+        return new FailedLinks([.. pairs, .. nodes, .. layout.PublicLinks.Where(_ => random.Next(200) < percent)]);
+    }
+}
