@@ -6,7 +6,7 @@ namespace GaleLb.Simulation.Tests.Serving;
 
 /// <summary>
 /// Checks the promise of docs/operations/failover.md, and what health says, from the moment at which the links stop changing. What it
-/// expects follows from the links alone.
+/// expects follows from the links, and never from a decision of the replicas.
 /// </summary>
 /// <remarks>
 /// <see cref="Promised"/>, <see cref="HasSplitRacks"/> and <see cref="CanElect"/> are exceptions that docs/reference/addresses.md names. A
@@ -27,16 +27,13 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     private (bool AreServed, TimeSpan Since) _clients = (true, site.World.Now);
     private string? _places;
 
-    /// <summary>Whether one balancer reaches the clients, the nodes and a majority of the replicas.</summary>
-    public bool CanBeServed => site.Layout.Balancers.Any(balancer => ReachesClients(balancer) && _links.ReachesNodes(balancer)
-        && ReachesMajority(balancer));
+    public bool CanBeServed => site.Layout.Balancers.Any(CanServe);
 
-    /// <summary>The time after which clients must be served. Probes show the repair of a long fault of the nodes' link later.</summary>
-    public TimeSpan Promised { get; } = scenario.Layout.Balancers.Any(balancer => scenario.Last.ReachesNodes(balancer)
-        && scenario.Before.Where(set => !set.Links.ReachesNodes(balancer)).Sum(set => set.Seconds) >= 20) ? Usual + ProbePause : Usual;
+    /// <summary>The time after which clients must be served.</summary>
+    public TimeSpan Promised => CanBeServed && site.Layout.Balancers.Where(CanServe).All(WasRepaired) ? Usual + ProbePause : Usual;
 
-    /// <summary>How long to watch, so that each path gets a further probe after the promised time.</summary>
-    public TimeSpan Watched => Promised + ProbePause;
+    /// <summary>How long to watch, so that each path gets a further probe when all has settled.</summary>
+    public TimeSpan Watched => Settled + ProbePause;
 
     /// <summary>The time from the last change of links to the last moment at which clients failed.</summary>
     public TimeSpan Outage { get; private set; }
@@ -44,13 +41,16 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     /// <summary>The first thing that was not as promised; null if there is none.</summary>
     public string? Violation { get; private set; }
 
+    /// <summary>The time after which nothing may move. With BGP, a repaired balancer offers its routes again until then.</summary>
+    private TimeSpan Settled => site.Layout.Balancers.Any(WasRepaired) ? Usual + ProbePause : Usual;
+
     private TimeSpan Age => site.World.Now - _begunAt;
 
     /// <summary>
-    /// Whether two balancers with announced source addresses reach each other, but hear of no replica that reaches a majority. To them,
+    /// Whether two of five replicas with announced source addresses reach each other, but hear of no replica that reaches a majority. To them,
     /// that looks like the failure of the others, so they keep their routes.
     /// </summary>
-    private bool HasSplitRacks => site.Layout.Sources == SourceKind.Racks && site.Layout.Balancers.Any(
+    private bool HasSplitRacks => site.Layout is { Sources: SourceKind.Racks, Replicas: 5 } && site.Layout.Balancers.Any(
         one => site.Layout.Balancers.Any(other => other != one && _links.CanCall(other, one)) && !HearsOfLeader(one));
 
     /// <summary>Whether Raft can elect a leader. With five voters, each that reaches a majority may have too old a log for that.</summary>
@@ -65,13 +65,19 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
             _clients = (areServed, site.World.Now);
         if (!areServed)
             Outage = Age;
-        if (Age < Promised || HasSplitRacks)
+        if (Age < Promised)
             return;
-        string? violation = CanBeServed && CanElect ? FindOutage() ?? FindMove() : null;
+        string? violation = CanBeServed && CanElect && !HasSplitRacks ? FindOutage() ?? FindMove() : null;
         violation ??= site.Replicas.Select(FindWrongHealth).OfType<string>().FirstOrDefault();
         if (violation is not null)
             Violation ??= $"after {Age.TotalSeconds:F0} s, {violation}";
     }
+
+    private bool CanServe(int balancer) => ReachesClients(balancer) && _links.ReachesNodes(balancer) && ReachesMajority(balancer);
+
+    /// <summary>Whether a balancer has got its link to the nodes back after so long that its probes have become rare.</summary>
+    private bool WasRepaired(int balancer) =>
+        _links.ReachesNodes(balancer) && scenario.Before.Where(set => !set.Links.ReachesNodes(balancer)).Sum(set => set.Seconds) >= 20;
 
     private bool ReachesClients(int balancer) => site.Layout.IsRouted ? _links.HasSession(balancer) : _links.HasPublicLink(balancer);
 
@@ -93,6 +99,8 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
 
     private string? FindMove()
     {
+        if (Age < Settled)
+            return null;
         string places = DescribePlaces();
         _places ??= places;
         return places == _places ? null : $"something moves without a cause, from {_places} to {places}";
