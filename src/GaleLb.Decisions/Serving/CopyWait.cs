@@ -36,15 +36,18 @@ public sealed record CopyWait
 
     /// <param name="isInTouch">Whether the replica has a leader, or knows that nobody else has one.</param>
     /// <param name="extension">Prolongs the silence, so that a replica stays ready through a stall that its leases outlast.</param>
-    public CopyWait Next(CopyFacts copies, bool isInTouch, TimeSpan extension, TimeSpan now)
+    public CopyWait Next(LocalFacts local, bool isInTouch, TimeSpan extension, TimeSpan now)
     {
+        CopyFacts copies = local.Copies;
         // A process that was paused may hear its leader again before it looks.
         TimeSpan gapMax = isInTouch ? CopyFacts.Silence + extension : ElectionTime;
         (TimeSpan First, TimeSpan Last)? kept = now - Contact?.Last < gapMax ? Contact : null;
         CopyWait next = this with { Contact = isInTouch ? (kept?.First ?? now, now) : kept, EndedSilences = copies.EndedSilences };
         // Beside a quorum, it is the others that are gone, and nobody serves clients better.
         bool wasCutOff = (copies.IsSilent || copies.EndedSilences != EndedSilences) && kept is null;
-        return next with { HasNatFlows = (HasNatFlows && !wasCutOff) || next.AreComplete(copies.NatSenders) };
+        // A replica that does not forward yet may not know the others, so that it seems to have nobody to wait for.
+        bool areComplete = local is { Obstacle: null, HasLink: true } && next.AreComplete(copies.NatSenders);
+        return next with { HasNatFlows = (HasNatFlows && !wasCutOff) || areComplete };
     }
 
     /// <param name="isReady">Whether the replica is ready in all other respects.</param>

@@ -115,7 +115,7 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
 
     private ServingState DecideReadiness(ServingState next)
     {
-        CopyWait copies = former.Copies.Next(Local.Copies, facts.HasLeader || OutlastsStoppedReplicas(), Setup.Extension, facts.Now);
+        CopyWait copies = former.Copies.Next(Local, facts.HasLeader || OutlastsStoppedReplicas(), Setup.Extension, facts.Now);
         string? unready = FindObstacle(copies);
         copies = copies.NextOfDirect(Local.Copies, isReady: unready is null, facts.Now);
         if (unready is null && !copies.HasDirectFlows)

@@ -11,7 +11,8 @@ internal sealed class CopyWatch(FlowReceiver receiver, TimeProvider time, Func<b
 
     public bool HasAll()
     {
-        Wait = Wait.Next(receiver.Read(), isInTouch?.Invoke() ?? false, receiver.SilenceExtension, time.GetElapsedTime(0));
+        LocalFacts local = new() { Copies = receiver.Read() };
+        Wait = Wait.Next(local, isInTouch?.Invoke() ?? false, receiver.SilenceExtension, time.GetElapsedTime(0));
         return Wait.HasNatFlows;
     }
 

@@ -36,6 +36,10 @@ public sealed class ServingStateTests
         ["kept"] = facts => facts with { Local = facts.Local with { Sources = SourceUse.Kept } },
         ["claimed"] = facts => facts with { Local = facts.Local with { Sources = SourceUse.Absent } },
         ["no copies"] = facts => facts with { Local = facts.Local with { Copies = new() { IsSilent = true, NatSenders = [default] } } },
+        ["copies pending"] = facts => facts with
+        {
+            Local = facts.Local with { Copies = new() { NatSenders = [new(IsReachable: true, IsComplete: false, TimeSpan.Zero)] } },
+        },
         ["stops"] = facts => facts with { IsStopping = true },
         ["no leader"] = facts => facts with { HasLeader = false },
         ["others stopped"] = facts => facts with { RulesOutAnotherQuorum = true },
@@ -122,6 +126,17 @@ public sealed class ServingStateTests
 
         (state.Decision.Rank, state.View.Own.Rank).Should().Be((rank, rank));
         (state.Decision.RankReason?.Contains("the balancer r2", StringComparison.Ordinal) == true).Should().Be(rank != LeaderRank.Best);
+    }
+
+    [Theory]
+    [InlineData("no table")]
+    [InlineData("no link")]
+    public void Start_BeforeAnyOtherReplicaIsKnown_StillWaitsForTheirFlows(string obstacle)
+    {
+        ServingState state = Run(Run(new(Setups["arp"]), $"{obstacle}, alone", 0, 1), "copies pending", 1, 30);
+
+        state.Decision.Unready.Should().Contain("waits for the L4 connections");
+        Run(state, "", 30, 31).Decision.Unready.Should().BeNull();
     }
 
     [Theory]
