@@ -69,7 +69,7 @@ public sealed record ReplicaFitness(
     /// <summary>The other replicas to which its calls get through.</summary>
     public ImmutableArray<MemberId> Calls { get; init; } = [];
 
-    /// <summary>Whether its routing daemon runs without a BGP session, so that no router knows of its addresses.</summary>
+    /// <summary>Whether its routing daemon runs without a BGP session.</summary>
     public bool LacksSession { get; init; }
 
     /// <inheritdoc cref="LeaseRequest.Networks"/>
@@ -83,6 +83,9 @@ public sealed record ReplicaFitness(
 
     /// <summary>Whether it has a fault for which an address may leave it.</summary>
     public bool IsImpaired => IsOutdated || Services.Values.Any(s => s.IsLost) || Addresses.Values.Any(address => address.IsImpaired);
+
+    /// <summary>Whether routers seem not to know it. With graceful restart, they still send clients without a session.</summary>
+    public bool IsUnannounced => LacksSession && !Addresses.Values.Any(address => address.Idle < TimeSpan.FromSeconds(3));
 
     /// <summary>Whether it reaches no node of any service.</summary>
     public bool ReachesNothing => !Services.IsEmpty && Services.Values.All(s => s.IsUnreached);

@@ -124,7 +124,7 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
         if (IsRouted && !route.Admits)
             unready ??= "this replica waits for its default route";
         // The answers of nodes would not find its source addresses.
-        if (Setup.AnnouncesSources && Local.LacksSession && next.View.HasRelief)
+        if (Setup.AnnouncesSources && next.View.Own.IsUnannounced && next.View.HasRelief)
             unready ??= "the routing daemon has no BGP session, and another replica takes clients";
         ServingDecision decision = next.Decision with { Unready = unready, AwaitingRoute = [.. route.Waiting.Select(one => one.Address)] };
         return next with { Copies = copies, Route = route, Decision = decision };
@@ -222,8 +222,7 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
     private ServingState DecideRoutes(ServingState next)
     {
         // To begin, it needs leases for its source addresses. It can go on with those that it keeps, unless a quorum has given them away.
-        bool hasSuccessor = facts.Others.Values.Any(other => other is { IsCurrent: true, TakesAddresses: true });
-        next = next with { SupersededSince = Local.Sources == SourceUse.Kept && hasSuccessor ? former.SupersededSince ?? facts.Now : null };
+        next = next with { SupersededSince = IsSuperseded() ? former.SupersededSince ?? facts.Now : null };
         bool mayKeep = former.CanRoute.Now && !(facts.Now - next.SupersededSince >= RenewalTime + Setup.Extension);
         bool hasSources = !Setup.HasSources || Local.Sources >= (mayKeep ? SourceUse.Kept : SourceUse.Leased);
         string? obstacle = next.Decision.Unready ?? (hasSources ? null : "this replica does not have its source addresses");
@@ -241,6 +240,14 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
         return next with { CanRoute = canRoute, Decision = decision with { Routes = routes, Withheld = withheld } };
 
         bool IsWithdrawn(IPAddress address) => withheld.ContainsKey(address) || State.WithdrawnAddresses.Contains(address);
+    }
+
+    /// <summary>Whether its source addresses seem to be elsewhere. With a leader, the log says so.</summary>
+    private bool IsSuperseded()
+    {
+        if (Local.Sources != SourceUse.Kept || !facts.Others.Values.Any(other => other is { IsCurrent: true, TakesAddresses: true }))
+            return false;
+        return !facts.HasLeader || State.Addresses.Values.Any(source => source.Home == Setup.Self && source.Holder != Setup.Self);
     }
 
     /// <summary>Returns why the replica leaves all clients to others. A drained one serves only while no other does.</summary>

@@ -12,7 +12,7 @@ internal static class UnservedAddresses
 {
     /// <summary>Returns the addresses that this replica reports. One on lo brings no clients without a BGP session.</summary>
     public static IEnumerable<IPAddress> ServedHere(IServiceAddresses dataPlane, FitnessView fitness) =>
-        fitness.Own.LacksSession ? [] : dataPlane.HeldAddresses;
+        fitness.Own.IsUnannounced ? [] : dataPlane.HeldAddresses;
 
     /// <param name="hasLog">Whether this replica has been in a cluster.</param>
     public static IEnumerable<Finding> Find(ClusterState state, FindingsView view, bool hasLog)

@@ -47,6 +47,11 @@ public sealed class ServingStateTests
         ["drained"] = facts => facts with { State = facts.State with { DrainedMembers = [Self] } },
         ["no nodes"] = facts => facts with { Paths = new() { Services = Fitness(Unreached).Services, HearsNoNode = true } },
         ["blocked"] = facts => facts with { Paths = new() { Services = Fitness(Blocked).Services } },
+        ["clients"] = facts => facts with
+        {
+            Paths = facts.Paths with { Addresses = facts.Paths.Addresses.Add(Vip, new() { Idle = TimeSpan.FromSeconds(2) }) },
+        },
+        ["given away"] = facts => facts with { State = WithSourceAt(facts.State, Second) },
         ["others idle"] = facts => Change(Change(facts, Second, Idle), Third, Idle),
         ["others leaderless"] = facts => Change(Change(facts, Second, Leaderless), Third, Leaderless),
         ["2 relayed"] = facts => facts with { Calls = facts.Calls.Remove(Second) },
@@ -87,6 +92,8 @@ public sealed class ServingStateTests
     [InlineData("bgp", "drained, others idle", "ready takes offers")]
     [InlineData("sources", "no session", "ready offers")]
     [InlineData("sources", "claimed", "ready")]
+    [InlineData("sources", "kept", "ready takes offers")]
+    [InlineData("sources", "kept, given away", "ready")]
     [InlineData("sources", "kept, no leader", "ready")]
     [InlineData("sources", "kept, no leader, others leaderless", "ready takes offers")]
     [InlineData("sources", "kept, no leader, others idle", "ready takes offers")]
@@ -97,6 +104,7 @@ public sealed class ServingStateTests
     [InlineData("racks", "kept, no leader, no copies, alone, others stopped", "")]
     [InlineData("racks", "no session", "")]
     [InlineData("racks", "no session, others idle", "ready offers")]
+    [InlineData("racks", "no session, clients", "ready offers")]
     public void Decision_AfterSomeSeconds_IsAsInTheTable(string setup, string events, string outcome)
     {
         ServingState state = Run(Run(new(Setups[setup]), "", 0, 5), events, 5, 10);
@@ -147,7 +155,7 @@ public sealed class ServingStateTests
     {
         ServingState working = Run(new(Setups["sources"] with { Extension = TimeSpan.FromSeconds(extension) }), "", 0, 5);
 
-        Offers(Run(working, "kept", 5, 5 + seconds)).Should().Be(offers);
+        Offers(Run(working, "kept, no leader", 5, 5 + seconds)).Should().Be(offers);
     }
 
     [Theory]
@@ -190,7 +198,13 @@ public sealed class ServingStateTests
     {
         Cluster cluster = Cluster.BootstrappedAt(ClusterState.StateVersionMax, null, Cluster.Service("web", 80, $"{Vip}")).WithRoutable(2);
         cluster.Apply(new SetSourceAddresses(Self, [IPAddress.Parse("10.9.0.51")])).IsOk.Should().BeTrue();
-        return cluster.State;
+        return WithSourceAt(cluster.State, Self);
+    }
+
+    private static ClusterState WithSourceAt(ClusterState state, MemberId holder)
+    {
+        var source = state.Addresses.Single();
+        return state with { Addresses = state.Addresses.SetItem(source.Key, source.Value with { Holder = holder }) };
     }
 
     private static bool Offers(ServingState state) => state.Decision.Routes is [{ IsOffered: true }];
