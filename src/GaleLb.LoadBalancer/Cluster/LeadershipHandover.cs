@@ -19,10 +19,14 @@ internal sealed class LeadershipHandover(
     /// <summary>Each attempt can interrupt leadership, and a voter that cannot lead may stay so for long.</summary>
     private static readonly TimeSpan DelayMax = TimeSpan.FromMinutes(10);
 
+    /// <summary>The same while clients fail because the leader misses their only server. Other clients may still be served.</summary>
+    private static readonly TimeSpan OutageDelayMax = TimeSpan.FromSeconds(20);
+
     /// <summary>After this time without an attempt, the next one is about a new fault.</summary>
     private static readonly TimeSpan ForgetAfter = TimeSpan.FromHours(1);
 
-    private TimeSpan _delay = DelayMin;
+    /// <summary>An outage has a delay of its own, because it must not wait for the back-off of lesser faults.</summary>
+    private TimeSpan _delay = DelayMin, _outageDelay = DelayMin;
     private long _triedAt;
 
     /// <summary>Since when another voter ranks better; null if none does.</summary>
@@ -38,11 +42,10 @@ internal sealed class LeadershipHandover(
 
         _since ??= Time.GetTimestamp();
         if (Time.GetElapsedTime(_triedAt) >= ForgetAfter)
-            _delay = DelayMin;
+            _delay = _outageDelay = DelayMin;
         // The state of a new cluster comes from the file of a balancer.
         bool isUrgent = own.HasFlag(Handicaps.Witness) && !store.State.IsBootstrapped;
-        // Longer delays protect clients from interruptions. While they fail anyway, earlier attempts do not count.
-        TimeSpan delay = own.HasFlag(Handicaps.MissesOnlyServer) ? DelayMin : _delay;
+        TimeSpan delay = own.HasFlag(Handicaps.MissesOnlyServer) ? _outageDelay : _delay;
         if (isUrgent || Time.GetElapsedTime(_since.Value) >= delay)
             await TransferAsync(own, successor, stop);
     }
@@ -55,17 +58,26 @@ internal sealed class LeadershipHandover(
         return status.FindSuccessor() is { } best && best.Handicaps < own ? (own, best) : null;
     }
 
+    private void BackOff(Handicaps own, bool isTransferred)
+    {
+        // Calls also fail under a load that moves with the leadership, so a transfer does not prove that they are cured.
+        bool isCured = isTransferred && (own & (Handicaps.FailingCalls | Handicaps.MissesBalancer)) == Handicaps.None;
+        if (own.HasFlag(Handicaps.MissesOnlyServer))
+            _outageDelay = isCured ? DelayMin : Doubled(_outageDelay, OutageDelayMax);
+        else
+            _delay = isCured ? DelayMin : Doubled(_delay, DelayMax);
+
+        static TimeSpan Doubled(TimeSpan delay, TimeSpan max) => 2 * delay < max ? 2 * delay : max;
+    }
+
     private async Task TransferAsync(Handicaps own, MemberProgress successor, CancellationToken stop)
     {
         (_since, _triedAt) = (null, Time.GetTimestamp());
         string? reason = fitness.Decision.RankReason;
         bool isTransferred = await replica.TransferLeadershipAsync(successor.Id, stop);
-        // Calls also fail under a load that moves with the leadership, so a transfer does not prove that they are cured.
-        bool hasFailingCalls = own.HasFlag(Handicaps.FailingCalls);
-        TimeSpan backoff = 2 * _delay < DelayMax ? 2 * _delay : DelayMax;
-        _delay = isTransferred && !hasFailingCalls ? DelayMin : backoff;
+        BackOff(own, isTransferred);
         string result = isTransferred ? "transferred" : "could not transfer";
-        if (hasFailingCalls)
+        if (own.HasFlag(Handicaps.FailingCalls))
         {
             Log.LogWarning(
                 "This replica {Result} leadership to {Member}: its heartbeats reach the others, but its calls do not. Check the MTU of its "

@@ -1,5 +1,6 @@
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
+using LeaderRank = GaleLb.Decisions.Leases.LeaderRank;
 
 namespace GaleLb.LoadBalancer.Peers;
 
@@ -21,6 +22,16 @@ internal static class PeerReports
     /// <summary>Returns the accepted replicas to which this one's calls get through.</summary>
     public static IEnumerable<MemberId> FindCalled(PeerNetwork network) =>
         network.Directory.All.Where(peer => network.IsAvailable(peer) && !peer.HasCallFailed).Select(peer => peer.Id);
+
+    /// <summary>Returns how well a member would lead. One that does not say is not known to be better than this replica.</summary>
+    public static LeaderRank RankOf(Introduction member, PeerNetwork network)
+    {
+        if (member.Fitness is { HasLeaderRank: true } fitness)
+            return (LeaderRank)fitness.LeaderRank;
+        bool isMissed = network.Accepted.Any(
+            other => other is { Witness: false, Fitness.HasLeaderRank: true } && !other.Fitness.Calls.Contains(member.MemberId));
+        return isMissed && network.OwnRank == LeaderRank.Best ? LeaderRank.MissesBalancer : network.OwnRank;
+    }
 
     /// <summary>Returns the reports that the replica at an address lacks. There are none while all links work.</summary>
     public static IEnumerable<Introduction> RelayTo(string address, PeerNetwork network)

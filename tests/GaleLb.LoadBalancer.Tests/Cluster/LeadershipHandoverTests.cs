@@ -95,6 +95,20 @@ public sealed class LeadershipHandoverTests : IAsyncDisposable
         _side.Replica.Transfers.Should().HaveCount(transfers);
     }
 
+    [Theory]
+    [InlineData(Handicaps.MissesOnlyServer, true, 20)]
+    [InlineData(Handicaps.MissesOnlyServer, false, 7)]
+    [InlineData(Handicaps.MissesBalancer, true, 4)]
+    public async Task Round_BalancerIsMissedAgainAndAgain_BacksOffUnlessTheTransferEndsAnOutage(Handicaps own, bool succeeds, int transfers)
+    {
+        Rank(_side, SoleReplica.Id, own);
+        _side.Replica.HandsOver = succeeds;
+
+        await RunAsync(122);
+
+        _side.Replica.Transfers.Should().HaveCount(transfers);
+    }
+
     [Fact]
     public async Task Round_CallsFailOnlyForMoments_GoesOnLeading()
     {

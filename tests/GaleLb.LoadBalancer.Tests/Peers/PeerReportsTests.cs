@@ -89,6 +89,20 @@ public sealed class PeerReportsTests : IAsyncDisposable
         _side.Network.HandicapsOf(new MemberId(2)).Should().Be(handicaps);
     }
 
+    [Theory]
+    [InlineData(false, false, Handicaps.MissesBalancer)]
+    [InlineData(true, false, Handicaps.None)]
+    [InlineData(false, true, Handicaps.None)]
+    public void HandicapsOf_AMemberWithoutARank_MissesTheBalancerThatCannotCallIt(bool isCalled, bool isWitness, Handicaps handicaps)
+    {
+        Meet(2).Fitness.ClearLeaderRank();
+        Introduction third = Meet(3);
+        third.Witness = isWitness;
+        third.Fitness.Calls.Add(isCalled ? 2u : 1u);
+
+        _side.Network.HandicapsOf(new MemberId(2)).Should().Be(handicaps);
+    }
+
     private static string Address(int replica) => $"127.0.0.{replica}:9090";
 
     private static Introduction Report(int replica) =>
