@@ -44,7 +44,8 @@ public sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableSor
     {
         ReplicaFitness other = Reported(member);
         // Releases that report no rank do not say whom they can call.
-        return member == Self || (Own.Calls.Contains(member) && (other.Rank is null || other.Calls.Contains(Self)));
+        bool callsBack = other.Rank is null || other.Calls.Contains(Self);
+        return member == Self || (Own.Calls.Contains(member) && callsBack);
     }
 
     /// <summary>What a replica says of itself, whether it is drained or not.</summary>

@@ -39,7 +39,7 @@ internal static class AddressFindings
     public static IEnumerable<Finding> OfRoutes(FitnessView fitness, ServingDecision decision)
     {
         if (fitness.Own.LacksSession)
-            yield return new(FindingCode.BgpSessionMissing, "the routing daemon has no BGP session, so it announces no route to this replica");
+            yield return new(FindingCode.BgpSessionMissing, "the routing daemon has no BGP session, so it announces no route");
         if (decision.AwaitingRoute.IsEmpty)
             yield break;
         string addresses = List(decision.AwaitingRoute.Select(address => address.ToString()));

@@ -50,8 +50,8 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     /// Whether two of five replicas with announced source addresses reach each other, but hear of no replica that reaches a majority. To them,
     /// that looks like the failure of the others, so they keep their routes.
     /// </summary>
-    private bool HasSplitRacks => site.Layout is { Sources: SourceKind.Racks, Replicas: 5 } && site.Layout.Balancers.Any(
-        one => site.Layout.Balancers.Any(other => other != one && _links.CanCall(other, one)) && !HearsOfLeader(one));
+    private bool HasSplitRacks => site.Layout is { Sources: SourceKind.Racks, Replicas: 5 }
+        && site.Layout.Balancers.Any(one => GetsCopies(one) && !HearsOfLeader(one));
 
     /// <summary>Whether Raft can elect a leader. With five voters, each that reaches a majority may have too old a log for that.</summary>
     private bool CanElect => site.World.Machines.Any(candidate => site.Layout.Replicas < 2 * site.World.Machines.Count(
@@ -83,6 +83,8 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
 
     private bool ReachesMajority(int replica) =>
         2 * site.Layout.All.Count(other => _links.AreLinked(replica, other)) > site.Layout.Replicas;
+
+    private bool GetsCopies(int replica) => site.Layout.Balancers.Any(other => other != replica && _links.CanCall(other, replica));
 
     private bool HearsOfLeader(int replica) => site.Layout.All.Any(other => _links.AreLinked(replica, other) && ReachesMajority(other));
 
@@ -123,7 +125,8 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
             return isWrong && CanObserveOutage(replica) ? $"clients fail, but replica {replica.Number} says: {health.Summary}" : null;
         }
 
-        bool reachesHolders = site.Layout.Addresses.All(address => site.ReceiversOf(address).Any(one => HearsOf(replica.Number, one.Number)));
+        bool reachesHolders =
+            site.Layout.Addresses.All(address => site.ReceiversOf(address).Any(one => HearsOf(replica.Number, one.Number)));
         // Nodes that no leader hears may still serve. No replica can tell that from their failure.
         bool saysOutage = health.Visible.Any(f => f.Severity == Severity.Outage && (CanBeServed || f.Key.Code != FindingCode.NodesSuspect));
         return lasted >= HealthDelay && reachesHolders && saysOutage
