@@ -95,6 +95,8 @@ usage: ./build.sh VERB [arguments]
   upgrade [COMMIT]              rolling upgrades under load from the last release, or from COMMIT, which it builds; needs root
   fuzz packets [--packets N] [--seed S] [--hook xdp|tc]
                                 damaged packets through the packet programs; needs root
+  fuzz conversations [--seeds N] [--seed S]
+                                TCP and UDP flows through two replicas, with lost, late and stray packets and moves; needs root
   fuzz consensus [--seeds N] [--seed S] [--prove-plants]
                                 replicas on the consensus engine under random faults of network, machines and disks
   fuzz memory-order             models of the fences that ARM64 needs, with herd7, which it gets itself

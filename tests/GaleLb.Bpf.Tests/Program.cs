@@ -1,13 +1,15 @@
 using System.Diagnostics;
 using GaleLb.Bpf.Tests.Bare;
+using GaleLb.Bpf.Tests.Conversations;
 using GaleLb.Bpf.Tests.Fuzz;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Programs;
 
-// Runs the fuzzer of tests/fuzz/packets.sh or, with "kernel" or "load DIRECTORY...", the checks of e2e/kernels. A test runner uses this
-// assembly as a normal test assembly. "--check-machine" is that of gale-lb, which many tests do not build.
+// Runs the fuzzers of tests/fuzz/packets.sh and conversations.sh or, with "kernel" or "load DIRECTORY...", the checks of e2e/kernels. A
+// test runner uses this assembly as a normal test assembly. "--check-machine" is that of gale-lb, which many tests do not build.
 if (args is ["--check-machine"]) return HostRequirements.Report(Console.Out, Console.Error);
+if (args is ["conversations", ..]) return ConversationCommand.Run(args[1..]);
 if (args is ["kernel"]) return KernelChecks.Run();
 if (args is ["load", _, ..]) return KernelChecks.LoadFrom(args[1..]);
 

@@ -103,6 +103,17 @@ internal sealed class FrameFactory(Random random)
         return frame;
     }
 
+    /// <summary>Creates the error with which the receiver of a frame says that nobody listens at its port.</summary>
+    public byte[] PortUnreachable(ReadOnlySpan<byte> about)
+    {
+        FrameView.TryParse(about, out FrameView view).Should().BeTrue();
+        byte[] frame = Error(about, view.Tuple.Destination);
+        int icmp = Ethernet + view.IpHeader;
+        (frame[icmp], frame[icmp + 1]) = view.IsIpv4 ? ((byte)3, (byte)3) : ((byte)1, (byte)4);
+        FrameSums.MakeRight(frame);
+        return frame;
+    }
+
     public byte[] Echo(bool ipv4, UInt128 destination)
     {
         byte[] frame = new byte[Ethernet + (ipv4 ? 20 : 40) + 8 + random.Next(PayloadMax)];

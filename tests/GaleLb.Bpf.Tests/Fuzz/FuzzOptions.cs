@@ -46,7 +46,8 @@ internal sealed record FuzzOptions
         _ => throw new FormatException($"{name} {text}: xdp or tc is expected."),
     };
 
-    private static long Number(string name, string text, long min, long max) =>
+    /// <exception cref="FormatException">The text is no number in this range.</exception>
+    public static long Number(string name, string text, long min, long max) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long value) && value >= min && value <= max
             ? value
             : throw new FormatException($"{name} {text}: a number from {min} to {max} is expected.");

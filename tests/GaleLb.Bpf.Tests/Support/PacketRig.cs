@@ -92,6 +92,8 @@ public partial class PacketRig : IDisposable
     /// <summary>The memory of the map node_silence.</summary>
     internal BpfMappedArray SilenceMemory => _silenceMemory!;
 
+    internal IEnumerable<string> MapNames => _maps.Keys;
+
     internal SmallTables Small => _small!;
 
     /// <summary>The flow table that the programs use.</summary>
@@ -104,8 +106,8 @@ public partial class PacketRig : IDisposable
         new(() => GaleObject.Open(hook), default, flowSets, hook);
 
     /// <summary>Loads the programs as for replicas that copy their flows.</summary>
-    public static PacketRig LoadCopying(PublicHook hook) =>
-        new(() => GaleObject.Open(hook), new GaleOptions { CopyFlows = 1 }, FlowSets, hook);
+    public static PacketRig LoadCopying(PublicHook hook, uint flowSets = FlowSets) =>
+        new(() => GaleObject.Open(hook), new GaleOptions { CopyFlows = 1 }, flowSets, hook);
 
     /// <summary>Loads the programs that report packets.</summary>
     public static PacketRig LoadTraced(bool explain = false, uint flowSets = FlowSets, PublicHook hook = PublicHook.Xdp) =>
@@ -174,21 +176,7 @@ public partial class PacketRig : IDisposable
     /// <param name="state">If given, changes only the flows in this state.</param>
     public void Age(uint milliseconds, GaleFlowState? state = null)
     {
-        for (int set = 0; set < Table.Sets; set++)
-        {
-            Span<GaleProxyCheck> checks = MemoryMarshal.Cast<byte, GaleProxyCheck>(_proxyChecks!.Element(set));
-            for (int index = 0; index < GaleLimit.FlowSlots; index++)
-            {
-                ref GaleFlowSlot slot = ref FlowSet(set).Slot[index];
-                if (slot.Protocol == 0 || (state is not null && slot.State != state))
-                    continue;
-                slot.CreatedMs -= milliseconds;
-                slot.LastSeenMs -= milliseconds;
-                if (checks[index].SinceMs != 0)
-                    checks[index].SinceMs -= milliseconds;
-            }
-        }
-
+        AgeFlows(milliseconds, state);
         if (state is not null)
             return;
         foreach (ref GaleNodePorts ports in MemoryMarshal.Cast<byte, GaleNodePorts>(_nodePorts!.Bytes))
@@ -209,6 +197,25 @@ public partial class PacketRig : IDisposable
             silence.SinceMs -= milliseconds;
             silence.AskedMs -= milliseconds;
             silence.RefusedMs -= milliseconds;
+        }
+    }
+
+    /// <summary>The same for the flows only, which takes much less time.</summary>
+    public void AgeFlows(uint milliseconds, GaleFlowState? state = null)
+    {
+        for (int set = 0; set < Table.Sets; set++)
+        {
+            Span<GaleProxyCheck> checks = MemoryMarshal.Cast<byte, GaleProxyCheck>(_proxyChecks!.Element(set));
+            for (int index = 0; index < GaleLimit.FlowSlots; index++)
+            {
+                ref GaleFlowSlot slot = ref FlowSet(set).Slot[index];
+                if (slot.Protocol == 0 || (state is not null && slot.State != state))
+                    continue;
+                slot.CreatedMs -= milliseconds;
+                slot.LastSeenMs -= milliseconds;
+                if (checks[index].SinceMs != 0)
+                    checks[index].SinceMs -= milliseconds;
+            }
         }
     }
 

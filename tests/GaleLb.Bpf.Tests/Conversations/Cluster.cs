@@ -1,0 +1,173 @@
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.Bpf.Tests.Fuzz;
+using GaleLb.Bpf.Tests.Support;
+using GaleLb.DataPlane.Layout;
+
+namespace GaleLb.Bpf.Tests.Conversations;
+
+/// <summary>
+/// Two replicas that copy their flows. Clients' packets reach the holder of the service address, and those of nodes the holder of their
+/// source address. After a move, each replica therefore sees one direction of the older flows, as with BGP.
+/// </summary>
+internal sealed class Cluster
+{
+    public const int SweepMs = 5_000;
+
+    /// <summary>After a source address has moved, passes delete no copies for so long.</summary>
+    private const int ContestedMs = 10_000;
+
+    private readonly Replica[] _replicas;
+    private readonly CopyStream[] _streams;
+    private readonly FrameFactory _errors;
+    private long _sourcesMovedMs = -ContestedMs;
+    private int _holder;
+    private bool _holdsAllSources;
+
+    public Cluster(ReplicaPair pair, int seed = 0)
+    {
+        Random random = new(seed);
+        (_replicas, _errors) = (pair.Replicas, new FrameFactory(random));
+        _replicas[0].Reset(_replicas[1]);
+        _replicas[1].Reset(_replicas[0]);
+        _streams = [new(_replicas[0], _replicas[1], Time, random.Next(1, 20)), new(_replicas[1], _replicas[0], Time, random.Next(1, 20))];
+        foreach ((Replica replica, CopyStream stream) in _replicas.Zip(_streams))
+        {
+            Time.Every(SweepMs, random.Next(SweepMs), () => replica.At(Time.NowMs).Sweep());
+            Time.Every(CopyStream.PassMs, random.Next(CopyStream.PassMs / 2, CopyStream.PassMs), () => SendPass(stream));
+        }
+    }
+
+    public Timeline Time { get; } = new();
+
+    public IEnumerable<Replica> Replicas => _replicas.Select(replica => replica.At(Time.NowMs));
+
+    /// <summary>The replica that gets the packets of clients.</summary>
+    public Replica Holder => _replicas[_holder].At(Time.NowMs);
+
+    /// <summary>The replica that does not.</summary>
+    public Replica Other => _replicas[1 - _holder].At(Time.NowMs);
+
+    /// <summary>When an address has last moved.</summary>
+    public long MovedMs { get; private set; } = -1;
+
+    /// <summary>When a replica has last sent all its flows.</summary>
+    public long PassedMs { get; private set; } = -1;
+
+    public long Packets { get; private set; }
+
+    /// <summary>Moves the service address to the other replica, which first gets its source addresses back.</summary>
+    public void Move()
+    {
+        if (_holdsAllSources)
+            MoveSources();
+        Flush();
+        _holder = 1 - _holder;
+        Time.Note(null, $"the service address moves to {Holder.Name}");
+    }
+
+    /// <summary>Gives the holder the other replica's source addresses, as when that one is drained, or gives them back.</summary>
+    public void MoveSources()
+    {
+        Flush();
+        (_holdsAllSources, _sourcesMovedMs) = (!_holdsAllSources, Time.NowMs);
+        Holder.Copier.Hold([.. Holder.Sources, .. _holdsAllSources ? Other.Sources : []], TimeSpan.MaxValue);
+        Other.Copier.Hold([.. _holdsAllSources ? [] : Other.Sources], TimeSpan.MaxValue);
+        Time.Note(null, $"the source addresses of {Other.Name} {(_holdsAllSources ? "move away" : "return")}");
+        foreach (CopyStream stream in _streams)
+            SendPass(stream);
+    }
+
+    /// <summary>Takes a node out of the rings, and all others into them.</summary>
+    public void Drain(int node)
+    {
+        Time.Note(null, $"node {node} is drained");
+        foreach (Replica replica in _replicas)
+        {
+            replica.Rig.PutRing(0, NodeOfSlot);
+            replica.Rig.PutRing(1, slot => (ushort)(World.FirstSix + NodeOfSlot(slot)));
+        }
+
+        ushort NodeOfSlot(int slot) => (ushort)((node + 1 + (slot % (Replica.Nodes - 1))) % Replica.Nodes);
+    }
+
+    /// <inheritdoc cref="Replica.Disconnect"/>
+    public bool Disconnect(Replica replica, Route route)
+    {
+        Time.Note(route.Client.Address, $"{replica.Name} is told to disconnect the client");
+        bool wasOpen = replica.At(Time.NowMs).Disconnect(route);
+        WakeStreams();
+        return wasOpen;
+    }
+
+    /// <summary>Returns how a node sees a client's packet; null if it reaches none.</summary>
+    public Route? FromClient(IPEndPoint client, byte protocol, Segment segment)
+    {
+        byte[] frame = Build(client, World.Vip(client.AddressFamily == AddressFamily.InterNetwork), protocol, segment);
+        ParsedFrame? left = Run(Holder, GaleObject.XdpPublic, frame) is { } after && !IsAnswer(frame, after) ? ParsedFrame.From(after) : null;
+        Time.Note(client.Address, $"client's {segment} at {Holder.Name}: {(left is null ? "refused" : $"from {left.Source}")}");
+        return left is null ? null : new Route(protocol, client, left.Source, left.Destination);
+    }
+
+    /// <summary>Returns whether a packet reaches the other end by this route.</summary>
+    public bool Send(Route route, Side side, Segment segment)
+    {
+        if (side == Side.Client)
+            return FromClient(route.Client, route.Protocol, segment) == route;
+        Replica replica = HolderOf(route.Source);
+        byte[]? after = Run(replica, GaleObject.TcPrivate, Build(route.Node, route.Source, route.Protocol, segment));
+        bool arrives = after is not null && ParsedFrame.From(after).Destination.Equals(route.Client);
+        Time.Note(route.Client.Address, $"node's {segment} to {route.Source} at {replica.Name}: {(arrives ? "returned" : "refused")}");
+        return arrives;
+    }
+
+    /// <summary>Sends an ICMP error of one side about a packet of the other. Returns whether it is forwarded.</summary>
+    /// <param name="isPortUnreachable">Otherwise it has a random type.</param>
+    public bool SendError(Route route, Side side, bool isPortUnreachable)
+    {
+        (Replica replica, string program, IPEndPoint sender, IPEndPoint receiver) = side == Side.Client
+            ? (Holder, GaleObject.XdpPublic, route.Client, route.Service)
+            : (HolderOf(route.Source), GaleObject.TcPrivate, route.Node, route.Source);
+        byte[] about = Build(receiver, sender, route.Protocol, new Segment(PacketBuilder.Ack, Length: 10));
+        UInt128 from = FiveTuple.Number(sender.Address);
+        bool arrives = Run(replica, program, isPortUnreachable ? _errors.PortUnreachable(about) : _errors.Error(about, from)) is not null;
+        Time.Note(route.Client.Address, $"ICMP error of {sender} to {receiver} at {replica.Name}: {(arrives ? "forwarded" : "refused")}");
+        return arrives;
+    }
+
+    private static byte[] Build(IPEndPoint source, IPEndPoint destination, byte protocol, Segment segment) =>
+        PacketBuilder.Build(source, destination, protocol, segment.Flags, new byte[segment.Length], sequence: segment.Sequence);
+
+    /// <summary>Whether a frame goes back to the MAC address of its sender.</summary>
+    private static bool IsAnswer(byte[] before, byte[] after) => after.AsSpan(0, 6).SequenceEqual(before.AsSpan(6, 6));
+
+    private Replica HolderOf(IPEndPoint source) =>
+        _replicas.Single(replica => replica.Copier.Sources.Contains(GaleAddress.From(source.Address))).At(Time.NowMs);
+
+    private byte[]? Run(Replica replica, string program, byte[] frame)
+    {
+        (uint verdict, byte[] after) = replica.Rig.Run(program, frame);
+        Packets++;
+        WakeStreams();
+        return Verdict.Name(program, verdict) == Verdict.Redirect ? after : null;
+    }
+
+    private void WakeStreams()
+    {
+        foreach (CopyStream stream in _streams)
+            stream.Wake();
+    }
+
+    private void Flush()
+    {
+        MovedMs = Time.NowMs;
+        foreach (CopyStream stream in _streams)
+            stream.Flush();
+    }
+
+    private void SendPass(CopyStream stream)
+    {
+        PassedMs = Time.NowMs;
+        stream.SendPass(deletes: Time.NowMs - _sourcesMovedMs >= ContestedMs);
+    }
+}
