@@ -13,7 +13,6 @@ const volatile struct gale_options options SEC(".rodata.options") = {};
 enum {
 	COPIES_MAX = 1024,
 	COPY_KEPT_MS = COPY_AHEAD_MS, /* The other replica reports each flow every 30 s. Until then a copy does not expire */
-	REOPENED_MS = 1000,	      /* much more than the error of created_ms */
 };
 
 _Static_assert(COPY_KEPT_MS < AHEAD_MAX_MS, "a time stamp that is further ahead is an old one");
@@ -83,6 +82,25 @@ static __always_inline __u32 copy_merge_seen(const struct gale_copy *copy, const
 	return copy->copied && is_open && is_later ? here_ms + COPY_KEPT_MS : copy_last_seen(copy, slot->state);
 }
 
+/* Whether the owner of a UDP flow does not know of the last datagrams here. Its time stamp is rounded twice. */
+static __always_inline bool copy_misses_datagrams(const struct gale_copy *copy, const struct gale_flow_slot *slot)
+{
+	if (!copy->copied || slot->copied || slot->state != GALE_FLOW_UDP)
+		return false;
+	return (__s32)(slot->last_seen_ms - copy->flow.last_seen_ms) > 2 * LAST_SEEN_GRAIN_MS;
+}
+
+/*
+ * Whether a copy replaces another flow of its client at the same port. The later one counts. But a brief exchange is never copied, so after
+ * two moves a client may be back in an earlier flow. A report rounds the time of its last datagram down.
+ */
+static __always_inline bool copy_replaces(const struct gale_copy *copy, const struct gale_flow *found)
+{
+	if (found->state == GALE_FLOW_UDP_ONE_WAY && (__s32)(found->last_seen_ms - copy->flow.last_seen_ms) < LAST_SEEN_GRAIN_MS)
+		return true;
+	return begun_later_ms(copy->flow.created_ms, found->created_ms, clock_ms()) >= 0;
+}
+
 /* Whether the flow that was found by its node's key has the client of the copy. */
 static __always_inline int_bool has_client(const struct gale_flow *found, const struct gale_flow_key *key)
 {
@@ -91,15 +109,28 @@ static __always_inline int_bool has_client(const struct gale_flow *found, const 
 	return has_addresses && found->destination_port == key->source_port && found->source_port == key->destination_port;
 }
 
-/* Whether a copy is a new connection at the same ports, or one that the client had reset and the node has not given up. */
-static __always_inline bool copy_reopens(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later)
+/*
+ * Whether a copy is a new connection at the same ports, or one that has gone on after a stray FIN or reset (slot_resume). is_news: the
+ * other replica has yet to learn of a change here.
+ */
+static __always_inline bool copy_reopens(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later, int is_news)
 {
 	if (state_is_over(slot->state) && is_later)
 		return true;
-	/* A replica that sees only the client's packets has yet to learn of the node's reset. */
+	/* A replica that sees only the client's packets has yet to learn of the node's FIN or reset. */
 	if (!copy->copied && slot->fin_node)
 		return false;
-	return slot->state == GALE_FLOW_CLOSED && copy->flow.state == GALE_FLOW_ESTABLISHED;
+	if (slot->state == GALE_FLOW_FIN)
+		return is_later;
+	return slot->state == GALE_FLOW_CLOSED && !state_is_over(copy->flow.state) && !is_news;
+}
+
+/* Whether the owner of a flow only repeats a reset of the client, whose later segment has come here. */
+static __always_inline bool copy_repeats_reset(const struct gale_flow_slot *slot, const struct gale_copy *copy, __u32 how, int is_news)
+{
+	if (!copy->copied || !is_news)
+		return false;
+	return how == CLOSE_RESET && slot->state == GALE_FLOW_ESTABLISHED;
 }
 
 /*
@@ -130,11 +161,11 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 	enum gale_port_mark mark = GALE_PORT_HELD;
 	int logs;
 	struct gale_flow_slot *slot;
-	__u32 how = 0, now_ms = clock_ms(), last_seen_ms, *start;
-	int error = 0, is_later;
+	__u32 how = 0, now_ms = clock_ms(), last_seen_ms, *start, *changes = bpf_map_lookup_elem(&flow_changes, &number);
+	int error = 0, is_later, is_news;
 	__s64 later_ms;
 
-	if (!lock || !set)
+	if (!lock || !set || !changes)
 		return -EINVAL;
 	if (copy->key.protocol == IPPROTO_TCP)
 		how = (flow->fin_client ? CLOSE_CLIENT_FIN : 0) | (flow->fin_node ? CLOSE_NODE_FIN : 0) |
@@ -148,30 +179,37 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 	}
 	later_ms = begun_later_ms(flow->created_ms, slot->created_ms, now_ms);
 	is_later = later_ms >= REOPENED_MS;
+	is_news = *changes >> (slot_number & SLOT_MASK) & 1;
 	if (slot->version != args->version || slot->traits & GALE_FLOW_REPLACED) {
 		error = -ENOENT;
 	} else if (flow->node_generation == GALE_GENERATION_ENDED) {
 		/* Unless the report is about an earlier connection at the same ports. */
 		if (later_ms > -REOPENED_MS) {
 			slot->node_generation = GALE_GENERATION_ENDED;
-			slot_close(slot, CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN);
+			slot_close(slot, CLOSE_NODE_RESET);
 		}
 	} else if (slot->node_generation == GALE_GENERATION_ENDED && !is_later) {
 		/* The other replica has yet to learn that the connection was ended. */
-	} else if (state_is_half_open(slot->state) || copy_reopens(slot, copy, is_later)) {
+	} else if (state_is_half_open(slot->state) || copy_reopens(slot, copy, is_later, is_news)) {
+		/* A report from here may have crossed this one, and closed the flow at its sender. */
+		if (is_later && !copy->copied)
+			*changes |= 1u << (slot_number & SLOT_MASK);
 		slot->state = flow->state;
 		slot->node_generation = flow->node_generation;
 		slot->client_progress = flow->client_progress;
 		slot->node_progress = flow->node_progress;
 		slot->created_ms = flow->created_ms;
-		slot->proxy = copy->proxy;
-	} else if (how) {
+		/* Only the node, whose packets go to the owner, can show that it still has the connection that got the header. */
+		slot->proxy = copy->proxy | (copy->copied ? 0 : slot->proxy & GALE_PROXY_DOUBTED);
+	} else if (how && !copy_repeats_reset(slot, copy, how, is_news)) {
 		slot_close(slot, how);
 		if (how & CLOSE_RESET && slot->proxy)
 			slot->proxy |= GALE_PROXY_DOUBTED;
 	}
 	if (!error) {
 		slot->proxy |= copy->proxy;
+		if (copy_misses_datagrams(copy, slot))
+			*changes |= 1u << (slot_number & SLOT_MASK);
 		last_seen_ms = copy_merge_seen(copy, slot, now_ms);
 		/* The time stamp of a copy is ahead, and must not stay so when the flow has ended. */
 		if ((slot->copied && copy->copied) || (__s32)(last_seen_ms - slot->last_seen_ms) > 0)
@@ -179,8 +217,8 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 		cpu_fence();
 		if (copy->copied)
 			slot->copied = copy->copied;
-		*mark_at(set->rank, slot_number) = flow_rank(slot->state, slot->last_seen_ms);
-		mark = port_mark(slot->state);
+		*mark_at(set->rank, slot_number) = flow_rank(slot_keeping_state(slot), slot->last_seen_ms);
+		mark = port_mark(slot_keeping_state(slot));
 	}
 	logs = logs && !error && !slot_is_open(slot);
 	bpf_spin_unlock(&lock->lock);
@@ -241,6 +279,9 @@ int gale_copy(struct __sk_buff *skb)
 			counts->updated++;
 			return 0;
 		}
+		/* The client has another flow now. The other replica knows that, or with UDP will soon. This one keeps its port. */
+		if (has_client(&args->found, &copy->key) && (state_is_over(copy->flow.state) || copy->key.protocol == IPPROTO_UDP))
+			return 0;
 		/* The other replica has given this port to another flow. If that one is older, it does not know the present one yet. */
 		if (begun_later_ms(args->found.created_ms, copy->flow.created_ms, clock_ms()) >= REOPENED_MS)
 			return 0;
@@ -251,8 +292,7 @@ int gale_copy(struct __sk_buff *skb)
 
 	args->key = copy->key;
 	if (flow_find_global(FLOW_ARGS_SWEEP) >= 0) {
-		/* The client has opened another connection from the same port. The later one counts. */
-		if (begun_later_ms(copy->flow.created_ms, args->found.created_ms, clock_ms()) < 0)
+		if (!copy_replaces(copy, &args->found))
 			return 0;
 		flow_delete(FLOW_ARGS_SWEEP, GALE_CAUSE_EVICTED);
 	}

@@ -69,19 +69,9 @@ static __always_inline bool flow_is_over(const struct gale_flow *flow)
 	return flow->state == GALE_FLOW_CLOSED && flow->fin_client && flow->fin_node;
 }
 
-/* Records FIN and RST of an established flow. */
-maybe_unused static __noinline int flow_track_close(struct gale_flow *flow, __u8 tcp_flags)
+static __always_inline bool flow_is_reset_by_node(const struct gale_flow *flow)
 {
-	__u32 how;
-
-	if (!flow)
-		return 0;
-	if (tcp_flags & TCP_RST)
-		how = flow->direction & GALE_FLOW_REVERSE ? CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN : CLOSE_RESET;
-	else
-		how = flow->direction & GALE_FLOW_REVERSE ? CLOSE_NODE_FIN : CLOSE_CLIENT_FIN;
-	flow_close(FLOW_ARGS_PACKET, how);
-	return 0;
+	return (flow->fin_client | flow->fin_node) & FIN_IMPLIED;
 }
 
 /* Confirms the half-open flow that was found last. 0, or -1 if it has just lost its port or slot. */

@@ -46,6 +46,9 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     private readonly BpfMappedArray _copies;
     private readonly TimeProvider _time;
     private readonly Func<ImmutableHashSet<GaleAddress>> _allSources;
+
+    /// <summary>By bucket, a bit for each slot whose flow was reported as open. Its end must follow, however young it is.</summary>
+    private readonly uint[] _reportedOpen;
     private Held _held = new([], TimeSpan.MaxValue);
     private ushort _number;
     private bool _disposed;
@@ -54,6 +57,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         FlowTable table, BpfMappedArray changes, BpfObject obj, Func<ImmutableHashSet<GaleAddress>> allSources, TimeProvider time)
     {
         (_table, _changes, _allSources, _time) = (table, changes, allSources, time);
+        _reportedOpen = new uint[table.Sets];
         _program = obj.OpenProgram(GaleObject.Copy);
         _progress = obj.OpenMap("copying");
         using BpfMap map = obj.OpenMap("copies");
@@ -76,7 +80,8 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         try
         {
             FlowTable.SetSizes(obj, (uint)flows.Sets);
-            foreach (BpfMapDefinition map in ProgramSet.Pinned(obj).Where(m => m.Name != FlowTable.Changes))
+            obj.Map(FlowTable.Changes).SetMaxEntries((uint)flows.Sets);
+            foreach (BpfMapDefinition map in ProgramSet.Pinned(obj))
                 map.SetPinPath(pins.Path(map.Name));
             obj.Load();
             using BpfMap pinned = BpfMap.OpenPinned(pins.Path(FlowTable.Changes));
@@ -136,7 +141,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
                 for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
                 {
                     if (TryRead(set, slot, out FlowRecord flow) && (from.Contains(flow.Flow.Source) || IsOnlyUsedHere(set, slot, flow)))
-                        found.Add(flow);
+                        Report(set, slot, flow, found);
                 }
             }
         }
@@ -240,8 +245,12 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     }
 
     /// <summary>A client on a machine that has the service address uses it as its own. Clients on other replicas do so too.</summary>
-    private static bool IsForOthers(in GaleFlowKey key, in GaleFlow flow) =>
-        flow.Direction == GaleFlowDirection.Forward && key.Source != key.Destination;
+    private static bool IsForOthers(in GaleFlowKey key) => key.Source != key.Destination;
+
+    /// <summary>A flow that its client has replaced is over, although it stays here for the last packets of its node.</summary>
+    private static GaleFlow AsReplaced(in GaleFlow flow) => flow.IsOpen
+        ? flow with { State = GaleFlowState.Closed, NodeGeneration = GaleLimit.GenerationEnded, FinClient = 1, FinNode = 1 }
+        : flow;
 
     private bool IsUsedOrNew(in GaleFlow flow, uint sinceMs)
     {
@@ -263,11 +272,13 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         }
     }
 
-    /// <summary>Returns false if the flow is still too young.</summary>
+    /// <summary>Returns false if the flow is still too young, and must be read again.</summary>
     private bool ReadChanged(int set, int slot, ICollection<FlowRecord> found, int ageMs, ImmutableHashSet<GaleAddress> held)
     {
-        if (!_table.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || !IsForOthers(key, flow))
+        if (!_table.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || !IsForOthers(key))
             return true;
+        if (flow.Direction == GaleFlowDirection.Reverse)
+            flow = AsReplaced(flow) with { Direction = GaleFlowDirection.Forward };
         if (flow.State == GaleFlowState.SynReceived)
         {
             // After a repeated SYN, the node's last answer is much younger than the flow.
@@ -279,12 +290,20 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
 
         if (FlowTable.IsHalfOpen(flow.State))
             return true;
-        if (MonotonicClock.MsSince(flow.CreatedMs, NowMs) < ageMs)
-            return flow.State is GaleFlowState.TimeWait or GaleFlowState.Closed;
+        bool isKnownElsewhere = (_reportedOpen[set] & (1u << slot)) != 0 || !held.Contains(flow.Source);
+        if (MonotonicClock.MsSince(flow.CreatedMs, NowMs) < ageMs && (flow.IsOpen || !isKnownElsewhere))
+            return !flow.IsOpen;
         if (ageMs > 0 && AwaitsAnswerElsewhere(flow, held))
             return false;
-        found.Add(Record(set, slot, key, flow));
-        return true;
+        Report(set, slot, Record(set, slot, key, flow), found);
+        // A stray FIN may have moved the start into the future (slot_resume), which a report cannot say.
+        return !flow.IsOpen || !MonotonicClock.IsAhead(flow.CreatedMs, NowMs);
+    }
+
+    private void Report(int set, int slot, in FlowRecord flow, ICollection<FlowRecord> found)
+    {
+        _reportedOpen[set] = flow.Flow.IsOpen ? _reportedOpen[set] | (1u << slot) : _reportedOpen[set] & ~(1u << slot);
+        found.Add(flow);
     }
 
     /// <summary>The node's answer may be a reset. A replica of 0.3.0 would open the flow again for a report that crosses it.</summary>
@@ -300,7 +319,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     private bool TryRead(int set, int slot, out FlowRecord found)
     {
         bool isConfirmed = _table.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow) && !FlowTable.IsHalfOpen(flow.State)
-            && IsForOthers(key, flow);
+            && flow.Direction == GaleFlowDirection.Forward && IsForOthers(key);
         found = isConfirmed ? Record(set, slot, key, flow) : default;
         return isConfirmed;
     }

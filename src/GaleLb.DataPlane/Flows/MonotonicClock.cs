@@ -16,7 +16,9 @@ internal static class MonotonicClock
     public static uint Milliseconds(TimeProvider time) => (uint)(Nanoseconds(time) / 1_000_000);
 
     /// <summary>As ms_since of the programs: a time stamp that is a little ahead is one of this moment.</summary>
-    public static uint MsSince(uint thenMs, uint nowMs) => thenMs - nowMs < AheadMaxMs ? 0 : nowMs - thenMs;
+    public static uint MsSince(uint thenMs, uint nowMs) => IsAhead(thenMs, nowMs) ? 0 : nowMs - thenMs;
+
+    public static bool IsAhead(uint thenMs, uint nowMs) => thenMs != nowMs && thenMs - nowMs < AheadMaxMs;
 
     /// <summary>The time since a flow's last packet. No timeout exceeds 2^31 ms, so what seems longer is a copy that is ahead.</summary>
     public static uint IdleMs(uint seenMs, uint nowMs) => nowMs - seenMs < int.MaxValue ? nowMs - seenMs : 0;

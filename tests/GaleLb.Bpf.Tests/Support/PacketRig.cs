@@ -38,6 +38,7 @@ public partial class PacketRig : IDisposable
     private readonly BpfMappedArray? _silenceMemory;
     private readonly BpfMappedArray? _nodePorts;
     private readonly BpfMappedArray? _droppedSyns;
+    private readonly BpfMappedArray? _closings;
     private readonly FlowTable? _table;
     private readonly SmallTables? _small;
     private long _ranAt = long.MaxValue - ClockGrainMs;
@@ -79,6 +80,7 @@ public partial class PacketRig : IDisposable
         _silenceMemory = _maps["node_silence"].MapMemory();
         _nodePorts = _maps["node_ports"].MapMemory();
         _droppedSyns = _maps["dropped_syns"].MapMemory();
+        _closings = _maps["closings"].MapMemory();
         _small = new SmallTables(loading);
         _table = new FlowTable(name => _maps[name].MapMemory(), FlowSeed);
     }
@@ -139,6 +141,7 @@ public partial class PacketRig : IDisposable
         _silenceMemory!.Bytes.Clear();
         _nodePorts!.Bytes.Clear();
         _droppedSyns!.Bytes.Clear();
+        _closings!.Bytes.Clear();
         Small.Value = default;
         _maps["cpu_memories"].UpdateBytes(new byte[sizeof(uint)], new byte[_maps["cpu_memories"].UserValueSize]);
         foreach ((string name, string key) in _touched)
@@ -360,6 +363,7 @@ public partial class PacketRig : IDisposable
         _silenceMemory?.Dispose();
         _nodePorts?.Dispose();
         _droppedSyns?.Dispose();
+        _closings?.Dispose();
         foreach (BpfProgram program in _programs.Values)
             program.Dispose();
         foreach (BpfMap map in _maps.Values)
