@@ -171,7 +171,7 @@ def to_client_cases(f):
     case.step(PRIVATE, expired, "redirect",
               error_frame(f, (MAC_NODE[0], MAC_PRIVATE), f.vip, f.client, "expired", quote(udp.from_client(Raw(b"q"), ttl=63)), ttl=63),
               {"RETURNED_ICMP": 1}, flows=["UDP", "UDP"])
-    case.step(PRIVATE, there, "redirect", back, {"RETURNED_ICMP": 1}, flows=[], half_open=[])
+    case.step(PRIVATE, there, "redirect", back, {"RETURNED_ICMP": 1}, flows=["CLOSED", "CLOSED"], half_open=[])
     case.step(PUBLIC, udp.from_client(Raw(b"q")), "redirect", Conversation(f, transport=UDP, node=1, source_port=20000).to_node(Raw(b"q")),
               FORWARDED)
     yield case

@@ -49,7 +49,7 @@ __attribute__((noinline)) int flow_mark_ended(__u32 args_index, __u32 client_mar
 static __always_inline int flow_end(__u32 args_index, __u32 generation, __u32 client_marks, __u32 node_marks)
 {
 	if (generation != GALE_GENERATION_ENDED && !flow_mark_ended(args_index, 0, 0))
-		flow_close(args_index, CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN);
+		flow_close(args_index, CLOSE_NODE_RESET);
 	return flow_mark_ended(args_index, client_marks, node_marks);
 }
 
@@ -59,6 +59,18 @@ static __always_inline void flow_give_up(const struct gale_flow *flow)
 	__u32 from_node = flow->direction & GALE_FLOW_REVERSE;
 
 	flow_end(FLOW_ARGS_PACKET, flow->node_generation, (1 - from_node) * GALE_END_HEARD, from_node * GALE_END_HEARD);
+}
+
+/*
+ * Ends the UDP flow that was found last, for its node or for user space. 0, or -ENOENT. Other replicas learn of no deletion, so a confirmed
+ * flow stays as an ended one. It is closed first, so that its record has its node and its last datagram.
+ */
+static __always_inline int flow_end_datagrams(__u32 args_index, __u8 state, __u32 generation)
+{
+	if (state_is_half_open(state))
+		return flow_delete(args_index, GALE_CAUSE_NODE_RESET);
+	flow_close(args_index, CLOSE_NODE_RESET);
+	return flow_end(args_index, generation, 0, 0);
 }
 
 /* Whether the ends of the flow that was found last are told of its idle timeout. A half-closed one may have lost its port to another. */
@@ -122,8 +134,10 @@ static __always_inline int flow_end_requested(const struct gale_end_request *req
 	args->port_index = slot->port_index;
 	if (request->only_idle)
 		return flow_end_idle(request, args, slot);
-	if (request->deletes || slot->protocol != IPPROTO_TCP || state_is_half_open(slot->state))
+	if (request->deletes || state_is_half_open(slot->state))
 		return flow_delete(FLOW_ARGS_END, GALE_CAUSE_NONE) ? GALE_END_GONE : GALE_END_DELETED;
+	if (slot->protocol == IPPROTO_UDP)
+		return flow_end_datagrams(FLOW_ARGS_END, slot->state, slot->node_generation) ? GALE_END_GONE : GALE_END_DELETED;
 	return flow_end(FLOW_ARGS_END, slot->node_generation, GALE_END_ASKED, GALE_END_ASKED) ? GALE_END_GONE : GALE_END_CLOSED;
 }
 

@@ -32,7 +32,7 @@ enum gale_flow_state {
 	GALE_FLOW_ESTABLISHED = 3,
 	GALE_FLOW_FIN = 4,	 /* one side has sent its FIN; data of the other may follow for hours */
 	GALE_FLOW_TIME_WAIT = 5, /* both have; the source port is quarantined until swept */
-	GALE_FLOW_CLOSED = 6,	 /* reset by either; quarantined as well */
+	GALE_FLOW_CLOSED = 6,	 /* reset by either, or ended by GaleLB; quarantined as well */
 	GALE_FLOW_UDP_ONE_WAY = 7,
 	GALE_FLOW_UDP = 8, /* the node has answered, and the flow is more than a brief exchange */
 	GALE_FLOW_STATES = 9,
@@ -65,13 +65,13 @@ struct gale_flow {
 	__u8 state;	/* enum gale_flow_state */
 	__u8 direction; /* enum gale_flow_direction, with the bits of enum gale_flow_proxy */
 	union {
-		__u8 fin_client;       /* confirmed TCP: 1 once the client's FIN was seen */
+		__u8 fin_client;       /* confirmed TCP: not 0 once the client has closed */
 		__u8 client_datagrams; /* UDP_ONE_WAY: the client's datagrams after the first */
 		__u8 client_end_marks; /* GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN */
 		__u8 client_progress;  /* the whole byte, in any state */
 	};
 	union {
-		__u8 fin_node;	     /* confirmed TCP: 1 once the node's FIN was seen */
+		__u8 fin_node;	     /* confirmed TCP: not 0 once the node has closed */
 		__u8 node_datagrams; /* UDP_ONE_WAY: the node's datagrams */
 		__u8 port_status;    /* SYN_SENT, bits 0 and 1: enum flow_port */
 		__u8 syn_status;     /* SYN_SENT, bits 2 to 7: enum flow_syn */
@@ -104,13 +104,13 @@ struct gale_flow_slot {
 	__u8 traits;   /* enum gale_flow_trait */
 	__u8 state;    /* enum gale_flow_state */
 	union {
-		__u8 fin_client;       /* confirmed TCP: 1 once the client's FIN was seen */
+		__u8 fin_client;       /* confirmed TCP: not 0 once the client has closed */
 		__u8 client_datagrams; /* UDP_ONE_WAY: the client's datagrams after the first */
 		__u8 client_end_marks; /* GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN */
 		__u8 client_progress;  /* the whole byte, in any state */
 	};
 	union {
-		__u8 fin_node;	     /* confirmed TCP: 1 once the node's FIN was seen */
+		__u8 fin_node;	     /* confirmed TCP: not 0 once the node has closed */
 		__u8 node_datagrams; /* UDP_ONE_WAY: the node's datagrams */
 		__u8 port_status;    /* SYN_SENT, bits 0 and 1: enum flow_port */
 		__u8 syn_status;     /* SYN_SENT, bits 2 to 7: enum flow_syn */
@@ -202,7 +202,7 @@ struct gale_end_request {
 /* What gale_end returns. */
 enum gale_end_result {
 	GALE_END_GONE = 0,    /* the slot has another flow by now, or none */
-	GALE_END_DELETED = 1, /* also for handshakes and datagrams */
+	GALE_END_DELETED = 1, /* or ended with nobody to tell: a confirmed UDP flow */
 	GALE_END_CLOSED = 2,
 	GALE_END_KEPT = 3, /* with only_idle: the flow is not known to be idle */
 };

@@ -61,12 +61,12 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 	    skb_make_frame(skb, packet))
 		return private_exit(packet, GALE_DROP_REWRITE, TC_ACT_SHOT);
 	/*
-	 * The node reports that nobody listens. Remove the flow, so that the client's next packets follow the ring instead of staying there
+	 * The node reports that nobody listens. End the flow, so that the client's next packets follow the ring instead of staying there
 	 * forever.
 	 */
 	if (nobody) {
 		count_handshake(flow->service_id, flow->node_index, STEP_REFUSED);
-		flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_NODE_RESET);
+		flow_end_datagrams(FLOW_ARGS_PACKET, flow->state, flow->node_generation);
 	}
 	if (packet->traits & PACKET_IPV6)
 		bpf_csum_update(skb, csum_hop_limit_diff());
