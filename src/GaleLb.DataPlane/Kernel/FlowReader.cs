@@ -11,6 +11,9 @@ namespace GaleLb.DataPlane.Kernel;
 /// <summary>Reads the table of L4 flows. A pass over it holds no lock, so it does not delay a forwarding table.</summary>
 internal sealed class FlowReader(KernelSetup setup, DataPlaneState state, LeasedAddresses leased, FlowCopier? copier)
 {
+    /// <summary>PORT_REUSE_DELAY_MS in bpf/flows/flow_table.h.</summary>
+    private const int ResetSilenceMs = 3_000;
+
     /// <summary>Maps the flow table. The caller disposes of it soon, because mapped pages count as memory of this process.</summary>
     public FlowTable OpenFlows()
     {
@@ -79,14 +82,23 @@ internal sealed class FlowReader(KernelSetup setup, DataPlaneState state, Leased
                     continue;
                 if (!positions.TryGetValue((flow.NodeIndex, flow.NodeGeneration), out int position))
                     continue;
-                // As for max_connections, a half-closed connection that has long been silent is over.
-                bool isOpen = flow.State is GaleFlowState.SynReceived or GaleFlowState.Established
-                    || (flow.State == GaleFlowState.Fin && (int)(nowMs - flow.LastSeenMs) < setup.Options.Timeouts.Fin.TotalMilliseconds);
-                if (isOpen)
+                if (MayBeConnected(flow, nowMs))
                     activity[position] = activity[position] with { HasConnections = true };
                 if (flow.State == GaleFlowState.Udp)
                     activity[position] = activity[position] with { HasDatagramFlows = true };
             }
         }
     }
+
+    /// <summary>
+    /// As for max_connections, a half-closed connection that has long been silent is over. A reset may be a stray one, so it counts only
+    /// after a short silence.
+    /// </summary>
+    private bool MayBeConnected(in GaleFlow flow, uint nowMs) => flow.State switch
+    {
+        GaleFlowState.SynReceived or GaleFlowState.Established => true,
+        GaleFlowState.Fin => (int)(nowMs - flow.LastSeenMs) < setup.Options.Timeouts.Fin.TotalMilliseconds,
+        GaleFlowState.Closed => (int)(nowMs - flow.LastSeenMs) < ResetSilenceMs,
+        _ => false,
+    };
 }

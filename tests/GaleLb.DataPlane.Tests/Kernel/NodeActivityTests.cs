@@ -1,6 +1,8 @@
 using System.Net.Sockets;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Kernel;
+using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Tests.Support;
 
 namespace GaleLb.DataPlane.Tests.Kernel;
@@ -24,5 +26,32 @@ public sealed class NodeActivityTests
         client.Close();
 
         Wait.Until(() => !plane.ReadActivity(both)[node].HasConnections, "the connection is over");
+    }
+
+    /// <summary>The reset may be a stray one. However slow this machine is, a time stamp that is ahead is a recent one.</summary>
+    [RootTheory]
+    [InlineData(-50_000, true)]
+    [InlineData(3_000, false)]
+    public void ReadActivity_ResetConnection_CountsUntilItIsSilent(int silentMs, bool counts)
+    {
+        using Lab lab = new();
+        using KernelDataPlane plane = lab.StartAndApply(lab.Options());
+        using BpfMap config = BpfMap.OpenPinned($"{lab.PinDirectory}/config");
+        config.TryLookUp(0u, out GaleConfig settings).Should().BeTrue();
+        using FlowTable table = FlowTable.OpenPinned(lab.PinDirectory, settings.FlowSeed);
+        GaleAddress address = GaleAddress.From(Lab.NodeOne);
+
+        table.Put(
+            new GaleFlowKey { Source = address, Destination = address, Protocol = 6 },
+            new GaleFlow
+            {
+                Source = address,
+                Destination = address,
+                NodeGeneration = 1,
+                State = GaleFlowState.Closed,
+                LastSeenMs = unchecked(MonotonicClock.Milliseconds(TimeProvider.System) - (uint)silentMs),
+            });
+
+        plane.ReadActivity(new HashSet<string> { "node-0" })["node-0"].HasConnections.Should().Be(counts);
     }
 }
