@@ -33,6 +33,7 @@ internal sealed class Cluster
         _streams = [new(_replicas[0], _replicas[1], Time, random.Next(1, 20)), new(_replicas[1], _replicas[0], Time, random.Next(1, 20))];
         foreach ((Replica replica, CopyStream stream) in _replicas.Zip(_streams))
         {
+            stream.Delivered += WakeStreams;
             Time.Every(SweepMs, random.Next(SweepMs), () => replica.At(Time.NowMs).Sweep());
             Time.Every(CopyStream.PassMs, random.Next(CopyStream.PassMs / 2, CopyStream.PassMs), () => SendPass(stream));
         }
@@ -104,7 +105,8 @@ internal sealed class Cluster
     public Route? FromClient(IPEndPoint client, byte protocol, Segment segment)
     {
         byte[] frame = Build(client, World.Vip(client.AddressFamily == AddressFamily.InterNetwork), protocol, segment);
-        ParsedFrame? left = Run(Holder, GaleObject.XdpPublic, frame) is { } after && !IsAnswer(frame, after) ? ParsedFrame.From(after) : null;
+        byte[]? after = Run(Holder, GaleObject.XdpPublic, frame);
+        ParsedFrame? left = after is null || IsAnswer(frame, after) ? null : ParsedFrame.From(after);
         Time.Note(client.Address, $"client's {segment} at {Holder.Name}: {(left is null ? "refused" : $"from {left.Source}")}");
         return left is null ? null : new Route(protocol, client, left.Source, left.Destination);
     }
@@ -134,6 +136,16 @@ internal sealed class Cluster
         Time.Note(route.Client.Address, $"ICMP error of {sender} to {receiver} at {replica.Name}: {(arrives ? "forwarded" : "refused")}");
         return arrives;
     }
+
+    /// <summary>Lets the replicas report their changes, and returns the state of a flow on each.</summary>
+    public GaleFlowState[] StatesAfterReports(Route route)
+    {
+        Time.Pass(500);
+        return [.. Replicas.Select(replica => replica.Find(route)?.State ?? GaleFlowState.None)];
+    }
+
+    /// <summary>Has a replica send all its flows now, beside its regular passes.</summary>
+    public void SendPass(Replica replica) => SendPass(_streams[Array.IndexOf(_replicas, replica)]);
 
     private static byte[] Build(IPEndPoint source, IPEndPoint destination, byte protocol, Segment segment) =>
         PacketBuilder.Build(source, destination, protocol, segment.Flags, new byte[segment.Length], sequence: segment.Sequence);

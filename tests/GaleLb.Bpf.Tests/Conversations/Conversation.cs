@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Bpf.Tests.Fuzz;
+using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
 
 namespace GaleLb.Bpf.Tests.Conversations;
@@ -70,14 +71,15 @@ internal abstract class Conversation(Cluster cluster, Random random, IPEndPoint 
 
     /// <summary>Checks that a flow which has ended now is soon closed, and later removed.</summary>
     /// <param name="applies">False once something else has happened to the flow.</param>
-    protected void ExpectEnd(Route route, Func<bool> applies)
+    /// <param name="mayCross">Whether a replica may just be reporting that the flow goes on.</param>
+    protected void ExpectEnd(Route route, Func<bool> applies, bool mayCross = false)
     {
         long endedMs = Time.NowMs;
         Time.After(ReportMs, () =>
         {
-            // A pass that crosses the report of a reset opens the copy again, until one of the next two passes.
-            bool mayHaveCrossed = route.Protocol == Support.PacketBuilder.Tcp && cluster.PassedMs > endedMs - ReportMs;
-            long delayMs = mayHaveCrossed ? 2 * CopyStream.PassMs : 0;
+            // A report that crosses that of a reset opens the copy again, until one of the next two passes.
+            bool passMayCross = route.Protocol == PacketBuilder.Tcp && cluster.PassedMs > endedMs - ReportMs;
+            long delayMs = mayCross || passMayCross ? 2 * CopyStream.PassMs : 0;
             Expect(delayMs, Ends, flow => flow is not { IsOpen: true, Direction: GaleFlowDirection.Forward });
             Expect(delayMs + RemovedMs, IsRemoved, flow => flow is null);
         });

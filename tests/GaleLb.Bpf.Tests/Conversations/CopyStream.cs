@@ -21,6 +21,9 @@ internal sealed class CopyStream(Replica from, Replica to, Timeline time, int de
     private long _hurriesUntilMs = -1;
     private bool _isRoundDue;
 
+    /// <summary>Raised after each message, which may give its receiver something to report.</summary>
+    public event Action? Delivered;
+
     /// <summary>Has the changes reported in the next rounds.</summary>
     public void Wake()
     {
@@ -82,6 +85,7 @@ internal sealed class CopyStream(Replica from, Replica to, Timeline time, int de
                 time.Note(key.Source.ToIPAddress(), $"{to.Name} gets a report: {flow.State}, source port {flow.SourcePort.Host}");
             to.Copier.Insert([.. decoded.Where(f => named.Contains(f.Flow.Source))], _number).Should().Be(0);
             to.Copier.Insert([.. decoded.Where(f => !named.Contains(f.Flow.Source))], 0).Should().Be(0);
+            Delivered?.Invoke();
         };
     }
 

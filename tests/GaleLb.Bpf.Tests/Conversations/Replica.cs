@@ -19,12 +19,15 @@ internal sealed class Replica : IDisposable
 
     private readonly FlowEnder _ender;
     private readonly BpfMappedArray _changes;
+
+    /// <summary>The replicas use different source ports, so that a port names one flow of a client.</summary>
+    private readonly uint _firstCursor;
     private (long Simulated, long Real) _clock;
 
     /// <param name="number">1 or 2.</param>
     public Replica(int number, PublicHook hook)
     {
-        Name = $"replica {number}";
+        (Name, _firstCursor) = ($"replica {number}", (uint)number * 10_000);
         Sources = [GaleAddress.From(IPAddress.Parse($"10.2.0.{number}")), GaleAddress.From(IPAddress.Parse($"fd02::{number}"))];
         Rig = PacketRig.LoadCopying(hook, FlowSets);
         _changes = Rig.Map(FlowTable.Changes).MapMemory();
@@ -66,8 +69,8 @@ internal sealed class Replica : IDisposable
             Rig.Map("address_leases").Update(source, new GaleLease { Flags = GaleLeaseFlag.Source });
         for (uint node = 0; node < Nodes; node++)
         {
-            Rig.Map("source_cursors").Update(node, 1u);
-            Rig.Map("source_cursors").Update(World.FirstSix + node, 1u);
+            Rig.Map("source_cursors").Update(node, _firstCursor);
+            Rig.Map("source_cursors").Update(World.FirstSix + node, _firstCursor);
         }
 
         _changes.Bytes.Clear();

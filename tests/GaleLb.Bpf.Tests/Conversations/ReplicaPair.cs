@@ -13,3 +13,7 @@ public sealed class ReplicaPair : IDisposable
             replica.Dispose();
     }
 }
+
+/// <summary>The tests that share one <see cref="ReplicaPair"/>.</summary>
+[CollectionDefinition(nameof(ReplicaPair))]
+public sealed class ReplicaPairTests : ICollectionFixture<ReplicaPair>;

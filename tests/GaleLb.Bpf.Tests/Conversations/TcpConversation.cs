@@ -19,9 +19,13 @@ internal sealed class TcpConversation : Conversation
     private readonly Route _route;
     private readonly TcpEnd[] _ends;
     private readonly bool[] _hasSentReset = new bool[2];
+
+    /// <summary>When both replicas know that the handshake is complete. Until then, a stray reset ends it.</summary>
+    private readonly long _confirmedMs;
     private Doubt? _doubt;
     private long _settledMs, _crossings;
-    private bool _isExcused, _isDisconnected, _mayLinger, _hadStrayFin;
+    private bool _isExcused, _isDisconnected, _mayLinger, _mayHaveResumed, _hadStray, _hasFinInDoubt;
+    private long? _strayFinMs;
 
     public TcpConversation(Cluster cluster, Random random, IPEndPoint client)
         : base(cluster, random, client)
@@ -33,7 +37,11 @@ internal sealed class TcpConversation : Conversation
         _ends = [new(Time, first[0], first[1], s => Send(Side.Client, s)), new(Time, first[1], first[0], s => Send(Side.Node, s))];
         Cross(Side.Node, new Segment(PacketBuilder.Syn | PacketBuilder.Ack, first[1] - 1));
         if (random.Next(10) == 0)
+        {
             cluster.Move();
+            _confirmedMs = Time.NowMs + ReportMs;
+        }
+
         Cross(Side.Client, new Segment(PacketBuilder.Ack, first[0]));
         _ends[0].Talk(100);
         _settledMs = Time.NowMs + SettleMs;
@@ -42,6 +50,10 @@ internal sealed class TcpConversation : Conversation
     public override bool IsOver => _isExcused || _isDisconnected || _ends.All(end => end.IsClosed);
 
     private bool IsInUse => !_isExcused && !_isDisconnected && !_ends.Any(end => end.IsClosed);
+
+    private bool IsSettledAfterStray => !_hadStray || IsSettled;
+
+    private bool IsSettled => _doubt is null && Time.NowMs >= _settledMs;
 
     public override void Step()
     {
@@ -57,13 +69,13 @@ internal sealed class TcpConversation : Conversation
                 end.Talk(Random.Next(1, 1_000));
                 end.Abort();
                 break;
-            case 4 when Random.Next(3) == 0:
+            case 4 when Random.Next(2) == 0:
                 Disconnect();
                 break;
             case < 8:
                 Cluster.SendError(_route, side, isPortUnreachable: Random.Next(2) == 0);
                 break;
-            case < 15 when IsInUse:
+            case < 15 when IsInUse && Time.NowMs >= _confirmedMs:
                 SendStray(side, Random.GetItems<byte>([PacketBuilder.Rst, PacketBuilder.Rst, PacketBuilder.Fin, PacketBuilder.Syn], 1)[0]);
                 break;
             default:
@@ -74,21 +86,23 @@ internal sealed class TcpConversation : Conversation
 
     public override void CheckReplicas()
     {
-        if (!IsInUse || _doubt is not null || Time.NowMs < _settledMs)
+        if (!IsInUse || !IsSettled)
             return;
         int fins = _ends.Count(end => end.HasSentFin);
         if (fins < 2)
-            CheckOnBoth(_route, StaysOpen, flow => flow?.State == GaleFlowState.Established || (fins > 0 && flow?.State == GaleFlowState.Fin));
+            CheckOnBoth(_route, StaysOpen, flow => fins > 0 ? flow?.IsOpen == true : flow?.State == GaleFlowState.Established);
     }
 
     private uint AnyNumber() => (uint)Random.NextInt64(1L << 32);
 
     private void Disconnect()
     {
-        if (!Cluster.Disconnect(Random.Next(2) == 0 ? Cluster.Holder : Cluster.Other, _route))
+        // A replica may not know a new connection yet, or take one that has just gone on after a stray segment for a later one.
+        if (!IsInUse || !IsSettled)
             return;
-        // A stray FIN makes a connection younger, so that the end of the older one may not apply to it.
-        _isExcused |= _hadStrayFin && (_doubt is not null || Time.NowMs < _settledMs);
+        bool wasOpen = Cluster.Disconnect(Random.Next(2) == 0 ? Cluster.Holder : Cluster.Other, _route);
+        Check(wasOpen || _ends.All(end => end.HasSentFin), StaysOpen, () => $"{_route} is not open");
+        _isExcused = !wasOpen;
         _isDisconnected = true;
         ExpectEnd(_route, () => !_isExcused);
     }
@@ -115,20 +129,20 @@ internal sealed class TcpConversation : Conversation
 
     private void NoteStray(Side side, byte flag)
     {
-        bool isUnsettled = _doubt is not null || Time.NowMs < _settledMs;
         // A SYN may replace a connection that seems to be over, and a FIN replaces the number of the last one.
         if (flag == PacketBuilder.Syn)
         {
-            _isExcused |= isUnsettled || _ends.All(end => end.HasSentFin);
+            _isExcused |= !IsSettled || _ends.All(end => end.HasSentFin);
             return;
         }
 
         if (flag == PacketBuilder.Fin)
         {
-            _isExcused |= _ends[(int)side].HasSentFin || (_hadStrayFin && isUnsettled);
-            _hadStrayFin = true;
+            _isExcused |= _ends[(int)side].HasSentFin || (_strayFinMs is not null && !IsSettled);
+            _strayFinMs ??= Time.NowMs;
         }
 
+        _hadStray = true;
         Doubt doubt = _doubt = new Doubt(_doubt?.SinceMs ?? Time.NowMs, Time.NowMs);
         Time.After(doubt.SinceMs + DoubtMaxMs - Time.NowMs, () => _isExcused |= _doubt == doubt);
     }
@@ -156,24 +170,29 @@ internal sealed class TcpConversation : Conversation
         if (segment.Has(PacketBuilder.Rst))
             (_hasSentReset[(int)side], _mayLinger) = (true, false);
         else if (_hasSentReset[(int)side])
-            _mayLinger = true; // It looks as if its reset had been a stray one, until the other end answers.
+            (_mayLinger, _mayHaveResumed) = (true, true); // Its reset looks like a stray one, until the other end answers.
+        _hasFinInDoubt |= segment.Has(PacketBuilder.Fin) && !IsSettledAfterStray;
         if (_doubt is { } doubt && !segment.Has(PacketBuilder.Rst) && doubt.IsRemovedBy(side, Time.NowMs))
         {
             // Only the replica that has seen a FIN knows its number.
-            _isExcused |= _hadStrayFin && Cluster.MovedMs >= doubt.SinceMs;
+            _isExcused |= _strayFinMs is not null && Cluster.MovedMs >= doubt.SinceMs;
             (_doubt, _settledMs) = (null, Time.NowMs + ReportMs);
         }
 
         long crossing = ++_crossings;
         if (!_isDisconnected && _ends.Any(end => end.IsClosed))
-            ExpectEnd(_route, () => crossing == _crossings && HasEndedInSight());
+            ExpectEnd(_route, () => crossing == _crossings && HasEndedInSight(), mayCross: _mayHaveResumed || !IsSettledAfterStray);
     }
 
     private bool HasEndedInSight()
     {
         if (_isExcused || _isDisconnected || _mayLinger)
             return false;
-        return _hasSentReset.Contains(true) || (_doubt is null && _ends.All(end => end.IsClosed && !end.IsReset));
+        if (_hasSentReset.Contains(true))
+            return true;
+        // A real FIN may be taken back with a stray segment: if it comes just after one, or through another replica than a stray FIN.
+        bool mayLackFin = _hasFinInDoubt || Cluster.MovedMs >= _strayFinMs;
+        return !mayLackFin && _doubt is null && _ends.All(end => end is { IsClosed: true, IsReset: false });
     }
 
     /// <summary>The time in which stray segments may have closed the flow.</summary>

@@ -97,7 +97,7 @@ internal sealed class TcpEnd(Timeline time, uint next, uint expected, Action<Seg
         Transmit(segment, 0);
     }
 
-    /// <summary>Repeats a segment unless it was acknowledged, also selectively. So data may be repeated without the FIN behind it.</summary>
+    /// <summary>Repeats only the first unacknowledged segment, so data may be repeated without the FIN behind it.</summary>
     private void Transmit(Segment segment, int repeated)
     {
         send(segment with { Acknowledged = _expected });
