@@ -115,8 +115,9 @@ static __always_inline int_bool has_client(const struct gale_flow *found, const 
  */
 static __always_inline bool copy_reopens(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later, int is_news)
 {
+	/* A half-closed one is no new connection, so its report has crossed the end that has just come here. */
 	if (state_is_over(slot->state) && is_later)
-		return true;
+		return !is_news || copy->flow.state != GALE_FLOW_FIN;
 	/* A replica that sees only the client's packets has yet to learn of the node's FIN or reset. */
 	if (!copy->copied && slot->fin_node)
 		return false;
@@ -203,6 +204,9 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 		slot->proxy = copy->proxy | (copy->copied ? 0 : slot->proxy & GALE_PROXY_DOUBTED);
 	} else if (how && !copy_repeats_reset(slot, copy, how, is_news)) {
 		slot_close(slot, how);
+		/* The other replica has taken a FIN back before it was reported. Its next report must not take this one back. */
+		if (is_later)
+			slot->created_ms = flow->created_ms;
 		if (how & CLOSE_RESET && slot->proxy)
 			slot->proxy |= GALE_PROXY_DOUBTED;
 	}

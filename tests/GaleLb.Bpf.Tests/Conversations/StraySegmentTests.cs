@@ -204,6 +204,21 @@ public sealed class StraySegmentTests(ReplicaPair pair)
     }
 
     [RootFact]
+    public void Reset_AnswersALateSegmentOfAHalfClosedConnection_ClosesItAgain()
+    {
+        Connect(moves: true);
+        Send(Side.Node, FinAck, Next);
+        Send(Side.Node, Rst, Next + 1);
+        _cluster.Time.Pass(2_000);
+
+        Send(Side.Node, Ack, Next + 1);
+        Send(Side.Client, Rst, Next);
+        _cluster.SendPass(_cluster.Other);
+
+        ShouldBe(Closed);
+    }
+
+    [RootFact]
     public void Disconnect_TheEndsGoOn_StaysEnded()
     {
         Connect(moves: true);
