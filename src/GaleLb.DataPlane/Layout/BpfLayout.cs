@@ -149,9 +149,9 @@ public partial record struct GaleFlow
     [FieldOffset(52)] public GaleFlowState State;
     /// <summary>with the bits of enum gale_flow_proxy</summary>
     [FieldOffset(53)] public GaleFlowDirection Direction;
-    /// <summary>fin_client (confirmed TCP: 1 once the client's FIN was seen), client_datagrams (UDP_ONE_WAY: the client's datagrams after the first), client_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), client_progress (the whole byte, in any state)</summary>
+    /// <summary>fin_client (confirmed TCP: not 0 once the client has closed), client_datagrams (UDP_ONE_WAY: the client's datagrams after the first), client_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), client_progress (the whole byte, in any state)</summary>
     [FieldOffset(54)] public byte FinClient;
-    /// <summary>fin_node (confirmed TCP: 1 once the node's FIN was seen), node_datagrams (UDP_ONE_WAY: the node's datagrams), port_status (SYN_SENT, bits 0 and 1: enum flow_port), syn_status (SYN_SENT, bits 2 to 7: enum flow_syn), node_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), node_progress (the whole byte, in any state)</summary>
+    /// <summary>fin_node (confirmed TCP: not 0 once the node has closed), node_datagrams (UDP_ONE_WAY: the node's datagrams), port_status (SYN_SENT, bits 0 and 1: enum flow_port), syn_status (SYN_SENT, bits 2 to 7: enum flow_syn), node_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), node_progress (the whole byte, in any state)</summary>
     [FieldOffset(55)] public byte FinNode;
     /// <summary>ones-complement sum: new addresses less the key's</summary>
     [FieldOffset(56)] public uint AddressCsumDiff;
@@ -204,9 +204,9 @@ public partial record struct GaleFlowSlot
     [FieldOffset(24)] public byte Protocol;
     [FieldOffset(25)] public GaleFlowTrait Traits;
     [FieldOffset(26)] public GaleFlowState State;
-    /// <summary>fin_client (confirmed TCP: 1 once the client's FIN was seen), client_datagrams (UDP_ONE_WAY: the client's datagrams after the first), client_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), client_progress (the whole byte, in any state)</summary>
+    /// <summary>fin_client (confirmed TCP: not 0 once the client has closed), client_datagrams (UDP_ONE_WAY: the client's datagrams after the first), client_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), client_progress (the whole byte, in any state)</summary>
     [FieldOffset(27)] public byte FinClient;
-    /// <summary>fin_node (confirmed TCP: 1 once the node's FIN was seen), node_datagrams (UDP_ONE_WAY: the node's datagrams), port_status (SYN_SENT, bits 0 and 1: enum flow_port), syn_status (SYN_SENT, bits 2 to 7: enum flow_syn), node_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), node_progress (the whole byte, in any state)</summary>
+    /// <summary>fin_node (confirmed TCP: not 0 once the node has closed), node_datagrams (UDP_ONE_WAY: the node's datagrams), port_status (SYN_SENT, bits 0 and 1: enum flow_port), syn_status (SYN_SENT, bits 2 to 7: enum flow_syn), node_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), node_progress (the whole byte, in any state)</summary>
     [FieldOffset(28)] public byte FinNode;
     [FieldOffset(29)] public GaleFlowProxy Proxy;
     /// <summary>not 0: another replica has reported the flow, and no packet has come here since. User space gives the number</summary>
@@ -819,7 +819,7 @@ public enum GaleEndResult : uint
 {
     /// <summary>the slot has another flow by now, or none</summary>
     Gone = 0,
-    /// <summary>also for handshakes and datagrams</summary>
+    /// <summary>or ended with nobody to tell: a confirmed UDP flow</summary>
     Deleted = 1,
     Closed = 2,
     /// <summary>with only_idle: the flow is not known to be idle</summary>
@@ -867,7 +867,7 @@ public enum GaleFlowState : byte
     Fin = 4,
     /// <summary>both have; the source port is quarantined until swept</summary>
     TimeWait = 5,
-    /// <summary>reset by either; quarantined as well</summary>
+    /// <summary>reset by either, or ended by GaleLB; quarantined as well</summary>
     Closed = 6,
     UdpOneWay = 7,
     /// <summary>the node has answered, and the flow is more than a brief exchange</summary>
