@@ -215,6 +215,9 @@ public sealed class StraySegmentTests(ReplicaPair pair)
         Send(Side.Client, Rst, Next);
         _cluster.SendPass(_cluster.Other);
 
+        // The owner's own report crosses that of the reset, which its next pass corrects.
+        _cluster.Time.Pass(500);
+        _cluster.SendPass(_cluster.Other);
         ShouldBe(Closed);
     }
 
