@@ -57,6 +57,10 @@ def cases_of(f):
                          talk.to_node(header(f), **dict(came, flags="PA", seq=FIRST)),
                          FORWARDED, **more)
 
+    def joined(case, came, payload, **more):
+        return case.step(PUBLIC, talk.from_client(payload, **came), "redirect", talk.to_node(Raw(header(f).load + payload.load), **came),
+                         FORWARDED, **more)
+
     def probes(case, came, *payload, **more):
         return case.step(PUBLIC, talk.from_client(*payload, **came), "redirect", talk.to_node(**dict(came, flags="A", seq=FIRST)),
                          FORWARDED, **more)
@@ -104,11 +108,23 @@ def cases_of(f):
     up(case, DATA, REQUEST)
     yield case
 
-    for payload in (REQUEST, Raw(b"x" * length), Raw(b"y" * 1300)):
-        case = with_header(begun("first acknowledgement has %d bytes of data, which are repeated" % len(payload.load)), DATA, payload)
-        down(case, dict(flags="A", seq=ISN_NODE + 1, ack=FIRST))
-        up(case, DATA, payload)
-        yield case
+    room = 1500 - (20 if f is V4 else 40) - 32 - length
+    for size in (1, 16, 17, length, room):
+        payload = Raw(bytes(n % 251 for n in range(size)))
+        case = joined(begun("first acknowledgement has %d bytes of data, which follow the header" % size), dict(DATA, options=STAMPS),
+                      payload, flows=both("ESTABLISHED"))
+        down(case, dict(flags="A", seq=ISN_NODE + 1, ack=FIRST + size))
+        yield up(case, dict(DATA, seq=FIRST + size), REQUEST)
+
+    payload = Raw(b"y" * (room + 1))
+    case = with_header(begun("first acknowledgement has no room for the header, and is repeated"), dict(DATA, options=STAMPS), payload)
+    down(case, dict(flags="A", seq=ISN_NODE + 1, ack=FIRST))
+    yield up(case, DATA, payload)
+
+    for name, fields in (("earlier", dict(DATA, seq=FIRST - 1)), ("later", dict(DATA, seq=FIRST + 1)), ("urgent", dict(DATA, flags="UA")),
+                         ("wrongly acknowledging", dict(DATA, ack=ISN_NODE + 1 + length))):
+        yield with_header(begun("first acknowledgement has %s data, which is removed" % name), fields, forged(f))
+    yield with_header(as_it_is(opened("no data follows the header after another SYN"), PUBLIC, SYN), DATA, forged(f))
 
     case = opened("header was lost: data arrives without it")
     up(case, DATA, REQUEST)
@@ -166,9 +182,9 @@ def cases_of(f):
     last = 2**32 - 10
     as_it_is(case, PUBLIC, dict(SYN, seq=last - 1))
     as_it_is(case, PRIVATE, dict(SYN_ACK, ack=last))
-    for seq in (last, last - length):
-        case.step(PUBLIC, talk.from_client(forged(f), **dict(DATA, seq=seq)), "redirect",
-                  talk.to_node(header(f), **dict(DATA, seq=last)), FORWARDED)
+    joined(case, dict(DATA, seq=last), forged(f))
+    case.step(PUBLIC, talk.from_client(forged(f), **dict(DATA, seq=last - length)), "redirect",
+              talk.to_node(header(f), **dict(DATA, seq=last)), FORWARDED)
     for seq in (last, 8):
         case.step(PUBLIC, talk.from_client(REQUEST, **dict(DATA, seq=seq)), "redirect",
                   talk.to_node(REQUEST, **dict(DATA, seq=(seq + length) % 2**32)), FORWARDED)
@@ -240,6 +256,17 @@ def cases_of(f):
     yield case.step(PUBLIC, talk.from_client(**dict(ACK, options=STAMPS + multipath)), "redirect",
                     talk.to_node(header(f), **dict(DATA, options=STAMPS + nothing * 4)), FORWARDED)
 
+    case = begun("data beside an option of Multipath TCP is removed")
+    yield case.step(PUBLIC, talk.from_client(REQUEST, **dict(DATA, options=multipath)), "redirect",
+                    talk.to_node(header(f), **dict(DATA, options=nothing * 4)), FORWARDED)
+
+    for name, option in (("request", (34, b"")), ("cookie", (34, b"12345678")), ("experimental request", (254, b"\xf9\x89"))):
+        case = Case("proxy %s of Fast Open does not reach the node" % name, proxied(f))
+        padded = (len(option[1]) + 5) // 4 * 4
+        options = nothing * (padded - len(option[1]) - 2) + [option]
+        yield case.step(PUBLIC, talk.from_client(**dict(SYN, options=options)), "redirect",
+                        talk.to_node(**dict(SYN, options=nothing * padded)), FORWARDED)
+
     unknown = dict(flags="R", seq=ISN_NODE + 1)
 
     def missed(name):
@@ -287,8 +314,7 @@ def cases_of(f):
     case = Case("proxy data of a SYN does not reach the node", proxied(f))
     case.step(PUBLIC, talk.from_client(REQUEST, **SYN), "redirect", talk.to_node(**SYN), FORWARDED)
     case.step(PRIVATE, talk.from_node(**SYN_ACK), "redirect", talk.to_client(**SYN_ACK), RETURNED)
-    with_header(case, DATA, REQUEST)
-    yield case
+    yield joined(case, DATA, REQUEST)
 
     plain = [service(f.vip, 80, TCP_NUMBER)]
     case = opened("open connections keep their header when the service has none any more")

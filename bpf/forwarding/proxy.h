@@ -5,8 +5,8 @@
  * The client's first acknowledgement carries the header, because in some protocols the server speaks first. From then on, the client's
  * sequence numbers are higher for the node by the length of the header.
  *
- * A segment with the header has no other data. If the client's segment had some, the client repeats it. proxy_state.h decides which
- * segments carry the header, and which may follow it.
+ * The first data of the client can follow the header in the same segment. Any other data is removed, and the client repeats it.
+ * proxy_state.h decides which segments carry the header, and which may follow it.
  */
 #ifndef GALELB_PROXY_H
 #define GALELB_PROXY_H
@@ -26,6 +26,8 @@ enum {
 	TCP_PSH = 0x08,
 	TCP_OPTION_SACK = 5,
 	TCP_OPTION_MULTIPATH = 30,
+	TCP_OPTION_FAST_OPEN = 34,
+	TCP_OPTION_EXPERIMENT = 254, /* Linux asks with it for a cookie of Fast Open if it has got none */
 	SACK_WORDS_MAX = 8,
 };
 
@@ -70,6 +72,28 @@ static __always_inline __u64 proxy_segment_sum(const __u32 *segment, const void 
 	return sum;
 }
 
+/* Returns the new length, or -1. */
+static __always_inline int proxy_set_ip_length(void *l3, const void *end, const struct gale_flow_key *key, __u32 ip_length)
+{
+	if (address_is_ipv4(&key->source)) {
+		struct iphdr *ip = l3;
+		__be16 old;
+
+		if ((void *)(ip + 1) > end)
+			return -1;
+		old = ip->tot_len;
+		ip->tot_len = bpf_htons(ip_length);
+		ip->check = csum_update(ip->check, (__u64)ip->tot_len + (__u16)~old);
+	} else {
+		struct ipv6hdr *ip = l3;
+
+		if ((void *)(ip + 1) > end)
+			return -1;
+		ip->payload_len = bpf_htons(ip_length - sizeof(*ip));
+	}
+	return ip_length;
+}
+
 /*
  * Replaces the payload of a client's segment, whose flow was found last, by its header or by nothing. action: PROXY_OPEN, PROXY_HEADER or
  * PROXY_PROBE. Returns the IP length, or -1.
@@ -79,8 +103,8 @@ __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	__u32 *start = args ? proxy_start(args->slot) : NULL;
-	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end, *l3;
-	__u32 length, tcp_length, ip_length, sum;
+	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
+	__u32 length, tcp_length, sum;
 	struct tcphdr *tcp;
 	int is_partial;
 
@@ -113,33 +137,50 @@ __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32
 	else
 		tcp->check = ~csum_fold(sum + proxy_segment_sum((void *)tcp, end, tcp_length + length));
 
-	ip_length = l4_offset - l3_offset + tcp_length + length;
-	l3 = data + l3_offset;
-	if (address_is_ipv4(&args->key.source)) {
-		struct iphdr *ip = l3;
-		__be16 old;
-
-		if ((void *)(ip + 1) > end)
-			return -1;
-		old = ip->tot_len;
-		ip->tot_len = bpf_htons(ip_length);
-		ip->check = csum_update(ip->check, (__u64)ip->tot_len + (__u16)~old);
-	} else {
-		struct ipv6hdr *ip = l3;
-
-		if ((void *)(ip + 1) > end)
-			return -1;
-		ip->payload_len = bpf_htons(ip_length - sizeof(*ip));
-	}
-	return ip_length;
+	return proxy_set_ip_length(data + l3_offset, end, &args->key, l4_offset - l3_offset + tcp_length + length);
 }
 
 /*
- * Overwrites options of Multipath TCP, with which a client could put its data before the header. It then uses plain TCP. Returns whether
- * there were any, or -1. The checksum is not updated.
- * Overwrites args->multipath.
+ * Puts the header before the data of a client's segment. A wrong checksum stays wrong. Returns the IP length, or -1.
+ * Reads args->key.
  */
-__attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32 l4_offset, __u32 tcp_length)
+__attribute__((noinline)) int proxy_join_header(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 tcp_length, __u32 ip_length)
+{
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
+	void *data, *end, *header;
+	struct tcphdr *tcp;
+	int is_partial;
+	__u32 length;
+
+	l3_offset &= HEADER_OFFSET_MASK;
+	l4_offset &= HEADER_OFFSET_MASK;
+	tcp_length &= OPTION_OFFSET_MASK;
+	if (!args)
+		return -1;
+	length = proxy_length(&args->key);
+	if (public_insert(ctx, l4_offset + tcp_length, length, l3_offset + ip_length))
+		return -1;
+	is_partial = public_is_half_summed(ctx, l4_offset + tcp_length);
+	data = (void *)(long)ctx->data;
+	end = (void *)(long)ctx->data_end;
+	tcp = data + l4_offset;
+	header = (void *)tcp + tcp_length;
+	if (is_partial < 0 || (void *)(tcp + 1) > end || proxy_write_header(header, end, &args->key))
+		return -1;
+	/* The length in the pseudo header grows too. */
+	if (is_partial)
+		tcp->check = csum_fold((__u64)tcp->check + bpf_htons(length));
+	else
+		tcp->check = csum_update(tcp->check, proxy_segment_sum(header, end, length) + bpf_htons(length));
+	return proxy_set_ip_length(data + l3_offset, end, &args->key, ip_length + length);
+}
+
+/*
+ * Overwrites the options of Multipath TCP and Fast Open, with which a client could put its data before the header. It then uses plain TCP.
+ * Returns whether there were any, or -1. The checksum is not updated.
+ * Overwrites args->erasure.
+ */
+__attribute__((noinline)) int proxy_erase_options(struct public_md *ctx, __u32 l4_offset, __u32 tcp_length)
 {
 	volatile struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	__u8 *tcp, *end;
@@ -149,8 +190,8 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 		return -1;
 	if (tcp_length <= sizeof(struct tcphdr))
 		return 0;
-	args->multipath.option_next = sizeof(struct tcphdr);
-	args->multipath.option_erased = 0;
+	args->erasure.option_next = sizeof(struct tcphdr);
+	args->erasure.option_erased = 0;
 	if ((void *)(long)ctx->data + l4_offset + (tcp_length & OPTION_OFFSET_MASK) > (void *)(long)ctx->data_end &&
 	    public_pull(ctx, l4_offset + tcp_length))
 		return -1;
@@ -163,40 +204,47 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 		barrier_var(at);
 		if (n >= tcp_length || at + 1 > end)
 			break;
-		if (n == args->multipath.option_next) {
+		if (n == args->erasure.option_next) {
 			if (at[0] == OPTION_END || n + 1 >= tcp_length || at + 2 > end)
 				break;
 			if (at[0] != OPTION_PADDING && at[1] < 2)
 				break;
-			args->multipath.option_next = n + (at[0] == OPTION_PADDING ? 1 : at[1]);
-			if (at[0] == TCP_OPTION_MULTIPATH)
-				args->multipath.option_erased = args->multipath.option_next;
+			args->erasure.option_next = n + (at[0] == OPTION_PADDING ? 1 : at[1]);
+			if (at[0] == TCP_OPTION_MULTIPATH || at[0] == TCP_OPTION_FAST_OPEN || at[0] == TCP_OPTION_EXPERIMENT)
+				args->erasure.option_erased = args->erasure.option_next;
 		}
-		if (n < args->multipath.option_erased)
+		if (n < args->erasure.option_erased)
 			*at = OPTION_PADDING;
 	}
-	return !!args->multipath.option_erased;
+	return !!args->erasure.option_erased;
+}
+
+/* Whether a segment can take the header beside its payload, and so grow to ip_length. */
+static __always_inline bool proxy_has_room(const struct public_md *ctx, __u32 payload, __u32 ip_length, __u32 mtu)
+{
+	return !public_segment_size(ctx) && payload <= INSERT_BEHIND_MAX && ip_length <= mtu;
 }
 
 /*
  * Prepares a client's segment for a node that gets a header. Its flow was found last. Returns the segment's IP length, or the negative
- * reason to drop it.
- * Reads args->key, found, slot and version. Overwrites args->multipath and change.
+ * reason to drop it. mtu is that of the way to the node.
+ * Reads args->key, found, slot and version. Overwrites args->erasure and change.
  */
-__attribute__((noinline)) int proxy_to_node(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 ip_length)
+__attribute__((noinline)) int proxy_to_node(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 ip_length, __u32 mtu)
 {
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct tcphdr *tcp = data + (l4_offset & HEADER_OFFSET_MASK);
 	int action = PROXY_SHIFT, result;
-	__u32 payload;
+	__u32 payload, tcp_length;
 	__be32 old;
 	__u8 flags;
 
 	if (!args || (void *)(tcp + 1) > end)
 		return -GALE_DROP_REWRITE;
 	flags = ((__u8 *)tcp)[TCP_FLAGS_OFFSET];
-	payload = ip_length - (l4_offset - l3_offset) - tcp->doff * 4;
+	tcp_length = tcp->doff * 4;
+	payload = ip_length - (l4_offset - l3_offset) - tcp_length;
 	if (unlikely(!proxy_is_open(args->found.direction) || flags & (TCP_SYN | TCP_RST) || args->found.fin_node))
 		action = proxy_admit(flags, bpf_ntohl(tcp->seq), bpf_ntohl(tcp->ack_seq), payload, public_segment_size(ctx));
 	if (likely(action == PROXY_SHIFT)) {
@@ -209,17 +257,21 @@ __attribute__((noinline)) int proxy_to_node(struct public_md *ctx, __u32 l3_offs
 		return ip_length;
 	if (action == PROXY_DROP)
 		return -GALE_DROP_PROXY;
-	result = action == PROXY_PROBE ? 0 : proxy_erase_multipath(ctx, l4_offset, tcp->doff * 4);
+	result = action == PROXY_PROBE ? 0 : proxy_erase_options(ctx, l4_offset, tcp_length);
 	/* Data of a SYN (TCP Fast Open) would come before the header. */
 	if (action == PROXY_OPEN && !payload && !result)
 		return ip_length;
-	if (result >= 0)
+	if (action == PROXY_JOINED && (result || !proxy_has_room(ctx, payload, ip_length + proxy_length(&args->key), mtu)))
+		action = PROXY_HEADER;
+	if (action == PROXY_JOINED)
+		result = proxy_join_header(ctx, l3_offset, l4_offset, tcp_length, ip_length);
+	else if (result >= 0)
 		result = proxy_replace_payload(ctx, l3_offset, l4_offset, action);
 	return result < 0 ? -GALE_DROP_REWRITE : result;
 }
 
 /* Prepares a client's packet for a node that gets a header. 0, or the reason to drop it. */
-static __always_inline int public_proxy(struct public_md *ctx, struct packet *packet, const struct gale_flow *flow)
+static __always_inline int public_proxy(struct public_md *ctx, struct packet *packet, const struct gale_flow *flow, __u32 mtu)
 {
 	int ip_length;
 
@@ -230,7 +282,7 @@ static __always_inline int public_proxy(struct public_md *ctx, struct packet *pa
 		if (packet->traits & PACKET_FRAGMENT_LATER)
 			return 0;
 	}
-	ip_length = proxy_to_node(ctx, packet->l3_offset, packet->l4_offset, packet->ip_length);
+	ip_length = proxy_to_node(ctx, packet->l3_offset, packet->l4_offset, packet->ip_length, mtu);
 	if (ip_length < 0)
 		return -ip_length;
 	packet->ip_length = ip_length;

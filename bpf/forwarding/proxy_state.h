@@ -25,6 +25,7 @@ enum proxy_action {
 	PROXY_KEEP,   /* the segment as it is */
 	PROXY_OPEN,   /* a SYN without data */
 	PROXY_HEADER, /* the header */
+	PROXY_JOINED, /* the header, and behind it the data of the segment */
 	PROXY_PROBE,  /* an empty segment with the header's number: a node that still has the connection acknowledges it */
 	PROXY_DROP,
 };
@@ -81,6 +82,15 @@ static __always_inline bool proxy_is_first_data(const struct gale_proxy_check *c
 	return acknowledged - *start == check->distance && sequence - *start <= PROXY_EARLY_BYTES;
 }
 
+/* Whether a segment begins right behind the header, and could follow it as early data if the header had been sent. */
+static __always_inline bool proxy_may_join(const struct gale_proxy_check *check, const __u32 *start, __u32 proxy, __u32 flags,
+					   __u32 sequence, __u32 acknowledged)
+{
+	if ((proxy & (GALE_PROXY_ANSWERED | GALE_PROXY_DOUBTED | GALE_PROXY_EARLY)) != GALE_PROXY_ANSWERED)
+		return false;
+	return (flags & (TCP_ACK | TCP_URG)) == TCP_ACK && sequence == *start && acknowledged - *start == check->distance;
+}
+
 /* Decides about a client's segment, whose flow was found last. Returns enum proxy_action. Inlined, because its caller is low on stack. */
 static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknowledged, __u32 payload, __u32 segment_size)
 {
@@ -122,7 +132,7 @@ static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknow
 	} else {
 		/* Once a header was lost, data waits until the node has one. */
 		set = proxy & GALE_PROXY_EARLY ? 0 : GALE_PROXY_SENT;
-		action = PROXY_HEADER;
+		action = proxy_may_join(check, start, proxy, flags, sequence, acknowledged) && payload ? PROXY_JOINED : PROXY_HEADER;
 	}
 	proxy_change(proxy, set, 0);
 	return action;

@@ -89,7 +89,7 @@ static __noinline int public_removed(struct public_md *ctx, struct packet *packe
 	flow_give_up(flow);
 	if (!goes_on || !hop)
 		return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
-	reset_failed = public_make_reset(ctx, packet) || (unlikely(flow_has_proxy_header(flow)) && public_proxy(ctx, packet, flow));
+	reset_failed = public_make_reset(ctx, packet) || (unlikely(flow_has_proxy_header(flow)) && public_proxy(ctx, packet, flow, 0));
 	if (reset_failed ||
 	    public_rewrite(ctx, packet, flow, (void *)(long)ctx->data + (packet->l3_offset & HEADER_OFFSET_MASK),
 			   (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK)) ||

@@ -16,6 +16,8 @@
 
 extern const volatile struct gale_options options;
 
+enum { INSERT_BEHIND_MAX = 2048 }; /* the most bytes that may follow those of public_insert */
+
 #ifdef GALE_PUBLIC_TC
 
 #define public_md __sk_buff
@@ -50,6 +52,25 @@ static __always_inline int public_l4_csum_update(struct __sk_buff *skb, __u32 of
 static __always_inline int public_resize(struct __sk_buff *skb, __u32 offset, __u32 length)
 {
 	return bpf_skb_change_tail(skb, offset, 0) || (length && bpf_skb_change_tail(skb, offset + length, 0)) ? -1 : 0;
+}
+
+/*
+ * Inserts at least 16 bytes at offset, into a packet that is not merged and ends at total. The rest moves back, because the kernel knows
+ * where a partial checksum begins. This discards a checksum over the whole packet. 0, or negative.
+ */
+static __always_inline int public_insert(struct __sk_buff *skb, __u32 offset, __u32 length, __u32 total)
+{
+	__u64 part[2];
+
+	if (public_resize(skb, total, length))
+		return -1;
+#pragma clang loop unroll(disable)
+	for (__u32 n = 0; n < INSERT_BEHIND_MAX / sizeof(part) && total > offset; n++) {
+		total -= sizeof(part);
+		if (bpf_skb_load_bytes(skb, total, part, sizeof(part)) || bpf_skb_store_bytes(skb, total + length, part, sizeof(part), 0))
+			return -1;
+	}
+	return 0;
 }
 
 /* Whether the packet has a partial checksum. Overwrites two bytes at offset, which must be even. 0, 1, or negative. */
@@ -118,13 +139,13 @@ static __always_inline int public_l4_csum_update(struct xdp_md *ctx, __u32 offse
  * The new bytes come from the headroom, because some drivers leave no room behind the frame. The headers are moved there: 14 bytes, and
  * then words of 4.
  */
-static __always_inline int public_resize(struct xdp_md *ctx, __u32 offset, __u32 length)
+static __always_inline int public_insert(struct xdp_md *ctx, __u32 offset, __u32 length, __u32 total)
 {
 	__u64 present = (void *)(long)ctx->data_end - (void *)(long)ctx->data;
 	void *to, *from, *end;
 
 	asm("" : "+r"(present)); /* as in public_length */
-	if (bpf_xdp_adjust_tail(ctx, (int)offset - (int)present))
+	if (bpf_xdp_adjust_tail(ctx, (int)total - (int)present))
 		return -1;
 	if (!length)
 		return 0;
@@ -147,6 +168,11 @@ static __always_inline int public_resize(struct xdp_md *ctx, __u32 offset, __u32
 		*word = *old;
 	}
 	return 0;
+}
+
+static __always_inline int public_resize(struct xdp_md *ctx, __u32 offset, __u32 length)
+{
+	return public_insert(ctx, offset, length, offset);
 }
 
 static __always_inline int public_is_half_summed(struct xdp_md *ctx, __u32 offset)

@@ -30,6 +30,7 @@ enum {
 	TCP_SYN = 0x02,
 	TCP_RST = 0x04,
 	TCP_ACK = 0x10,
+	TCP_URG = 0x20,
 	TCP_FLAGS_OFFSET = 13,
 	HEADER_OFFSET_MASK = 0x3ff, /* no header starts after this; the verifier requires a bound */
 };

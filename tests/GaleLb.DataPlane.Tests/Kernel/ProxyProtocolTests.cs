@@ -37,6 +37,33 @@ public sealed class ProxyProtocolTests
         lab.Echo(six ? Lab.VipSix : Lab.VipOne, Bytes).Should().Be($"same {Bytes}");
     }
 
+    /// <summary>A client that waits in sendto ends its handshake with its data, also without a cookie.</summary>
+    [RootTheory]
+    [MemberData(nameof(Networks))]
+    public void FastOpen_AtNodesThatOfferIt_RepeatsNoSegment(XdpMode mode, bool offloads, bool six)
+    {
+        const string Client = """
+            import socket, struct, sys
+            for size in 1, 100, 1200:
+                c = socket.socket(socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET)
+                c.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 60, 0))
+                data = bytes(97 + n % 26 for n in range(size)) + b"\n"
+                c.sendto(data, socket.MSG_FASTOPEN, (sys.argv[1], int(sys.argv[2])))
+                r = c.makefile("rb"); address, is_same = r.readline().split()[1].decode(), r.readline() == data
+                info = c.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 232)
+                repeated, needless = struct.unpack_from("I", info, 100)[0], struct.unpack_from("I", info, 216)[0]
+                print(address, is_same, repeated - needless)
+            """;
+        using Lab lab = new();
+        foreach (NetworkNamespace machine in lab.Nodes.Append(lab.Client))
+            machine.Run("sysctl", "-qw", "net.ipv4.tcp_fastopen=0x403");
+        using KernelDataPlane plane = Start(lab, mode, offloads, six);
+
+        string answers = lab.Client.Run("/usr/bin/python3", "-c", Client, $"{(six ? Lab.VipSix : Lab.VipOne)}", $"{Lab.ServicePort}");
+
+        answers.Trim().Split('\n').Should().HaveCount(3).And.AllBe($"{(six ? Lab.ClientOneSix : Lab.ClientOne)} True 0");
+    }
+
     /// <summary>Headers are lost too, and selective acknowledgements name what has arrived.</summary>
     [RootTheory]
     [InlineData(XdpMode.Native, false, true)]
