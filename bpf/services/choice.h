@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
-/* The node that the ring gives a new flow with NAT. */
+/* The node that the ring gives a new flow. */
 #ifndef GALELB_CHOICE_H
 #define GALELB_CHOICE_H
 
@@ -41,6 +41,31 @@ static __always_inline int ring_choose_inline(__u32 ring_number, __u32 hash, __u
 static __always_inline int choose_node(const struct packet *packet, const struct gale_service *service, const struct gale_config *settings)
 {
 	return ring_choose(service->ring, hash_flow(&packet->key, service->hash, settings->hash_seed), packet->traits & PACKET_IPV6);
+}
+
+/* Like ring_choose, but it skips the nodes that L2 cannot reach. So replicas that skip the same nodes choose the same one. */
+__attribute__((noinline)) int ring_choose_l2(__u32 ring_number, __u32 hash)
+{
+	int node_index;
+
+#pragma clang loop unroll(disable)
+	for (int attempt = 0; attempt < FAMILY_TRIES_MAX; attempt++) {
+		node_index = ring_lookup(ring_number, ring_slot(hash));
+		if (node_index < 0 || !node_is_beyond_l2(node_index))
+			return node_index;
+		hash = hash_word(hash, attempt) >> 32;
+	}
+	return -1;
+}
+
+/* Returns the node in the ring for a hash with L2 and L3, or -1. */
+static __always_inline int stateless_choose(const struct gale_service *service, __u32 hash)
+{
+	int node_index = ring_lookup(service->ring, ring_slot(hash));
+
+	if (service->forwarding == GALE_FORWARD_L2 && unlikely(node_is_beyond_l2(node_index)))
+		return ring_choose_l2(service->ring, hash);
+	return node_index;
 }
 
 /* Whether the ring no longer gives a client's packet to a node. If no hash has chosen it, each node of the ring may have it. */
