@@ -338,11 +338,12 @@ __attribute__((noinline)) int flow_apply_policy(void)
 	chosen = service->extras & GALE_EXTRA_PER_DATAGRAM ? key_node(&opening->packet.key) : client_recall(opening);
 	if (chosen < 0) {
 		if (service->flags & GALE_SERVICE_LEAST)
-			chosen = least_choose(service->service_id, hash_flow(&opening->packet.key, service->hash, settings->hash_seed));
+			chosen = least_choose(service->service_id, hash_choice(&opening->packet.key, service, settings->hash_seed));
 		else if (service->extras & GALE_EXTRA_TURNS)
 			chosen = turn_choose(0);
 		else if (service->extras & GALE_EXTRA_PERSISTENCE)
-			chosen = choose_node(&opening->packet, service, settings);
+			chosen = ring_choose(service->ring, hash_network(&opening->packet.key, service, settings->hash_seed),
+					     opening->packet.traits & PACKET_IPV6);
 		chosen = client_claim(opening, chosen);
 	}
 	if (chosen >= 0)
@@ -365,7 +366,7 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
 	if (opening->service.extras & GALE_EXTRA_PERSISTENCE && opening->is_kept && reason != GALE_DROP_UNRESOLVED)
 		return -1;
 	if (reason == GALE_DROP_NODE_FULL)
-		return ring_choose_free(opening->service.ring, hash_flow(&opening->packet.key, opening->service.hash, settings->hash_seed),
+		return ring_choose_free(opening->service.ring, hash_choice(&opening->packet.key, &opening->service, settings->hash_seed),
 					opening->packet.traits & PACKET_IPV6);
 	if (reason == GALE_DROP_PORTS)
 		silence_note_exhausted(opening->flow.node_index);

@@ -177,7 +177,7 @@ __attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, _
 static __always_inline int choose_other(const struct gale_flow_key *key, const struct gale_service *service,
 					const struct gale_config *settings, __u32 avoided)
 {
-	return ring_choose_other(service->ring, hash_flow(key, service->hash, settings->hash_seed), avoided, service->service_id,
+	return ring_choose_other(service->ring, hash_choice(key, service, settings->hash_seed), avoided, service->service_id,
 				 address_is_ipv4(&key->source) ? FAMILY_IPV4 : FAMILY_IPV6);
 }
 

@@ -38,6 +38,25 @@ static __always_inline __u32 hash_flow(const struct gale_flow_key *key, __u8 pol
 	return (__u32)(h >> 32);
 }
 
+/* For a service with persistence: the hash "source" of the first address in the client's network. It needs no entry of the client. */
+static __always_inline __u32 hash_network(const struct gale_flow_key *key, const struct gale_service *service, __u32 seed)
+{
+	__u64 high = (__u64)bpf_ntohl(key->source.word[0]) << 32 | bpf_ntohl(key->source.word[1]), low = 0;
+	__u64 mask = ~0ull << (-service->client_bits & 63);
+
+	if (service->client_bits > 64)
+		low = ((__u64)bpf_ntohl(key->source.word[2]) << 32 | bpf_ntohl(key->source.word[3])) & mask;
+	else
+		high &= mask;
+	return hash_word(hash_word(hash_word(seed, high), low), 0) >> 32;
+}
+
+/* Returns the hash that selects a node. With persistence, it is the same for all connections of a client, so that replicas choose alike. */
+static __always_inline __u32 hash_choice(const struct gale_flow_key *key, const struct gale_service *service, __u32 seed)
+{
+	return service->extras & GALE_EXTRA_PERSISTENCE ? hash_network(key, service, seed) : hash_flow(key, service->hash, seed);
+}
+
 /* Scales 32 bits to the ring's length by multiplication: even to one part in 65,536, and no division. */
 static __always_inline __u32 ring_slot(__u32 hash)
 {

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane;
@@ -27,6 +28,17 @@ public static class FlowHash
             yield return Slot(hash);
             hash = (uint)(Take(hash, attempt) >> 32);
         }
+    }
+
+    /// <summary>Returns the slots for a service. With persistence, only the client's network counts, as in hash_choice.</summary>
+    public static IEnumerable<int> Slots(IPEndPoint client, IPEndPoint destination, ServiceRow service, uint seed)
+    {
+        if (service.Persistence is not { } persistence)
+            return Slots(client, destination, service.Protocol, service.Definition.Hash, seed);
+        int hostBits = 128 - persistence.BitsOf(isIPv4: client.AddressFamily == AddressFamily.InterNetwork);
+        byte[] network = client.Address.MapToIPv6().GetAddressBytes();
+        BinaryPrimitives.WriteUInt128BigEndian(network, BinaryPrimitives.ReadUInt128BigEndian(network) >> hostBits << hostBits);
+        return Slots(new IPEndPoint(new IPAddress(network), 0), destination, service.Protocol, HashPolicy.Source, seed);
     }
 
     private static int Slot(uint hash) => (int)((ulong)hash * ForwardingTable.RingSlots >> 32);

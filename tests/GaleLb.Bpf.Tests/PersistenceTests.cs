@@ -4,6 +4,7 @@ using GaleLb.DataPlane;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Services;
 using static GaleLb.Bpf.Tests.Support.PacketBuilder;
 
 namespace GaleLb.Bpf.Tests;
@@ -43,6 +44,50 @@ public sealed class PersistenceTests(PacketRig rig) : IClassFixture<PacketRig>, 
             moved.Zip(first).Should().OnlyContain(nodes => nodes.Second == 1 ? nodes.First == 1 : nodes.First != 0);
             Connect(60).Should().Equal(moved).And.Contain(2);
         }
+    }
+
+    [RootTheory]
+    [InlineData(ForwardingMode.L4, true, 0)]
+    [InlineData(ForwardingMode.L4, true, 2)]
+    [InlineData(ForwardingMode.L2, true, 0)]
+    [InlineData(ForwardingMode.L3, true, 2)]
+    [InlineData(ForwardingMode.L3, false, 2)]
+    [InlineData(ForwardingMode.L2, false, 64)]
+    [InlineData(ForwardingMode.L2, false, 72)]
+    public void Clients_AtReplicasWithoutTheirEntries_GetTheNodeOfTheirNetwork(ForwardingMode mode, bool ipv4, int hostBits)
+    {
+        _service.Begin(mode, GaleServiceExtra.Persistence, hostBits);
+        Persistence persistence = new(60_000, (byte)(ipv4 ? 32 - hostBits : 32), (byte)(128 - hostBits));
+        ServiceDefinition web = new("web", [], 80, Protocol.Tcp, mode, HashPolicy.FiveTuple, 80);
+        ServiceRow row = new(new(1), null, web with { Persistence = persistence }, null);
+
+        foreach (IPEndPoint client in Enumerable.Range(0, 24).Select(n => _service.From(n / 2, ipv4)))
+        {
+            _service.Age(ChoiceRig.Ticks);
+            int slot = FlowHash.Slots(client, World.Vip(ipv4), row, World.Seed).First();
+
+            (_service.Send(client, Syn) % World.FirstSix).Should().Be(slot % 3);
+            if (hostBits == 0)
+                slot.Should().Be(FlowHash.Slot(client, World.Vip(ipv4), Protocol.Tcp, HashPolicy.Source, World.Seed));
+        }
+    }
+
+    [RootFact]
+    public void Client_WhoseNodeIsFull_GetsTheSameOtherNodeAtEachReplica()
+    {
+        _service.Begin(ForwardingMode.L4, GaleServiceExtra.Persistence, flags: GaleConfigFlag.Limits);
+        uint own = (uint)_service.Send(_service.From(0), Syn);
+        rig.Map("node_limits").Update(own, new GaleNodeLimit { Limit = 1, Connections = 1UL << 32 });
+        HashSet<int> others = [];
+
+        for (int replica = 0; replica < 12; replica++)
+        {
+            _service.Age(ChoiceRig.Ticks);
+            others.Add(_service.Send(_service.From(0), Syn));
+        }
+
+        rig.Map("node_limits").Update(own, default(GaleNodeLimit));
+        others.Should().ContainSingle().And.NotContain([-1, (int)own]);
     }
 
     [RootTheory]

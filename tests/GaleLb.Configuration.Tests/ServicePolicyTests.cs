@@ -113,5 +113,22 @@ public sealed class ServicePolicyTests
         Read("scheduler = \"least_load\"\nnodes = [\"agent-*\"]").Warnings.Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData("bgp", "scheduler = 'round_robin'\npersistence = '1m'", 1)]
+    [InlineData("bgp", "scheduler = 'least_connections'\npersistence = '1m'", 1)]
+    [InlineData("bgp", "persistence = '1m'", 0)]
+    [InlineData("bgp", "scheduler = 'round_robin'", 0)]
+    [InlineData("arp", "scheduler = 'round_robin'\npersistence = '1m'", 0)]
+    public void Read_Persistence_WarnsIfReplicasChooseSeparately(string failover, string keys, int warnings)
+    {
+        string start = Start.Replace("[public_interface]", $"[public_interface]\nfailover = '{failover}'", StringComparison.Ordinal);
+
+        ConfigurationResult<LoadBalancerOptions> result =
+            ConfigurationErrorTests.ReadLoadBalancer($"{start}addresses = ['203.0.113.10']\n{keys}");
+
+        result.Errors.Should().BeEmpty();
+        result.Warnings.Where(w => w.Key == "services[1].scheduler" && w.Detail.Contains("different nodes")).Should().HaveCount(warnings);
+    }
+
     private static ConfigurationResult<LoadBalancerOptions> Read(string keys) => ConfigurationErrorTests.ReadLoadBalancer(Start + keys);
 }

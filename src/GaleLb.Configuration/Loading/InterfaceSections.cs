@@ -144,6 +144,11 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
             dataPlane, sources, dataPlane.Get(sources), quorum,
             $", which cannot move between replicas (failover = {name}); expected one that no machine has");
 
+        if (failover == AddressFailover.Bgp)
+        {
+            ServiceValidation.WarnOfSeparateChoices(services);
+        }
+
         // L2 and L3 are checked in any case.
         foreach (ServiceSection service in services.Where(s => s.Options.Forwarding == ForwardingMode.L4).DistinctBy(s => s.Section))
         {

@@ -4,6 +4,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Keys;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Loading;
@@ -44,6 +45,20 @@ internal static class ServiceValidation
         CheckBackupNodes(services);
         CheckDirectReturn(services, quorum);
         WarnOfQuic(services);
+    }
+
+    /// <summary>With BGP, several replicas get the first connections of a client. Only a hash lets them choose the same node.</summary>
+    public static void WarnOfSeparateChoices(ImmutableArray<ServiceSection> services)
+    {
+        foreach (ServiceSection service in services.Where(s => s.Options is { Persistence.TimeMs: > 0, Addresses.IsEmpty: false }))
+        {
+            if (service.Options.Scheduler.Implementation() is { Lookup: not RingLookup.Hash } scheduler)
+            {
+                service.Section.Warn(ServiceKeys.Scheduler,
+                    $"with \"{scheduler.Name}\" and BGP, each replica chooses by itself, so the first connections of a client can reach "
+                    + "different nodes despite persistence; expected \"maglev\"");
+            }
+        }
     }
 
     /// <summary>

@@ -166,7 +166,7 @@ internal sealed record PacketExplanation(
             return Result("refuse", found);
         }
         RingRow ring = table.Rings.First(row => row.Id == id);
-        IEnumerable<(int Slot, NodeRow Node)> choices = FlowHash.Slots(source, destination, protocol, defined.Hash, table.HashSeed)
+        IEnumerable<(int Slot, NodeRow Node)> choices = FlowHash.Slots(source, destination, found, table.HashSeed)
             .Select(slot => (slot, table.Nodes.First(row => row.Index == ring.Slots[slot])));
         if (found.Forwarding == ForwardingMode.L2)
         {
@@ -204,7 +204,7 @@ internal sealed record PacketExplanation(
             why.Add($"{choice} So the choice depends on the moment and on the replica.");
             return Result("forward", found);
         }
-        string hashed = defined.Hash == HashPolicy.Source ? "source address" : "addresses and ports";
+        string hashed = defined.Hash == HashPolicy.Source || found.Persistence is not null ? "source address" : "addresses and ports";
         why.Add(
             $"Hash of {hashed}: slot {slot} of {ForwardingTable.RingSlots} in ring {id.Value}, held by {node.Name} "
             + $"({new IPEndPoint(node.Address, found.PortAt(node, (ushort)destination.Port))}).");
