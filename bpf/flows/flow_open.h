@@ -236,7 +236,7 @@ static __always_inline int_bool has_successor(const struct packet *packet, const
 		return packet->tcp_flags & TCP_SYN && flow->state == GALE_FLOW_SYN_SENT && syn_has_successor();
 	if (flow->node_datagrams || !is_opening(packet))
 		return false;
-	return (ring_lacks(service->ring, flow->node_index) || port_has_changed(packet, service, flow)) &&
+	return (service_lacks(service->ring, service->service_id, flow->node_index) || port_has_changed(packet, service, flow)) &&
 	       choose_node(packet, service, settings) >= 0;
 }
 
@@ -333,7 +333,7 @@ __attribute__((noinline)) int flow_apply_policy(void)
 		return reason;
 	}
 	opening->is_kept = 0;
-	if (service->ring == GALE_RING_NONE || opening->moves)
+	if (opening->moves || (service->ring == GALE_RING_NONE && !(service->extras & GALE_EXTRA_PERSISTENCE)))
 		return 0;
 	chosen = service->extras & GALE_EXTRA_PER_DATAGRAM ? key_node(&opening->packet.key) : client_recall(opening);
 	if (chosen < 0) {

@@ -16,7 +16,8 @@ struct {
 } service_turns SEC(".maps");
 
 /*
- * Whether a node can get a new flow for the packet and the service in opening. Nodes of a former ring cannot.
+ * Whether a node can get a new flow for the packet and the service in opening. Nodes of a former ring cannot, unless they keep their
+ * clients.
  * Reads opening->packet and service.
  */
 __attribute__((noinline)) int_bool node_suits(__u32 node_index)
@@ -26,8 +27,10 @@ __attribute__((noinline)) int_bool node_suits(__u32 node_index)
 
 	if (!node || !opening || !node_accepts(node, node->generation))
 		return false;
-	if (opening->service.ring == GALE_RING_NONE || ring_lacks(opening->service.ring, node_index))
-		return false;
+	if (opening->service.ring == GALE_RING_NONE || ring_lacks(opening->service.ring, node_index)) {
+		if (!node_keeps_clients(node, opening->service.service_id))
+			return false;
+	}
 	if (opening->service.forwarding == GALE_FORWARD_L4 && address_is_ipv4(&node->address) == !!(opening->packet.traits & PACKET_IPV6))
 		return false;
 	return node_is_reached(node_index, opening->service.forwarding == GALE_FORWARD_L2 ? FAMILY_L2 : FAMILY_ANY);

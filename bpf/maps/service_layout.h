@@ -76,7 +76,7 @@ struct gale_range_key {
 struct gale_service {
 	__u32 ring;	    /* index in the map rings, or GALE_RING_NONE */
 	__u32 persistence;  /* in units of 1,024 ms. This and the next two count only with extras: earlier releases had other data here */
-	__u16 first_id;	    /* of the service's addresses, which share turns and clients */
+	__u16 first_id;	    /* of the addresses and services that share turns and clients */
 	__u16 client_bits;  /* so many of the 128 bits of an address identify a client */
 	__u16 service_id;   /* index of its counters and its policy */
 	__be16 target_port; /* for all nodes with GALE_SERVICE_TARGET_PORT, otherwise for nodes without a port of their own */
@@ -113,7 +113,7 @@ struct gale_node {
 
 /*
  * Value of node_departures (HASH by the generation of a node): bit (service id & 63) of word (service id >> 6) is set if the node has left
- * that service for longer than flow_grace.
+ * that service for longer than flow_grace. In node_drains, the bit is set if the node is drained and keeps that service's clients.
  */
 struct gale_departures {
 	__u64 services[GALE_SERVICES_MAX / 64];

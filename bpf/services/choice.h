@@ -68,12 +68,22 @@ static __always_inline int stateless_choose(const struct gale_service *service, 
 	return node_index;
 }
 
+/* Whether a node gets no new flows of a service: its ring lacks the node, and persistence_during_drain does not keep clients there. */
+__attribute__((noinline)) int_bool service_lacks(__u32 ring_number, __u32 service_id, __u32 node_index)
+{
+	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
+
+	if (ring_number != GALE_RING_NONE && !ring_lacks(ring_number, node_index))
+		return false;
+	return !node || !node_keeps_clients(node, service_id);
+}
+
 /* Whether the ring no longer gives a client's packet to a node. If no hash has chosen it, each node of the ring may have it. */
 static __always_inline int_bool ring_has_moved(const struct packet *packet, const struct gale_service *service,
 					       const struct gale_config *settings, __u32 node_index)
 {
 	if (unlikely(service->flags & GALE_SERVICE_LEAST || service->extras & EXTRAS_CHOOSING))
-		return service->ring == GALE_RING_NONE || ring_lacks(service->ring, node_index);
+		return service_lacks(service->ring, service->service_id, node_index);
 	return choose_node(packet, service, settings) != node_index;
 }
 

@@ -19,12 +19,21 @@ static __always_inline bool node_accepts(const struct gale_node *node, __u32 gen
 	return node->generation == generation && (node->flags & (GALE_NODE_VALID | GALE_NODE_REFUSE)) == GALE_NODE_VALID;
 }
 
+static __always_inline bool has_service(const struct gale_departures *set, __u32 service_id)
+{
+	return set && set->services[(service_id & (GALE_SERVICES_MAX - 1)) >> 6] >> (service_id & 63) & 1;
+}
+
 /* Whether a node with GALE_NODE_DEPARTED has left a service. The key is read from the node, so that it takes no room on the stack. */
 static __always_inline bool node_has_departed(const struct gale_node *node, __u32 service_id)
 {
-	struct gale_departures *departures = bpf_map_lookup_elem(&node_departures, &node->generation);
+	return has_service(bpf_map_lookup_elem(&node_departures, &node->generation), service_id);
+}
 
-	return departures && departures->services[(service_id & (GALE_SERVICES_MAX - 1)) >> 6] >> (service_id & 63) & 1;
+/* Whether a drained node keeps the remembered clients of a service (persistence_during_drain). */
+static __always_inline bool node_keeps_clients(const struct gale_node *node, __u32 service_id)
+{
+	return has_service(bpf_map_lookup_elem(&node_drains, &node->generation), service_id);
 }
 
 /*

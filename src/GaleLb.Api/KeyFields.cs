@@ -175,6 +175,18 @@ public sealed partial record ServiceRequest
     /// </summary>
     [KeyField("per_datagram"), JsonPropertyOrder(29), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? PerDatagram { get; set; }
+
+    /// <summary>
+    /// With persistence: whether remembered clients keep using their node while it is drained or has the weight 0. Default: false.
+    /// </summary>
+    [KeyField("persistence_during_drain"), JsonPropertyOrder(30), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? PersistenceDuringDrain { get; set; }
+
+    /// <summary>
+    /// With persistence: whether a client has one node for all services that have this key and the same addresses. Default: false.
+    /// </summary>
+    [KeyField("persistence_shared"), JsonPropertyOrder(31), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? PersistenceShared { get; set; }
 }
 
 public sealed partial record CheckFields
@@ -470,6 +482,18 @@ public sealed partial record ServiceDocument
     /// </summary>
     [KeyField("per_datagram"), JsonPropertyOrder(29)]
     public bool PerDatagram { get; set; }
+
+    /// <summary>
+    /// With persistence: whether remembered clients keep using their node while it is drained or has the weight 0. Default: false.
+    /// </summary>
+    [KeyField("persistence_during_drain"), JsonPropertyOrder(30)]
+    public bool PersistenceDuringDrain { get; set; }
+
+    /// <summary>
+    /// With persistence: whether a client has one node for all services that have this key and the same addresses. Default: false.
+    /// </summary>
+    [KeyField("persistence_shared"), JsonPropertyOrder(31)]
+    public bool PersistenceShared { get; set; }
 }
 
 public sealed partial record ServiceStateDocument
@@ -521,6 +545,18 @@ public sealed partial record ServiceStateDocument
     /// </summary>
     [KeyField("per_datagram"), JsonPropertyOrder(29)]
     public bool PerDatagram { get; set; }
+
+    /// <summary>
+    /// With persistence: whether remembered clients keep using their node while it is drained or has the weight 0. Default: false.
+    /// </summary>
+    [KeyField("persistence_during_drain"), JsonPropertyOrder(30)]
+    public bool PersistenceDuringDrain { get; set; }
+
+    /// <summary>
+    /// With persistence: whether a client has one node for all services that have this key and the same addresses. Default: false.
+    /// </summary>
+    [KeyField("persistence_shared"), JsonPropertyOrder(31)]
+    public bool PersistenceShared { get; set; }
 }
 
 public sealed partial record NodeDocument

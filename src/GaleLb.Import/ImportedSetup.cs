@@ -62,7 +62,8 @@ internal sealed record ImportedService(SourceLine At, ServiceDefinition Definiti
         if (Servers.Any(server => server.IsBackup))
             setup.Note(at, "clients of a backup server leave it when another server returns");
         long timeMs = (long)Math.Clamp(time.TotalMilliseconds, Persistence.TimeMsMin, Persistence.TimeMsMax);
-        return this with { Definition = Definition with { Persistence = new(timeMs, Length(0, 32), Math.Max((byte)1, Length(1, 128))) } };
+        Persistence persistence = new(timeMs, Length(0, 32), Math.Max((byte)1, Length(1, 128))) { DuringDrain = true };
+        return this with { Definition = Definition with { Persistence = persistence } };
 
         byte Length(int n, byte bits) =>
             (byte)(ImportText.Parse("mask", masks.ElementAtOrDefault(n), m => Read(m, bits), at, setup) ?? bits);

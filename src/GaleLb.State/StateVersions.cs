@@ -179,6 +179,9 @@ public static class StateVersions
     /// <summary>A source address keeps its holder when it passes from a removed replica to a new one.</summary>
     public const uint InheritedSources = 10;
 
+    /// <summary>The keys persistence_during_drain and persistence_shared.</summary>
+    public const uint PersistentSessions = 11;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -226,6 +229,7 @@ public static class StateVersions
         (UnreachableSuspects, "suspect nodes that leave if no replica reaches them"),
         (InheritedSources, "source addresses that stay in use while their replica is replaced"),
         (QuickReleases, "wait_after_failure = false of floating addresses"),
+        (PersistentSessions, "persistence_during_drain and persistence_shared"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

@@ -92,6 +92,70 @@ public sealed class PersistenceTests(PacketRig rig) : IClassFixture<PacketRig>, 
 
     [RootTheory]
     [MemberData(nameof(Modes))]
+    public void Clients_OfADrainedNodeThatKeepsThem_StayWhileTheyAreRemembered(ForwardingMode mode)
+    {
+        _service.Begin(mode, Persistent);
+        rig.Map("nodes").TryLookUp(1u, out GaleNode other);
+        rig.Map("nodes").Update(1u, other with { Generation = other.Generation + 1 });
+        Connect(3).Should().Equal(0, 1, 2);
+
+        KeepClientsOn(0);
+        _service.SetRing(2);
+
+        Connect(4).Should().Equal(0, 2, 2, 2);
+        _service.Age(ChoiceRig.Ticks);
+        Connect(1).Should().Equal(2);
+    }
+
+    [RootTheory]
+    [MemberData(nameof(Modes))]
+    public void Client_OfTheLastNodeWhichIsDrained_StaysWhileOthersAreRefused(ForwardingMode mode)
+    {
+        _service.Begin(mode, Persistent);
+        Connect(1);
+
+        KeepClientsOn(0);
+        _service.Change(service => service with { Ring = GaleLimit.RingNone });
+
+        Connect(1).Should().Equal(0);
+        IPEndPoint other = _service.From(1);
+        _service.Send(other, Syn);
+        ParsedFrame.From(_service.Sent).Destination.Should().Be(other, "it gets a reset");
+    }
+
+    [RootFact]
+    public void Syn_ThatADrainedNodeDoesNotAnswer_MovesTheClientAsFromAnyOther()
+    {
+        _service.Begin(ForwardingMode.L4, Persistent);
+        IPEndPoint client = _service.From(0);
+        _service.Send(client, Syn);
+        KeepClientsOn(0);
+        _service.SetRing(2);
+
+        rig.Age(1000);
+        _service.Send(client, Syn).Should().Be(0);
+        rig.Age(2000);
+        _service.Send(client, Syn).Should().Be(2);
+    }
+
+    [RootFact]
+    public void Datagrams_ToADrainedNodeThatNeverAnswers_KeepTheirFlow()
+    {
+        _service.Begin(ForwardingMode.L4, Persistent);
+        IPEndPoint client = _service.From(0);
+        _service.Send(client);
+        IPEndPoint source = ParsedFrame.From(_service.Sent).Source;
+        KeepClientsOn(0);
+        _service.SetRing(2);
+        rig.Age(2000);
+
+        _service.Send(client).Should().Be(0);
+
+        ParsedFrame.From(_service.Sent).Source.Should().Be(source);
+    }
+
+    [RootTheory]
+    [MemberData(nameof(Modes))]
     public void Client_AfterItsLastConnectionHasClosed_StaysForTheTime(ForwardingMode mode)
     {
         _service.Begin(mode, Persistent);
@@ -253,6 +317,13 @@ public sealed class PersistenceTests(PacketRig rig) : IClassFixture<PacketRig>, 
     }
 
     private static ulong HashOf(IPAddress client, int bits = 128) => FlowHash.OfClient(client, bits, firstId: 1, World.Seed);
+
+    private void KeepClientsOn(uint index)
+    {
+        rig.Map("nodes").TryLookUp(index, out GaleNode node);
+        ServiceId[] all = [.. Enumerable.Range(0, 16).Select(id => new ServiceId((ushort)id))];
+        rig.Map("node_drains").Update(node.Generation, GaleDepartures.Of([.. all]));
+    }
 
     private int[] Connect(int clients) => [.. Enumerable.Range(0, clients).Select(n => _service.Connect(_service.From(n)))];
 

@@ -88,6 +88,8 @@ public sealed class ServicePolicyTests
     [InlineData("persistence = '8d'", "services[1].persistence: *out of range*")]
     [InlineData("persistence_prefix = 24", "services[1].persistence_prefix: there is no persistence*")]
     [InlineData("persistence_prefix6 = 64", "services[1].persistence_prefix6: there is no persistence*")]
+    [InlineData("persistence_during_drain = true", "services[1].persistence_during_drain: there is no persistence*")]
+    [InlineData("persistence_shared = true", "services[1].persistence_shared: there is no persistence*")]
     [InlineData("per_datagram = true", "services[1].per_datagram: TCP *")]
     [InlineData("per_datagram = true\nprotocol = 'udp'\npersistence = '1m'", "services[1].per_datagram: *persistence*")]
     [InlineData("per_datagram = true\nprotocol = 'udp'\nscheduler = 'first'", "services[1].per_datagram: *scheduler*")]

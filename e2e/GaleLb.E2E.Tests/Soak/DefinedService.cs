@@ -47,6 +47,8 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
 
     public bool IsPersistent => Keys["persistence"] is not null;
 
+    public bool StaysDuringDrain => Keys["persistence_during_drain"] is not null;
+
     public bool IsPerDatagram => Keys["per_datagram"] is not null;
 
     /// <summary>Whether the client must stay with one server until an event moves it.</summary>
@@ -159,6 +161,7 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
         keys = keys.Draw(random, "hash", null, null, "'source'");
         return random.OneIn(4)
             ? keys.With("persistence", "'10m'").Draw(random, "persistence_prefix", "24").Draw(random, "persistence_prefix6", "64")
+                .Draw(random, "persistence_during_drain", "true")
             : keys;
     }
 

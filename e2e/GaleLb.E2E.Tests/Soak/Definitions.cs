@@ -62,6 +62,10 @@ internal sealed record Definitions(SetUp SetUp, ImmutableArray<DefinedService> C
         return service.FailsBack ? [serving[0]] : ordinary.Length < service.Keys.Number("min_nodes", 1) ? serving : ordinary;
     }
 
+    /// <summary>Returns the drained servers with which the client of a service stays.</summary>
+    public ImmutableArray<int> KeepingClients(DefinedService service) =>
+        service.Servers.RemoveAll(server => !service.StaysDuringDrain || Nodes.GetValueOrDefault(server) is not { IsDrained: true });
+
     /// <summary>Whether each service has another server, also one that is added later.</summary>
     public bool ServesWithout(int server) => Catalog.All(each => !Without(server).Serving(each).IsEmpty);
 

@@ -33,6 +33,7 @@ public sealed class PlanTests
         ["they are for the root process; FloatingTests and the guide for keepalived have it"] = "floating.unit floating.process "
             + "floating.exec floating.on_hold floating.on_release floating.programs floating.program_timeout floating.start_time "
             + "floating.wait_after_failure",
+        ["the services of one address have different servers; the guide for FTP has it"] = "services.persistence_shared",
         ["no event changes only the answer to a check"] =
             "services.check.drain_status services.check.fallback_port services.check.refusal_grace services.check.port_optional",
         ["no event changes a source of nodes or a group"] =

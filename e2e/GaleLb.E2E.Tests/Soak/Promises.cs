@@ -107,6 +107,16 @@ internal sealed class Promises(Site site, Oracle oracle)
         }
     }
 
+    /// <summary>A drained server is about to stop. A client that has stayed with it moves only when that is noticed.</summary>
+    public void DrainedServerStops(int server)
+    {
+        foreach (var service in Services.Where(each => each.StaysDuringDrain && each.Servers.Contains(server)))
+        {
+            oracle.AllowOutage(service, DateTime.UtcNow.AddSeconds(-1), Recovery);
+            oracle.AllowEnd(service, server);
+        }
+    }
+
     /// <summary>A fault that began at this moment is in full effect now.</summary>
     public void Suffer(Damage damage, DateTime began, double seconds)
     {
@@ -212,12 +222,14 @@ internal sealed class Promises(Site site, Oracle oracle)
     private bool HasServer(DefinedService service, Damage damage)
     {
         var serving = site.Present.Serving(service);
+        var keeping = site.Present.KeepingClients(service);
         // A replica that is out of touch keeps its last table, and the guards keep some of several silent nodes.
         var isFenced = SetUp.Failover == Failover.Arp ? !SetUp.KeepsAddresses : SetUp.HasSourceAddresses;
         var hasOldTable = !damage.HasQuorum || (!damage.Replicas.IsEmpty && !damage.IsOffline && !isFenced);
         // Only a quorum can choose another writer.
         var losesWriter = service.HasWriter && damage.Unnoticed.Contains(oracle.ServerOf(service));
         var losesAny = losesWriter || serving.Any(damage.Servers.ContainsKey) || serving.Count(damage.Unnoticed.Contains) >= 2;
+        losesAny |= keeping.Any(server => damage.Servers.ContainsKey(server) || damage.Unnoticed.Contains(server));
         return !losesAny || (serving.Length > 1 && damage.Servers.Count == 1 && !hasOldTable);
     }
 

@@ -129,6 +129,7 @@ internal sealed class Rollouts(Plan plan, Site site, Faults faults, Promises pro
             await site.GalectlAsync(1, "node", "drain", node.Name, "--wait", "1m");
             // --until-empty would wait two minutes for the UDP flows.
             await clients.LeaveAsync(node.Server);
+            promises.DrainedServerStops(node.Server);
             await (site.SetUp.IsRegistered(node.Server) ? site.Agent(node.Server).TerminateAsync() : Task.CompletedTask);
             await site.Server(node.Server).StopAsync();
             await Task.Delay(TimeSpan.FromSeconds(1));

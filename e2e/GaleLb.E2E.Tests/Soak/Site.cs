@@ -55,7 +55,7 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
     {
         if (!target.IsFloating)
         {
-            return Present.InUse(target);
+            return Present.InUse(target).AddRange(Present.KeepingClients(target));
         }
 
         var usable = Balancers.Remove(DrainedReplica);

@@ -43,10 +43,10 @@ internal sealed class DirectFlowTracker(
     public KeptClient? FindClient(string service, IPAddress client)
     {
         ForwardingTable? table = state.Table;
-        return table?.Services.FirstOrDefault(row => row.Name == service) is { Persistence: { } persistence } first
-            ? copier.FindClient(FlowHash.OfClient(
-                client, persistence.BitsOf(isIPv4: client.AddressFamily == AddressFamily.InterNetwork), first.Id.Value, table.HashSeed))
-            : null;
+        if (table?.Services.FirstOrDefault(row => row.Name == service) is not { Persistence: { } persistence })
+            return null;
+        ushort bits = persistence.BitsOf(isIPv4: client.AddressFamily == AddressFamily.InterNetwork);
+        return copier.FindClient(FlowHash.OfClient(client, bits, FirstIds.Of(table)[service], table.HashSeed));
     }
 
     /// <summary>Prepares the copier for the services that an earlier process has left in the maps.</summary>

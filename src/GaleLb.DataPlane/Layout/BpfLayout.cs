@@ -108,7 +108,7 @@ public partial record struct GaleCounter
     [FieldOffset(8)] public ulong Bytes;
 }
 
-/// <summary>Value of node_departures (HASH by the generation of a node): bit (service id &amp; 63) of word (service id &gt;&gt; 6) is set if the node has left that service for longer than flow_grace.</summary>
+/// <summary>Value of node_departures (HASH by the generation of a node): bit (service id &amp; 63) of word (service id &gt;&gt; 6) is set if the node has left that service for longer than flow_grace. In node_drains, the bit is set if the node is drained and keeps that service's clients.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 512)]
 public partial struct GaleDepartures
 {
@@ -538,7 +538,7 @@ public partial record struct GaleService
     [FieldOffset(0)] public uint Ring;
     /// <summary>in units of 1,024 ms. This and the next two count only with extras: earlier releases had other data here</summary>
     [FieldOffset(4)] public uint Persistence;
-    /// <summary>of the service's addresses, which share turns and clients</summary>
+    /// <summary>of the addresses and services that share turns and clients</summary>
     [FieldOffset(8)] public ushort FirstId;
     /// <summary>so many of the 128 bits of an address identify a client</summary>
     [FieldOffset(10)] public ushort ClientBits;

@@ -29,6 +29,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
     public BpfMap Nodes { get; } = obj.OpenMap("nodes");
 
     public BpfMap NodeDepartures { get; } = obj.OpenMap("node_departures");
+    public BpfMap NodeDrains { get; } = obj.OpenMap("node_drains");
 
     public BpfMap ServicePolicies { get; } = obj.OpenMap("service_policies");
 
@@ -165,12 +166,8 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
                 image.Retired[new RingSlot((int)slot)] = nowMs;
         }
 
-        foreach (uint generation in NodeDepartures.Keys<uint>())
-        {
-            if (NodeDepartures.TryLookUp(generation, out GaleDepartures departures))
-                image.Departures[new Generation(generation)] = departures.ToIds();
-        }
-
+        ReadServicesOfNodes(NodeDepartures, image.Departures);
+        ReadServicesOfNodes(NodeDrains, image.Drains);
         foreach ((uint id, GaleServicePolicy policy) in ReadAll<uint, GaleServicePolicy>(ServicePolicies).Where(p => p.Value != default))
             image.Policies[new ServiceId((ushort)id)] = policy;
         foreach ((MemberKey key, GaleMember member) in ReadAll<MemberKey, GaleMember>(ServiceMembers))
@@ -237,7 +234,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
                  {
                      Services, ServiceRanges, Rings, RingAbsent, Nodes, NextHops, NodeSilence, Flows, DatagramNodes, Sweep, Blocks,
                          AllowedClients, PublicMac, DeadMan, ForwardUntil, AddressLeases, Config, Reasons,
-                         NodeDepartures, ServicePolicies, ServiceMembers, ReplicaMacs, ReplicaAddresses,
+                         NodeDepartures, NodeDrains, ServicePolicies, ServiceMembers, ReplicaMacs, ReplicaAddresses,
                          Machine, OwnAddresses, KeepUntil, Handshakes, Probes, FlowNodes, ClientRoutes,
                  })
         {
@@ -310,8 +307,12 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
                 WriteElements<uint, GaleNode>(Nodes, run, o => (((WriteNode)o).Index.Value, ((WriteNode)o).Value));
                 break;
             case WriteDepartures:
-                foreach (MapOperation operation in run)
-                    Write((WriteDepartures)operation);
+                foreach (WriteDepartures departures in run.ToArray().Cast<WriteDepartures>())
+                    WriteServicesOfNode(NodeDepartures, departures.Node, departures.Services);
+                break;
+            case WriteDrains:
+                foreach (WriteDrains drains in run.ToArray().Cast<WriteDrains>())
+                    WriteServicesOfNode(NodeDrains, drains.Node, drains.Services);
                 break;
             case WritePolicy:
                 WriteElements<uint, GaleServicePolicy>(ServicePolicies, run, o => (((WritePolicy)o).Service.Value, ((WritePolicy)o).Value));
@@ -393,12 +394,21 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
         }
     }
 
-    private void Write(WriteDepartures departures)
+    private static void ReadServicesOfNodes(BpfMap map, Dictionary<Generation, ImmutableArray<ServiceId>> byNode)
     {
-        if (departures.Services.IsEmpty)
-            NodeDepartures.Delete(departures.Node.Value);
+        foreach (uint generation in map.Keys<uint>())
+        {
+            if (map.TryLookUp(generation, out GaleDepartures services))
+                byNode[new Generation(generation)] = services.ToIds();
+        }
+    }
+
+    private static void WriteServicesOfNode(BpfMap map, Generation node, ImmutableArray<ServiceId> services)
+    {
+        if (services.IsEmpty)
+            map.Delete(node.Value);
         else
-            NodeDepartures.Update(departures.Node.Value, GaleDepartures.Of(departures.Services));
+            map.Update(node.Value, GaleDepartures.Of(services));
     }
 
     private void Write(WriteMember member)

@@ -20,6 +20,9 @@ public sealed class MapImage
     /// <summary>The services that nodes have left, in the order of their ids.</summary>
     public Dictionary<Generation, ImmutableArray<ServiceId>> Departures { get; } = [];
 
+    /// <summary>The services whose persistent clients stay with drained nodes, in the order of their ids.</summary>
+    public Dictionary<Generation, ImmutableArray<ServiceId>> Drains { get; } = [];
+
     /// <summary>Rings that are in use or that a plan has just written. Empty for a ring that this process may not read.</summary>
     public SortedDictionary<RingSlot, ImmutableArray<NodeIndex>> Rings { get; } = [];
 
@@ -60,11 +63,11 @@ public sealed class MapImage
             case WriteNode node:
                 Nodes[node.Index.Value] = node.Value;
                 break;
-            case WriteDepartures { Services.IsEmpty: true } none:
-                Departures.Remove(none.Node);
-                break;
             case WriteDepartures departures:
-                Departures[departures.Node] = departures.Services;
+                Set(Departures, departures.Node, departures.Services);
+                break;
+            case WriteDrains drains:
+                Set(Drains, drains.Node, drains.Services);
                 break;
             case WritePolicy policy:
                 if (policy.Value == default)
@@ -120,5 +123,13 @@ public sealed class MapImage
             default:
                 throw new ArgumentException($"unknown operation {operation}", nameof(operation));
         }
+    }
+
+    private static void Set(Dictionary<Generation, ImmutableArray<ServiceId>> byNode, Generation node, ImmutableArray<ServiceId> services)
+    {
+        if (services.IsEmpty)
+            byNode.Remove(node);
+        else
+            byNode[node] = services;
     }
 }

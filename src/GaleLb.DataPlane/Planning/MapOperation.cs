@@ -35,6 +35,9 @@ public sealed record WriteNode(NodeIndex Index, GaleNode Value) : MapOperation;
 /// <summary>Sets the services whose flows leave a node with <see cref="GaleNodeFlag.Departed"/>. None removes the entry.</summary>
 public sealed record WriteDepartures(Generation Node, ImmutableArray<ServiceId> Services) : MapOperation;
 
+/// <summary>Sets the services whose persistent clients stay with a drained node. None removes the entry.</summary>
+public sealed record WriteDrains(Generation Node, ImmutableArray<ServiceId> Services) : MapOperation;
+
 /// <summary>Writes the policy of a service's address. A value of zeros removes it.</summary>
 public sealed record WritePolicy(ServiceId Service, GaleServicePolicy Value) : MapOperation;
 

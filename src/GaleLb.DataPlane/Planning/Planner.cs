@@ -67,6 +67,7 @@ public static class Planner
         List<MapOperation> after = [];
         PlanNodes(image, nodes, rings, before, after);
         PlanDepartures(image, table, before, after);
+        PlanDrains(image, table, before, after);
 
         HashSet<GaleAllowedKey> allowed = [.. table.Services.SelectMany(
             row => row.Definition.Allow.Select(network => GaleAllowedKey.From(row.Id, network)))];
@@ -202,6 +203,25 @@ public static class Planner
         }
     }
 
+    /// <summary>
+    /// Adds the steps that record which drained nodes keep their clients. An entry precedes the ring without its node and outlasts it, or
+    /// a client would move in between.
+    /// </summary>
+    private static void PlanDrains(MapImage image, ForwardingTable table, List<MapOperation> before, List<MapOperation> after)
+    {
+        Dictionary<Generation, ImmutableArray<ServiceId>> wanted =
+            table.Nodes.Where(node => !node.DrainedServices.IsEmpty).ToDictionary(node => node.Generation, node => node.DrainedServices);
+        foreach (Generation node in wanted.Keys.Union(image.Drains.Keys))
+        {
+            ImmutableArray<ServiceId> present = image.Drains.GetValueOrDefault(node, []), next = wanted.GetValueOrDefault(node, []);
+            ImmutableArray<ServiceId> both = [.. present.Union(next).OrderBy(id => id.Value)];
+            if (both.Length > present.Length)
+                before.Add(new WriteDrains(node, both));
+            if (both.Length > next.Length)
+                after.Add(new WriteDrains(node, next));
+        }
+    }
+
     /// <summary>Finds the index of each used ring: one that already has this content, or a free one.</summary>
     private static Dictionary<RingId, RingSlot> AssignRingSlots(
         MapImage image, RingRow[] rings, long nowMs, long graceMs, out List<WriteRing> newRings)
@@ -256,7 +276,7 @@ public static class Planner
     private static PortClaims WantedServices(
         ForwardingTable table, LocalBinding binding, SecondRings seconds, Dictionary<RingId, RingSlot> slots)
     {
-        ILookup<string, ushort> ids = table.Services.Where(row => row.HasOwnChoice).ToLookup(row => row.Name, row => row.Id.Value);
+        Dictionary<string, ushort> firstIds = FirstIds.Of(table);
         return PortClaims.Of(table, binding, (row, family) => new GaleService
         {
             Ring = RingSlotOf(row, seconds.Of(row, family), slots),
@@ -266,7 +286,7 @@ public static class Planner
             Hash = row.Definition.Hash,
             Flags = FlagsOf(row),
             Extras = ExtrasOf(row),
-            FirstId = ids[row.Name].FirstOrDefault(),
+            FirstId = firstIds.GetValueOrDefault(row.Name),
             Persistence = Copies.ClientTable.TicksOf(row.Persistence),
             ClientBits = row.Persistence?.BitsOf(isIPv4: family == AddressFamily.InterNetwork) ?? 0,
         });

@@ -94,7 +94,8 @@ internal sealed record PacketExplanation(
             return this with { Why = Why.Add("Persistence: this replica has no entry for the client.") };
         string node = table.Nodes.FirstOrDefault(row => row.Index == kept.Node)?.Name ?? "a removed node";
         string entry = $"Persistence: the client has an {(kept.IsConfirmed ? "entry" : "unconfirmed entry")} for {node}, with "
-            + $"{kept.Left.TotalSeconds:F0} s left. It overrides the scheduler while that node takes new connections.";
+            + $"{kept.Left.TotalSeconds:F0} s left. It overrides the scheduler while that node takes new connections"
+            + (service.Definition.Persistence.DuringDrain ? " or is drained." : ".");
         return this with { Why = Why.Add(entry), Slot = null };
     }
 

@@ -5,10 +5,11 @@ using GaleLb.State.Services;
 
 namespace GaleLb.State.Forwarding;
 
-/// <summary>Derives which of the open flows of each node end.</summary>
+/// <summary>Derives which of the open flows of each node end, and which persistent clients stay with a drained one.</summary>
 internal sealed class FlowEndings(ClusterState state)
 {
     private readonly ServiceRecord[] _withOneNode = [.. state.Services.Values.Where(s => s.Definition.Scheduler == Scheduler.First)];
+    private readonly ServiceRecord[] _keepingClients = [.. state.Services.Values.Where(s => s.Definition.Persistence.DuringDrain)];
 
     /// <summary>Returns what happens to all flows of a node, and the rows of services whose flows end in any case.</summary>
     public (NodeFlows Flows, ImmutableArray<ServiceId> Departed) Of(NodeRecord node)
@@ -24,6 +25,10 @@ internal sealed class FlowEndings(ClusterState state)
             departed.Concat(_withOneNode.Where(service => service.Chosen != node.Name && service.Includes(node)))));
     }
 
+    /// <summary>Returns the <see cref="NodeRow.DrainedServices"/> of a node.</summary>
+    public ImmutableArray<ServiceId> Drained(NodeRecord node) =>
+        _keepingClients.Length == 0 ? [] : Rows(_keepingClients.Where(service => service.KeepsClientsOn(node)));
+
     /// <summary>Returns the rows of services whose flows end at a <see cref="LingeringPlace"/>.</summary>
     public ImmutableArray<ServiceId> OfRemovedNodes() => Rows(state.Services.Values.Where(s => LingeringPlace.EndsAtOnce(s.Definition)));
 
@@ -34,6 +39,7 @@ internal sealed class FlowEndings(ClusterState state)
         {
             SecondOf = first.Index,
             DepartedServices = first.DepartedServices,
+            DrainedServices = first.DrainedServices,
             IsBanned = first.IsBanned,
         };
         if (node.SecondNotServing.IsEmpty)
@@ -43,6 +49,7 @@ internal sealed class FlowEndings(ClusterState state)
         return row with
         {
             FailingServices = Rows(failing),
+            DrainedServices = row.DrainedServices.RemoveRange(Rows(failing)),
             DepartedServices = [.. moved.Union(row.DepartedServices).OrderBy(id => id.Value)],
         };
     }

@@ -81,6 +81,9 @@ public sealed record NodeRow(NodeIndex Index, Generation Generation, string Name
     /// </summary>
     public ImmutableArray<ServiceId> DepartedServices { get; init; } = [];
 
+    /// <summary>The rows of services whose persistent clients open new flows to the node although it is drained, in order.</summary>
+    public ImmutableArray<ServiceId> DrainedServices { get; init; } = [];
+
     /// <summary>
     /// Set in the row of a second address: the index of the node's first. Rings name that index, and it has the limit of both.
     /// </summary>

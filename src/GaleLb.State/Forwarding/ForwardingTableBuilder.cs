@@ -122,7 +122,12 @@ public sealed class ForwardingTableBuilder
             {
                 (NodeFlows flows, ImmutableArray<ServiceId> departed) = endings.Of(node);
                 Add(new NodeRow(node.Place.Index, node.Place.Generation, node.Name, node.Place.Address, node.ForwardedPort, flows)
-                { MaxConnections = node.MaxConnections, DepartedServices = departed, IsBanned = endings.IsBanned(node) });
+                {
+                    MaxConnections = node.MaxConnections,
+                    DepartedServices = departed,
+                    DrainedServices = endings.Drained(node),
+                    IsBanned = endings.IsBanned(node),
+                });
                 if (node.SecondPlace is { } second)
                     Add(endings.SecondRow(node, second, first: rows[^1]));
             }
@@ -152,6 +157,8 @@ public sealed class ForwardingTableBuilder
             ref NodeRow? last = ref _nodeRows[row.Index.Value];
             if (!row.FailingServices.IsEmpty && last?.FailingServices.SequenceEqual(row.FailingServices) == true)
                 row = row with { FailingServices = last.FailingServices };
+            if (!row.DrainedServices.IsEmpty && last?.DrainedServices.SequenceEqual(row.DrainedServices) == true)
+                row = row with { DrainedServices = last.DrainedServices };
             bool isSame = last is not null && last.DepartedServices.AsSpan().SequenceEqual(row.DepartedServices.AsSpan())
                 && (row.DepartedServices.IsEmpty ? row : row with { DepartedServices = last.DepartedServices }) == last;
             last = isSame ? last! : row;

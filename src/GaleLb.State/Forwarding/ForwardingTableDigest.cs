@@ -96,6 +96,7 @@ internal static class ForwardingTableDigest
     private const byte MaxConnections = 0x80;
     private const byte Departed = 0x40;
     private const byte Second = 0x20;
+    private const byte Drained = 0x10;
 
     private static void Write(CanonicalWriter writer, ServiceRow service)
     {
@@ -180,11 +181,14 @@ internal static class ForwardingTableDigest
         writer.Address(node.Address);
         writer.U16(node.Port);
         writer.U8((byte)((byte)node.Flows | (node.MaxConnections > 0 ? MaxConnections : 0)
-            | (node.DepartedServices.IsEmpty ? 0 : Departed) | (node.SecondOf is null ? 0 : Second)));
+            | (node.DepartedServices.IsEmpty ? 0 : Departed) | (node.SecondOf is null ? 0 : Second)
+            | (node.DrainedServices.IsEmpty ? 0 : Drained)));
         if (node.MaxConnections > 0)
             writer.U32(node.MaxConnections);
         if (!node.DepartedServices.IsEmpty)
             Write(writer, node.DepartedServices);
+        if (!node.DrainedServices.IsEmpty)
+            Write(writer, node.DrainedServices);
         if (node.SecondOf is not { } first)
             return;
         writer.U16(first.Value);

@@ -304,6 +304,25 @@ public static class ServiceKeys
         ReachesPackets = true,
     });
 
+    public static readonly Key<ServiceDefinition> PersistenceDuringDrain = All.Add<bool>(new(
+        tag: 30, "persistence_during_drain", KeyKinds.Flag, s => s.Persistence.DuringDrain,
+        (s, v) => s with { Persistence = s.Persistence with { DuringDrain = v } })
+    {
+        Help = "With persistence: whether remembered clients keep using their node while it is drained or has the weight 0.",
+        Since = StateVersions.PersistentSessions,
+        AppliesTo = s => s.Persistence.TimeMs > 0,
+    });
+
+    public static readonly Key<ServiceDefinition> PersistenceShared = All.Add<bool>(new(
+        tag: 31, "persistence_shared", KeyKinds.Flag, s => s.Persistence.IsShared,
+        (s, v) => s with { Persistence = s.Persistence with { IsShared = v } })
+    {
+        Help = "With persistence: whether a client has one node for all services that have this key and the same addresses.",
+        Since = StateVersions.PersistentSessions,
+        AppliesTo = s => s.Persistence.TimeMs > 0,
+        ReachesPackets = true,
+    });
+
     private static DurationKind RouteHold => new(ServiceDefinition.RouteHoldMsMin, ServiceDefinition.RouteHoldMsMax);
 
     private static ListKind<IPAddress> AddressList =>

@@ -9,6 +9,12 @@ public sealed record Persistence(long TimeMs = 0, byte Prefix = 32, byte Prefix6
 
     public static Persistence None { get; } = new();
 
+    /// <summary>Whether remembered clients open new connections to their node while it is drained.</summary>
+    public bool DuringDrain { get; init; }
+
+    /// <summary>Whether a client has one entry for all services that have this property and the same addresses.</summary>
+    public bool IsShared { get; init; }
+
     /// <summary>The length of the prefix in an IPv6 address, to which those of IPv4 are mapped.</summary>
     public ushort BitsOf(bool isIPv4) => (ushort)(isIPv4 ? 96 + Prefix : Prefix6);
 }

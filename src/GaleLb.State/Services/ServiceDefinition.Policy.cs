@@ -89,6 +89,9 @@ public sealed partial record ServiceDefinition
         { Persistence: { TimeMs: 0, Prefix: not 32 } } => ("persistence_prefix", "there is no persistence; expected a time in that key"),
         { Persistence: { TimeMs: 0, Prefix6: not 128 } } =>
             ("persistence_prefix6", "there is no persistence; expected a time in that key"),
+        { Persistence: { TimeMs: 0, DuringDrain: true } } =>
+            ("persistence_during_drain", "there is no persistence; expected a time in that key"),
+        { Persistence: { TimeMs: 0, IsShared: true } } => ("persistence_shared", "there is no persistence; expected a time in that key"),
         { PerDatagram: false } => null,
         { Protocol: not Protocol.Udp } => ("per_datagram", "TCP has no datagrams; expected the protocol \"udp\", or nothing"),
         { Persistence.TimeMs: not 0 } or { Hash: HashPolicy.Source } =>

@@ -112,6 +112,18 @@ public sealed record ServiceRecord
         return true;
     }
 
+    /// <summary>Whether only a drain or a weight of 0 keeps a node out of the ring, and its persistent clients stay with it.</summary>
+    internal bool KeepsClientsOn(NodeRecord node)
+    {
+        if (!Definition.Persistence.DuringDrain || Pending is { IsNew: true })
+            return false;
+        bool isWorking = node.Phase == NodePhase.Routable && (node.Passes(Name) || AsksForDrain(node));
+        bool isNeeded = !IsBackup(node) || Regular.Nodes < Definition.MinNodes;
+        bool isDrained = !node.InRing || AsksForDrain(node) || ListedWeight(node) == 0;
+        bool isUsable = isWorking && Includes(node) && !Bypasses(node);
+        return isUsable && isNeeded && isDrained;
+    }
+
     /// <summary>Whether the service would have no node without this one, or only backup nodes.</summary>
     public bool HasAsLast(NodeRecord node)
     {

@@ -23,7 +23,7 @@ public partial class PacketRig : IDisposable
     private static readonly string[] Hashes =
     [
         "services", "service_ranges", "fragments", "blocks", "allowed_clients", "address_leases", "node_departures", "node_tallies",
-        "client_tallies", "replica_macs", "replica_addresses", "own_addresses",
+        "client_tallies", "replica_macs", "replica_addresses", "own_addresses", "node_drains",
     ];
 
     private readonly Dictionary<string, BpfMap> _maps = [];

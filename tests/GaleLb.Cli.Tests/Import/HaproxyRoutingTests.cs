@@ -117,7 +117,7 @@ public sealed class HaproxyRoutingTests
         new()
         {
             Section = ["stick-table type ipv6 size 1m expire 30m", "stick on src,ipmask(24,64)"],
-            Writes = ["persistence = \"30m\"", "persistence_prefix = 24", "persistence_prefix6 = 64"],
+            Writes = ["persistence = \"30m\"", "persistence_prefix = 24", "persistence_prefix6 = 64", "persistence_during_drain = true"],
         },
         new()
         {

@@ -222,7 +222,7 @@ public sealed class ImportCommandTests
         files.Options.Services.Select(ImportedFiles.Describe).Should().Equal(
             "tcp-443 203.0.113.10 Tcp/443>8443 L4 RoundRobin FiveTuple", "udp-443 2001:db8::10 Udp/443>443 L3 Maglev Source");
         files.Options.Services[0].Nodes.ToString().Should().Be("10.0.0.1=1000,10.0.0.2=500");
-        files.Options.Services[0].Persistence.Should().Be(new Persistence(300_000));
+        files.Options.Services[0].Persistence.Should().Be(new Persistence(300_000) { DuringDrain = true });
         files.ShouldHaveNotes("1: NAT: ", "4: UDP port 443: ", "6: must be resolved: firewall mark 5");
     }
 

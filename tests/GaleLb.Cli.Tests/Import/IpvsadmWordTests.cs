@@ -20,7 +20,7 @@ public sealed class IpvsadmWordTests
         new()
         {
             Lines = ["-A -t 203.0.113.1:80 -p -s rr -M 255.255.255.255", "-a -t 203.0.113.1:80 -r 10.0.0.2"],
-            Writes = ["persistence = \"6m\""],
+            Writes = ["persistence = \"6m\"", "persistence_during_drain = true"],
             Omits = ["persistence_prefix"],
         },
         new() { Lines = ["-A -t [fd::1]:80 -s rr -p 9 -M 24", "-a -t [fd::1]:80 -r [fd::2]"], Writes = ["persistence_prefix6 = 24"] },

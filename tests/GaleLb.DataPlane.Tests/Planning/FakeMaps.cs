@@ -40,7 +40,7 @@ internal sealed class FakeMaps
 
                 break;
             case WriteBlock or RemoveBlock or EnforceBlocks or WriteHashSeed or WriteRange or RemoveRange or LookIntoRanges
-                or WriteDepartures:
+                or WriteDepartures or WriteDrains:
                 break;
             case ClearNextHop clear:
                 _hopOwners[clear.Index.Value] = null;

@@ -155,6 +155,37 @@ public sealed class PlannerTests
     }
 
     [Fact]
+    public void Plan_DrainAndUndrain_KeepTheClientsWhileTheRingLacksTheirNode()
+    {
+        NodeRow first = Node(0, Addresses[0]), second = Node(1, Addresses[1], generation: 2);
+        ForwardingTable both = Of(1, [Service(7, null, 80, 0)], [Ring(0, 0, 1)], [first, second]);
+        ForwardingTable drained = both with { Rings = [Ring(0, 1)], Nodes = [first with { DrainedServices = [new ServiceId(7)] }, second] };
+        Apply(both);
+
+        Steps(Apply(drained)).Should().Equal("drains 7", "service");
+        Apply(drained).Should().BeEmpty();
+        Steps(Apply(both)).Should().Equal("service", "drains ");
+        Apply(both).Should().BeEmpty();
+
+        static IEnumerable<string> Steps(ImmutableArray<MapOperation> plan) => plan.Where(step => step is WriteDrains or WriteService)
+            .Select(step => step is WriteDrains drains ? $"drains {string.Join(' ', drains.Services.Select(id => id.Value))}" : "service");
+    }
+
+    [Fact]
+    public void Plan_SharedPersistence_JoinsOnlyServicesWithThatKeyAndTheSameAddresses()
+    {
+        IPAddress one = IPAddress.Parse("203.0.113.1"), other = IPAddress.Parse("203.0.113.2");
+        ServiceRow[] rows = [Row(3, one, shared: false), Row(4, one, shared: true), Row(5, other, shared: true), Row(6, one, shared: true)];
+
+        Apply(Of(1, [.. rows], [Ring(0, 0)], [Node(0, Addresses[0])])).OfType<WriteService>()
+            .Where(step => step.Value.Extras != GaleServiceExtra.None).Select(step => $"{step.Value.ServiceId}:{step.Value.FirstId}")
+            .Distinct().Should().BeEquivalentTo("3:3", "4:4", "5:5", "6:4");
+
+        static ServiceRow Row(ushort id, IPAddress address, bool shared) =>
+            Service(id, address, id, 0).With(d => d with { Name = $"s{id}", Persistence = new(60_000) { IsShared = shared } });
+    }
+
+    [Fact]
     public void Plan_NodeLeavesAServiceAndReturns_IsNeverDepartedWhileTheRingHasIt()
     {
         NodeRow first = Node(0, Addresses[0]), second = Node(1, Addresses[1], generation: 2);
