@@ -70,8 +70,9 @@ usage: ./build.sh VERB [arguments]
                                 the tests of what the playbooks install, on hosts made on this machine (root) or your own;
                                 --source: two of them build what they run; -K: ask for the password of sudo there
   kernels [VERSION...]          other kernels, booted by QEMU: programs load, packet cases pass, requests are forwarded; needs root
-  kernels --interfaces[=PUBLIC:PRIVATE,...] [VERSION...]
-                                bulk traffic over bridges, macvlan, VLANs, bonds and cards on either side, by default in 6.12
+  kernels --interfaces[=PUBLIC:PRIVATE,...] [--igb] [VERSION...]
+                                bulk traffic over bridges, macvlan, VLANs, bonds and cards on either side, by default in 6.12;
+                                --igb: only the cards, as emulated Intel 82576 instead of virtio
   kernels --compilers [VERSION...]
                                 the packet programs of clang 18 to 22 load, by default in 5.10 and 6.1; gets the compilers itself
   kernels --arm64 [VERSION...]  the packet cases on ARM64, and a cluster of both architectures, by default in 6.1 and 6.12-16k

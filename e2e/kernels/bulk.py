@@ -2,9 +2,9 @@
 """Moves bulk traffic through a service and compares what comes back: by TCP up and down, and a tenth of it by UDP in datagrams
 that the node sends back.
 
-    bulk.py ADDRESS NODE BYTES
+    bulk.py ADDRESS NODE BYTES [tcp]
 
-NODE is the name of the node that has to answer: http_node.py and udp_node.py run there, on port 8080.
+NODE is the name of the node that has to answer: http_node.py and udp_node.py run there, on port 8080. With tcp, no datagrams are sent.
 """
 
 import http.client
@@ -14,7 +14,7 @@ import time
 
 PORT = 8080
 SECONDS = 60
-DATAGRAM = 1400
+MTU = 1500
 UNDER_WAY = 16
 PART = 1_000_000
 
@@ -39,8 +39,9 @@ def datagrams(address, node, size):
     with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as asking:
         asking.settimeout(SECONDS)
         asking.connect((address, PORT))
-        for first in range(0, size // DATAGRAM, UNDER_WAY):
-            sent = [b"%d " % (first + number) + b"d" * (DATAGRAM - 20) for number in range(UNDER_WAY)]
+        length = MTU - (48 if ":" in address else 28) - len(node + b" ")  # The answers fill the MTU.
+        for first in range(0, size // length, UNDER_WAY):
+            sent = [(b"%d " % (first + number)).ljust(length, b"d") for number in range(UNDER_WAY)]
             for datagram in sent:
                 asking.send(datagram)
             if {asking.recv(65535) for _ in sent} != {node + b" " + datagram for datagram in sent}:
@@ -48,8 +49,8 @@ def datagrams(address, node, size):
     return True
 
 
-def main(address, node, size):
-    for way, size in (upload, size), (download, size), (datagrams, size // 10):
+def main(address, node, size, has_udp):
+    for way, size in [(upload, size), (download, size)] + [(datagrams, size // 10)] * has_udp:
         start = time.monotonic()
         if not way(address, node, size):
             sys.exit(f"{address}: {way.__name__} of {size} bytes: another answer than expected")
@@ -57,6 +58,6 @@ def main(address, node, size):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 4:
+    if len(sys.argv) < 4 or sys.argv[4:] not in ([], ["tcp"]):
         sys.exit(__doc__)
-    main(sys.argv[1], sys.argv[2].encode(), int(sys.argv[3]))
+    main(sys.argv[1], sys.argv[2].encode(), int(sys.argv[3]), has_udp=not sys.argv[4:])

@@ -6,6 +6,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/e2e/kernels/lib.sh"
 # shellcheck source=e2e/kernels/shared.sh
 source "$root/e2e/kernels/shared.sh"
+# shellcheck source=e2e/kernels/cards.sh
+source "$root/e2e/kernels/cards.sh"
 readonly megabytes=20 kinds=(bridge macvlan vlan active-backup 802.3ad balance-alb bond-vlan)
 topology+=(-o)
 
@@ -47,13 +49,26 @@ check_through() { # NAME PUBLIC:PRIVATE MODE [CARDS]
 	! is_selected "$2" || check "$1, on a shared machine: $3" through_shared "${@:2}"
 }
 
-start_machine
-check "a replica and two nodes" begin
-for kind in plain "${kinds[@]}"; do check_through "public side $kind" "$kind:plain" tc; done
-for kind in "${kinds[@]}"; do check_through "private side $kind" "plain:$kind" tc; done
-check_through "both sides bond-vlan" bond-vlan:bond-vlan tc
+# The kernel numbers the cards of one driver after those of the other. They get QEMU's names, whose number ends their MAC address.
+name_cards() {
+	local card address
+	for card in /sys/class/net/eth*; do
+		address=$(<"$card/address")
+		ip link set "${card##*/}" name "nic${address: -1}"
+	done
+}
 
-cards=$(echo eth{0..7})
+start_machine
+name_cards
+check "a replica and two nodes" begin
+if ! grep -qw driver=igb /proc/cmdline; then
+	for kind in plain "${kinds[@]}"; do check_through "public side $kind" "$kind:plain" tc; done
+	for kind in "${kinds[@]}"; do check_through "private side $kind" "plain:$kind" tc; done
+	check_through "both sides bond-vlan" bond-vlan:bond-vlan tc
+fi
+
+cards=$(echo nic{0..7})
+! is_selected driver:plain || on_cards
 check_through "cards on both sides" plain:plain native "$cards"
 check_through "cards, private side vlan" plain:vlan native "$cards"
 check_through "cards, public side vlan" vlan:plain tc "$cards"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh [--interfaces[=PUBLIC:PRIVATE,...] | --compilers | --arm64] [VERSION...] - GaleLB in other kernels.
+# run.sh [--interfaces[=PUBLIC:PRIVATE,...] [--igb] | --compilers | --arm64] [VERSION...] - GaleLB in other kernels.
 # Called by `./build.sh kernels`, which builds first. Needs root.
 #
 # Each VERSION (6.1, 6.12.107; newest is the newest to be had) is a cloud kernel of Debian, fetched by this machine's apt from its own
@@ -9,6 +9,8 @@
 # With --interfaces it is interfaces.sh, which sends bulk traffic over interfaces of every kind. Its default VERSION is 6.12.
 # PUBLIC:PRIVATE are the interfaces of the checks to run (topology.sh -d), where * stands
 # for any: plain:* has all of the private side. Without them, all checks run.
+# With --igb, the replica's cards are Intel's 82576 instead of virtio, and only the checks with cards run. That needs Debian's general kernel, and QEMU 8.
+# Where this machine has an older one, it comes from bookworm-backports.
 #
 # With --compilers it is compilers.sh, which only loads the programs, as each supported version of clang compiles them. A version that is not in PATH comes
 # from conda-forge, by micromamba.
@@ -22,12 +24,12 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 here=$root/e2e/kernels build=$root/.build/kernels
 cache=$build/cache architecture=amd64
-readonly suites=(bullseye bookworm trixie trixie-backports)
+suites=(bullseye bookworm trixie trixie-backports)
 # In the order in which they need each other; what a kernel has built in has no file.
 readonly modules=(virtio virtio_ring virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci fuse virtiofs overlay llc stp bridge veth sch_ingress cls_bpf
-	garp mrp 8021q tls bonding macvlan failover net_failover virtio_net)
+	garp mrp 8021q tls bonding macvlan failover net_failover virtio_net i2c-algo-bit dca pps_core ptp igb)
 readonly compilers=(18 19 20 21 22)
-guest=guest.sh network=() pairs='' versions=(5.10 6.1 6.12 newest)
+guest=guest.sh network=() pairs='' versions=(5.10 6.1 6.12 newest) driver=virtio_net qemu=(qemu-system-x86_64)
 if [[ ${1:-} == --compilers ]]; then
 	shift
 	guest=compilers.sh versions=(5.10 6.1)
@@ -38,10 +40,16 @@ elif [[ ${1:-} == --interfaces || ${1:-} == --interfaces=?* ]]; then
 	if [[ $1 == *=* ]]; then pairs=${1#*=}; fi
 	shift
 	guest=interfaces.sh versions=(6.12)
-	# Pairs of network cards, each connected by a hub: eth0 and eth1, eth2 and eth3, and so on. A bond of 802.3ad uses no card without a speed.
+	if [[ ${1:-} == --igb ]]; then
+		shift
+		driver=igb
+	fi
+	# Pairs of network cards, each connected by a hub: nic0 and nic1, nic2 and nic3, and so on. A bond of 802.3ad uses no card without a speed.
 	for card in {0..7}; do
 		network+=(-netdev "hubport,id=card$card,hubid=$((card / 2))")
-		network+=(-device "virtio-net-pci,netdev=card$card,mac=52:54:00:00:00:0$card,speed=1000,duplex=full,romfile=")
+		model=virtio-net-pci,speed=1000,duplex=full
+		if [[ $driver == igb ]] && ((card % 2 == 0)); then model=igb; fi # The other card of a pair is the switch's port.
+		network+=(-device "$model,id=nic$card,netdev=card$card,mac=52:54:00:00:00:0$card,romfile=")
 	done
 fi
 readonly seconds=${GALE_KERNELS_SECONDS:-5400}
@@ -90,7 +98,8 @@ need_tools() {
 release_of() { # VERSION : the release of the newest kernel of that version
 	local flavour=cloud-$architecture
 	[[ $1 != *-16k ]] || flavour=$architecture-16k
-	private_apt apt-cache pkgnames linux-image- | sed -nE "s/^linux-image-([0-9].*-$flavour)$/\1/p" | sort -V |
+	[[ $driver != igb ]] || flavour=$architecture
+	private_apt apt-cache pkgnames linux-image- | sed -nE "s/^linux-image-([0-9].*-$flavour)$/\1/p" | sed -E "/-(cloud|rt)-$flavour$/d" | sort -V |
 		awk -v version="${1%-16k}" 'version == "newest" || index($0, version ".") == 1 || index($0, version "+") == 1 ||
 			index($0, version "-") == 1' | tail -n 1
 }
@@ -109,6 +118,27 @@ unpack() { # RELEASE : from its one package, or its several since 7.2
 	[[ -e $cache/$1.new/lib ]] || ln -s usr/lib "$cache/$1.new/lib" # where modprobe looks
 	depmod -b "$cache/$1.new" "$1"
 	mv "$cache/$1.new" "$cache/$1"
+}
+
+has_igb() { "${qemu[@]}" -device igb,help 2>/dev/null | grep '^igb options' >/dev/null; }
+
+find_qemu_with_igb() { # sets qemu
+	local directory=$cache/qemu usr=$cache/qemu/root/usr
+	! has_igb || return 0
+	[[ -d $directory/root ]] || unpack_newer_qemu "$directory"
+	qemu=(env "LD_LIBRARY_PATH=$usr/lib/x86_64-linux-gnu" "QEMU_MODULE_DIR=$usr/lib/x86_64-linux-gnu/qemu" "$usr/bin/qemu-system-x86_64"
+		-L "$usr/share/qemu" -L "$usr/share/seabios")
+	has_igb || die "--igb needs QEMU 8 or later, and that in $directory does not run here"
+}
+
+unpack_newer_qemu() { # DIRECTORY : with the packages that it needs and this machine lacks
+	local cache=$1 suites=(bookworm bookworm-backports) deb
+	update_lists
+	cp /var/lib/dpkg/status "$cache/status"
+	private_apt apt-get install --download-only --yes --no-install-recommends qemu-system-{x86,common,data}/bookworm-backports \
+		>"$cache/download.log" 2>&1 || die "cannot download QEMU: $(tail -n 1 "$cache/download.log")"
+	for deb in "$cache"/archives/*.deb; do dpkg -x "$deb" "$cache/root.new"; done
+	mv "$cache/root.new" "$cache/root"
 }
 
 # ---- compilers --------------------------------------------------------------------------------------------------------
@@ -175,12 +205,15 @@ boot() { # RELEASE DIRECTORY
 	: >"$2/results"
 	# One thread for both processors: with one each, a kernel that patches its own code (static keys, when a program is attached) was seen to run into the
 	# breakpoint that it had taken away again, on a busy machine.
-	timeout "$seconds" qemu-system-x86_64 -accel tcg,thread=single -cpu max -smp 2 -m 2048 -nodefaults -no-reboot -display none \
+	# The third serial port leads to the monitor, with which the guest pulls cables.
+	timeout "$seconds" "${qemu[@]}" -accel tcg,thread=single -cpu max -smp 2 -m 2048 -nodefaults -no-reboot -display none \
 		-serial "file:$2/console.log" -serial "file:$2/results" \
+		-monitor "unix:$2/qemu.sock,server=on,wait=off" -serial "unix:$2/qemu.sock" \
 		-object memory-backend-memfd,id=memory,size=2G,share=on -numa node,memdev=memory \
 		-chardev "socket,id=files,path=$socket" -device vhost-user-fs-pci,chardev=files,tag=host \
 		"${network[@]}" -kernel "$kernel" -initrd "$2/initramfs" \
-		-append "console=ttyS0 quiet panic=-1 no_timer_check nowatchdog clearcpuid=141 rdinit=/init guest=$here/$guest pairs=$pairs" >"$2/qemu.log" 2>&1 </dev/null &
+		-append "console=ttyS0 quiet panic=-1 no_timer_check nowatchdog clearcpuid=141 rdinit=/init guest=$here/$guest pairs=$pairs driver=$driver" \
+		>"$2/qemu.log" 2>&1 </dev/null &
 	machine=$!
 }
 
@@ -224,6 +257,7 @@ start() { # VERSION : sets directory and machine
 	unpack "$release"
 	directory=$build/$version
 	[[ $architecture == amd64 ]] || directory+=-$architecture
+	[[ $driver != igb ]] || directory+=-igb
 	rm -rf "$directory"
 	mkdir -p "$directory"
 	touch "$directory"/{started,results,console.log}
@@ -248,6 +282,7 @@ places=${GALE_KERNELS_AT_ONCE:-$(count_places)}
 [[ $architecture == amd64 ]] || places=1 # The guests would share their namespaces.
 need_tools
 update_lists
+[[ $driver != igb ]] || find_qemu_with_igb
 mkdir -p "$build"
 ln -sfn "$(dirname "$(realpath "$(command -v dotnet)")")" "$build/sdk" # for lib.sh
 (($# == 0)) || mapfile -t versions < <(printf '%s\n' "$@" | awk '!seen[$0]++')
