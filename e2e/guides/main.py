@@ -61,7 +61,7 @@ def main() -> int:
         guide = options.name.removesuffix("-shared").removesuffix("-pages")
         scenario = importlib.import_module(f"scenarios.{guide.replace('-', '_')}")
         if options.name.endswith("-pages"):
-            follow(lab, guide, scenario.start_servers, getattr(scenario, "PASSWORD", "example-password"), report)
+            follow(lab, guide, scenario, report)
         else:
             compare(lab, guide, scenario, options, report)
     report.print()

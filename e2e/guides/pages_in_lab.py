@@ -1,7 +1,7 @@
 """Follows the pages for newcomers in network namespaces, up to a guide with its real servers."""
 
 import os
-from collections.abc import Callable
+import types
 
 from harness import ROOT
 from harness.checks import Failed, wait
@@ -46,14 +46,18 @@ class LabReader(Reader):
         return True
 
 
-def follow(lab: Lab, guide: str, start_servers: Callable[[Lab], object], password: str, report: Report) -> None:
-    reader = LabReader(lab, password)
+def follow(lab: Lab, guide: str, scenario: types.ModuleType, report: Report) -> None:
+    """A scenario with a function follow leads through its guide itself, so that it can act between the sections."""
+    reader = LabReader(lab, getattr(scenario, "PASSWORD", "example-password"))
     try:
         for page in (*FIRST_STEPS, f"docs/guides/{guide}.md"):
             lab.say(page)
             if page not in FIRST_STEPS:
-                start_servers(lab)
-            reader.follow(page)
+                scenario.start_servers(lab)
+            if page not in FIRST_STEPS and hasattr(scenario, "follow"):
+                scenario.follow(lab, reader, page, report)
+            else:
+                reader.follow(page)
             report.require(f"{page} does what it says", True)
         wait("the replicas have only the warnings that the tutorial explains", reader.has_no_other_warning)
     except Failed as failure:

@@ -7,7 +7,7 @@
 # Three replicas get configs/examples/NAME.toml with their own interfaces and addresses. HAProxy gets e2e/guides/others/NAME.cfg.
 # Both have their own clients and share the servers. Logs stay in .build/guides/NAME.
 # postgresql-shared, redis-shared and galera-shared run on three machines in all: first HAProxy with keepalived, then GaleLB.
-# NAME-pages and kubernetes-api-pages run the commands of README.md, the tutorial and the guide, one page after the other.
+# NAME-pages, kubernetes-api-pages and ftp-pages run the commands of README.md, the tutorial and the guide, one page after the other.
 # keepalived follows its guide on hosts of e2e/hosts/systemd.sh, and compares failures before and after the switch. It needs debootstrap.
 #
 # --config FILE  another lb.toml for one guide, with the same ports and servers
@@ -22,7 +22,7 @@ source "$root/eng/build/totals.sh"
 
 readonly all=(postgresql pgbouncer redis galera nginx unbound mosquitto consul)
 readonly shared=(postgresql-shared redis-shared galera-shared)
-readonly pages=("${all[@]/%/-pages}" kubernetes-api-pages)
+readonly pages=("${all[@]/%/-pages}" kubernetes-api-pages ftp-pages)
 declare -rA packages=(
 	[postgresql]="patroni postgresql etcd-server python3-psycopg2 python3-dnspython"
 	[pgbouncer]="postgresql pgbouncer python3-psycopg2"
@@ -33,6 +33,7 @@ declare -rA packages=(
 	[mosquitto]="mosquitto"
 	[consul]="nginx"
 	[kubernetes-api]="nginx"
+	[ftp]="vsftpd"
 )
 declare -rA clients=([unbound-pages]=bind9-dnsutils [mosquitto-pages]=mosquitto-clients)
 
