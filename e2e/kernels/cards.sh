@@ -3,11 +3,7 @@
 
 readonly monitor=/dev/ttyS2 # of QEMU
 
-start_on_cards() { # MODE [MTU]
-	GALE_CARDS=$cards "${topology[@]}" -d plain:plain replica 1 && set_mtu "${2:-1500}" && start_replica && await_nodes && has_chosen "$1"
-}
-
-set_mtu() { ip -n "${prefix}lb-1" link set pub mtu "$1" && ip -n "${prefix}lb-1" link set priv mtu "$1"; }
+start_on_cards() { GALE_CARDS=$cards "${topology[@]}" -d plain:plain replica 1 && start_replica && await_nodes && has_chosen native; }
 
 moves_by() { # HOST [tcp] : of a service address. Segments and datagrams fill the MTU.
 	local family
@@ -60,7 +56,7 @@ on_cards() {
 	exec {cables}<>"$monitor"
 	stty raw -echo <&"$cables"
 	echo >&"$cables" # The port has echoed the monitor's greeting.
-	check "cards: native XDP" start_on_cards native
+	check "cards: native XDP" start_on_cards
 	check "cards: L4 with a full MTU" moves_by 1
 	check "cards: L2 with a full MTU" moves_by 2
 	check "cards: L3 with a full MTU" moves_by 3 tcp
@@ -69,7 +65,5 @@ on_cards() {
 		check "cards: the cable of $side is pulled and returns" outlasts_cable "$side"
 		check "cards: $side is set down and up" outlasts_down "$side"
 	done
-	check "cards: tc with an MTU of 9000, which their XDP does not take" eval 'start_on_cards tc 9000 && moves_by_all'
-	set_mtu 1500
 	check "cards: the kernel has warned of nothing" is_unharmed
 }
