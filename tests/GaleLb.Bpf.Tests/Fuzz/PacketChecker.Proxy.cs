@@ -34,10 +34,10 @@ internal sealed partial class PacketChecker
 
     /// <summary>
     /// Returns the client's segment as the node must get it, but with the client's addresses: with a higher sequence number, with the
-    /// header instead of its payload, or as an empty probe.
+    /// header before or instead of its payload, or as an empty probe.
     /// </summary>
     /// <param name="after">The packet that left, from its IP header on.</param>
-    /// <param name="hasOtherPayload">The segment has a checksum of its own, which is right.</param>
+    /// <param name="hasOtherPayload">The segment has a checksum of its own.</param>
     private byte[] ForNode(ReadOnlySpan<byte> before, in FrameView view, ReadOnlySpan<byte> after, out bool hasOtherPayload)
     {
         int tcp = view.L4 - view.L3, headers = tcp + view.TcpHeader;
@@ -52,7 +52,7 @@ internal sealed partial class PacketChecker
         if ((view.TcpFlags & SynFlag) != 0)
         {
             Check(isWhole, ProxiedConnection.Rule, "further fragments may add data to a SYN");
-            hasOtherPayload = EraseMultipath(prepared, view) || hasData;
+            hasOtherPayload = EraseOptions(prepared, view) || hasData;
             return hasOtherPayload ? WithPayload(prepared, view, []) : prepared;
         }
 
@@ -63,6 +63,17 @@ internal sealed partial class PacketChecker
             if (connection.IsAcknowledged || left != sequence)
                 WriteUInt32BigEndian(prepared.AsSpan(view.L4 + 4), shifted);
             return prepared;
+        }
+
+        if (hasData && after.Length == view.IpLength + header.Length && after[headers..].StartsWith(Signature))
+        {
+            Check(!connection.IsAcknowledged, "a node gets one header", "it has acknowledged one");
+            Check(sequence == (connection.Start ?? sequence), "the header comes first", "its sequence number is another");
+            Check(!EraseOptions(prepared, view), ProxiedConnection.Rule, "an option may reorder the data");
+            connection.SendHeader();
+            connection.CheckSegment(shifted, ReadUInt32BigEndian(before[(view.L4 + 8)..]), hasData);
+            hasOtherPayload = true;
+            return Joined(before, view, header);
         }
 
         bool isHeader = after.Length == headers + header.Length && after[headers..].StartsWith(Signature);
@@ -81,7 +92,7 @@ internal sealed partial class PacketChecker
         Check(!connection.IsAcknowledged, "a node gets one header", "it has acknowledged one");
         Check(left == (connection.Start ?? left), "the header comes first", "its sequence number is another");
         connection.SendHeader();
-        EraseMultipath(prepared, view);
+        EraseOptions(prepared, view);
         return Replaced(prepared, view, after, header);
     }
 
@@ -91,6 +102,17 @@ internal sealed partial class PacketChecker
         byte[] frame = [.. new byte[12], .. packet[0] >> 4 == 4 ? (ReadOnlySpan<byte>)[0x08, 0x00] : [0x86, 0xdd], .. packet];
         return packet[tcp + 13] == PacketBuilder.Ack && ReadUInt16BigEndian(packet[(tcp + 18)..]) == 0
             && FrameSums.Transport(frame, FrameView.Parse(frame)) == 0xffff;
+    }
+
+    /// <summary>Returns a segment with the header before its data. Its checksum stays right or wrong.</summary>
+    private static byte[] Joined(ReadOnlySpan<byte> before, in FrameView view, byte[] header)
+    {
+        byte[] frame = WithPayload(before, view, [.. header, .. before[(view.L4 + view.TcpHeader)..(view.L3 + view.IpLength)]]);
+        before.Slice(view.L4 + 18, 2).CopyTo(frame.AsSpan(view.L4 + 18));
+        FixSum(frame, view);
+        int sum = ReadUInt16BigEndian(frame.AsSpan(view.L4 + 16)) + (int)FrameSums.Transport(before, view);
+        WriteUInt16BigEndian(frame.AsSpan(view.L4 + 16), (ushort)(sum + (sum >> 16)));
+        return frame;
     }
 
     /// <summary>Returns a segment with the header or no payload, and with the sequence number of the packet that left.</summary>
@@ -103,8 +125,8 @@ internal sealed partial class PacketChecker
         return frame;
     }
 
-    /// <summary>Overwrites the options of Multipath TCP, as far as a node reads options. Returns whether there were any.</summary>
-    private static bool EraseMultipath(Span<byte> frame, in FrameView view)
+    /// <summary>Overwrites the options of Multipath TCP and Fast Open that a node would read. Returns whether there were any.</summary>
+    private static bool EraseOptions(Span<byte> frame, in FrameView view)
     {
         bool found = false;
         for (Span<byte> options = frame[(view.L4 + 20)..(view.L4 + view.TcpHeader)]; options is [not 0, _, ..];)
@@ -112,9 +134,12 @@ internal sealed partial class PacketChecker
             if (options is [not 1, < 2, ..])
                 break;
             int length = options[0] == 1 ? 1 : Math.Min(options[1], options.Length);
-            found |= options[0] == 30;
-            if (options[0] == 30)
+            if (options[0] is 30 or 34 or 254)
+            {
+                found = true;
                 options[..length].Fill(1);
+            }
+
             options = options[length..];
         }
 
