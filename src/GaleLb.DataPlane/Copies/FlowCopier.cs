@@ -318,10 +318,10 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
 
     private bool TryRead(int set, int slot, out FlowRecord found)
     {
-        bool isConfirmed = _table.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow) && !FlowTable.IsHalfOpen(flow.State)
-            && flow.Direction == GaleFlowDirection.Forward && IsForOthers(key);
-        found = isConfirmed ? Record(set, slot, key, flow) : default;
-        return isConfirmed;
+        bool isConfirmed = _table.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow) && !FlowTable.IsHalfOpen(flow.State);
+        bool isReported = isConfirmed && flow.Direction == GaleFlowDirection.Forward && IsForOthers(key);
+        found = isReported ? Record(set, slot, key, flow) : default;
+        return isReported;
     }
 
     /// <summary>

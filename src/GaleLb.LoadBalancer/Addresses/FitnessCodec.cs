@@ -40,7 +40,7 @@ internal static class FitnessCodec
             new LogIndex(introduction.KernelIndex))
         {
             IsWitness = introduction.Witness,
-            Rank = message.HasLeaderRank ? (LeaderRank)message.LeaderRank : null,
+            Rank = ReadRank(message),
             Calls = [.. message.Calls.Select(id => new MemberId(id))],
             LacksSession = message.LacksSession,
             Networks = NetworksCodec.Read(message.PublicLinks),
@@ -48,6 +48,8 @@ internal static class FitnessCodec
             Addresses = message.Addresses.Where(a => Read(a.Address) is not null).DistinctBy(a => a.Address)
                 .ToImmutableSortedDictionary(a => Read(a.Address)!, Read, IpKey.Order),
         };
+
+    private static LeaderRank? ReadRank(Fitness message) => message.HasLeaderRank ? (LeaderRank)message.LeaderRank : null;
 
     private static Rpc.V1.ServiceReach Write(KeyValuePair<string, ServiceReach> service)
     {

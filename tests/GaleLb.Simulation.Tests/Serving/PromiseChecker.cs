@@ -47,8 +47,8 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     private TimeSpan Age => site.World.Now - _begunAt;
 
     /// <summary>
-    /// Whether two of five replicas with announced source addresses reach each other, but hear of no replica that reaches a majority. To them,
-    /// that looks like the failure of the others, so they keep their routes.
+    /// Whether two of five replicas with announced source addresses reach each other, but hear of no replica that reaches a majority. To
+    /// them, that looks like the failure of the others, so they keep their routes.
     /// </summary>
     private bool HasSplitRacks => site.Layout is { Sources: SourceKind.Racks, Replicas: 5 }
         && site.Layout.Balancers.Any(one => GetsCopies(one) && !HearsOfLeader(one));

@@ -154,7 +154,8 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         };
         if (_inRow >= needed)
             (State, _isDecided) = (outcome, true);
-        IsSilent = result.Outcome == CheckOutcome.Unreached || (IsSilent && outcome == CheckOutcome.Passed && State != CheckOutcome.Passed);
+        bool isRising = outcome == CheckOutcome.Passed && State != CheckOutcome.Passed;
+        IsSilent = result.Outcome == CheckOutcome.Unreached || (IsSilent && isRising);
         if (!result.IsRefusal && !AwaitsClientPort)
             Fallback?.Note(result, State);
     }
