@@ -209,6 +209,9 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 			slot->created_ms = flow->created_ms;
 		if (how & CLOSE_RESET && slot->proxy)
 			slot->proxy |= GALE_PROXY_DOUBTED;
+	} else if (is_later && slot->state == GALE_FLOW_ESTABLISHED) {
+		/* The other replica has taken a FIN back before it was reported. With another start, it would ignore an end from here. */
+		slot->created_ms = flow->created_ms;
 	}
 	if (!error) {
 		slot->proxy |= copy->proxy;
@@ -283,8 +286,11 @@ int gale_copy(struct __sk_buff *skb)
 			counts->updated++;
 			return 0;
 		}
-		/* The client has another flow now. The other replica knows that, or with UDP will soon. This one keeps its port. */
-		if (has_client(&args->found, &copy->key) && (state_is_over(copy->flow.state) || copy->key.protocol == IPPROTO_UDP))
+		/* An ended flow displaces none. */
+		if (state_is_over(copy->flow.state))
+			return 0;
+		/* The UDP client has another flow now, which the other replica will soon know. This one keeps its port. */
+		if (has_client(&args->found, &copy->key) && copy->key.protocol == IPPROTO_UDP)
 			return 0;
 		/* The other replica has given this port to another flow. If that one is older, it does not know the present one yet. */
 		if (begun_later_ms(args->found.created_ms, copy->flow.created_ms, clock_ms()) >= REOPENED_MS)

@@ -98,6 +98,9 @@ __attribute__((noinline)) int stray_closings(__u32 end)
 		return 0;
 	from_node = args->found.direction & GALE_FLOW_REVERSE;
 	if (args->found.state == GALE_FLOW_CLOSED) {
+		/* The node must first show that it has the connection. If its packets pass another replica, only a report can tell. */
+		if (!from_node && args->found.direction & GALE_PROXY_DOUBTED)
+			return 0;
 		if (from_node != flow_is_reset_by_node(&args->found) || !reset_is_stray(sent + 1, args, end))
 			return 0;
 		how = CLOSE_RESET;
