@@ -102,13 +102,17 @@ internal sealed class Cluster
     }
 
     /// <summary>Returns how a node sees a client's packet; null if it reaches none.</summary>
-    public Route? FromClient(IPEndPoint client, byte protocol, Segment segment)
+    public Route? FromClient(IPEndPoint client, byte protocol, Segment segment) =>
+        ToNode(client, protocol, segment) is { } left ? new Route(protocol, client, left.Source, left.Destination) : null;
+
+    /// <summary>Returns the frame that a node gets for a client's packet; null if it reaches none.</summary>
+    public ParsedFrame? ToNode(IPEndPoint client, byte protocol, Segment segment)
     {
         byte[] frame = Build(client, World.Vip(client.AddressFamily == AddressFamily.InterNetwork), protocol, segment);
         byte[]? after = Run(Holder, GaleObject.XdpPublic, frame);
         ParsedFrame? left = after is null || IsAnswer(frame, after) ? null : ParsedFrame.From(after);
         Time.Note(client.Address, $"client's {segment} at {Holder.Name}: {(left is null ? "refused" : $"from {left.Source}")}");
-        return left is null ? null : new Route(protocol, client, left.Source, left.Destination);
+        return left;
     }
 
     /// <summary>Returns whether a packet reaches the other end by this route.</summary>
@@ -147,8 +151,9 @@ internal sealed class Cluster
     /// <summary>Has a replica send all its flows now, beside its regular passes.</summary>
     public void SendPass(Replica replica) => SendPass(_streams[Array.IndexOf(_replicas, replica)]);
 
-    private static byte[] Build(IPEndPoint source, IPEndPoint destination, byte protocol, Segment segment) =>
-        PacketBuilder.Build(source, destination, protocol, segment.Flags, new byte[segment.Length], sequence: segment.Sequence);
+    private static byte[] Build(IPEndPoint source, IPEndPoint destination, byte protocol, Segment segment) => PacketBuilder.Build(
+        source, destination, protocol, segment.Flags, new byte[segment.Length], sequence: segment.Sequence,
+        acknowledged: segment.Acknowledged);
 
     /// <summary>Whether a frame goes back to the MAC address of its sender.</summary>
     private static bool IsAnswer(byte[] before, byte[] after) => after.AsSpan(0, 6).SequenceEqual(before.AsSpan(6, 6));

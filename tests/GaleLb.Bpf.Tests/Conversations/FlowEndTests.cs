@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Bpf.Tests.Support;
+using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
 
 namespace GaleLb.Bpf.Tests.Conversations;
@@ -76,14 +77,36 @@ public sealed class FlowEndTests(ReplicaPair pair)
     {
         Cluster cluster = new(pair);
         cluster.Time.Pass(49);
-        Route route = cluster.FromClient(Client, PacketBuilder.Tcp, new Segment(PacketBuilder.Syn))!;
-        cluster.Send(route, Side.Node, new Segment(PacketBuilder.Syn | PacketBuilder.Ack)).Should().BeTrue();
-        cluster.Send(route, Side.Client, new Segment(PacketBuilder.Ack)).Should().BeTrue();
+        Route route = Connect(cluster);
         cluster.SendPass(cluster.Holder);
 
         cluster.Send(route, Side.Node, new Segment(PacketBuilder.Rst)).Should().BeTrue();
 
         cluster.StatesAfterReports(route).Should().AllBeEquivalentTo(GaleFlowState.Closed);
+    }
+
+    /// <summary>A stray FIN can make the start of the ended flow look later than that of the flow that has its port now.</summary>
+    [RootTheory]
+    [InlineData(GaleFlowState.Closed)]
+    [InlineData(GaleFlowState.TimeWait)]
+    public void Report_OfAnEndedFlowWithALaterStart_LeavesAnotherClientsFlowAtItsPort(GaleFlowState ended)
+    {
+        Cluster cluster = new(pair);
+        Route route = Connect(cluster);
+        cluster.Time.Pass(5_000);
+        List<FlowRecord> flows = [];
+        cluster.Holder.Copier.ReadSets(0, cluster.Holder.Copier.Sets, cluster.Holder.Copier.Sources, flows);
+        FlowRecord open = flows.Should().ContainSingle().Subject;
+        FlowRecord report = open with
+        {
+            Key = open.Key with { Source = GaleAddress.From(World.Client(ipv4: true, 2).Address) },
+            Flow = open.Flow with { State = ended, FinClient = 1, FinNode = 1, CreatedMs = open.Flow.CreatedMs + 2_000 },
+        };
+
+        cluster.Holder.Copier.Insert([report], copied: 0).Should().Be(0);
+        cluster.Other.Copier.Insert([report], cluster.Other.Copier.NextNumber()).Should().Be(0);
+
+        cluster.StatesAfterReports(route).Should().Equal(GaleFlowState.Established, GaleFlowState.Established);
     }
 
     [RootFact]
@@ -142,6 +165,14 @@ public sealed class FlowEndTests(ReplicaPair pair)
         cluster.Move();
 
         Ask(cluster, Client).Should().Be(first);
+    }
+
+    private static Route Connect(Cluster cluster)
+    {
+        Route route = cluster.FromClient(Client, PacketBuilder.Tcp, new Segment(PacketBuilder.Syn))!;
+        cluster.Send(route, Side.Node, new Segment(PacketBuilder.Syn | PacketBuilder.Ack)).Should().BeTrue();
+        cluster.Send(route, Side.Client, new Segment(PacketBuilder.Ack)).Should().BeTrue();
+        return route;
     }
 
     private static Route Ask(Cluster cluster, IPEndPoint client) => cluster.FromClient(client, PacketBuilder.Udp, Segment.Datagram)!;

@@ -20,6 +20,9 @@ internal sealed class Replica : IDisposable
     private readonly FlowEnder _ender;
     private readonly BpfMappedArray _changes;
 
+    /// <summary>The copier finds the maps by their pins, and opens some only when a flow needs them.</summary>
+    private readonly string _pinRoot = $"/sys/fs/bpf/galelb-conversations-{Guid.NewGuid():N}";
+
     /// <summary>The replicas use different source ports, so that a port names one flow of a client.</summary>
     private readonly uint _firstCursor;
     private (long Simulated, long Real) _clock;
@@ -122,23 +125,24 @@ internal sealed class Replica : IDisposable
         _ender.Dispose();
         _changes.Dispose();
         Rig.Dispose();
+        Directory.Delete(_pinRoot, recursive: true);
     }
 
-    /// <summary>The copier finds the maps by their pins, which it does not need afterwards.</summary>
     private FlowCopier OpenCopier()
     {
         using Rollback rollback = new();
-        PinDirectory pins = PinDirectory.Open($"/sys/fs/bpf/galelb-conversations-{Guid.NewGuid():N}", rollback);
+        PinDirectory pins = PinDirectory.Open(_pinRoot, rollback);
+        rollback.Keep();
         try
         {
             foreach (string name in Rig.MapNames)
                 Rig.Map(name).Pin(pins.Path(name));
             return FlowCopier.Open(pins, Rig.Table.Seed, () => [], TimeProvider.System);
         }
-        finally
+        catch
         {
-            rollback.Keep();
-            Directory.Delete(pins.Root, recursive: true);
+            Directory.Delete(_pinRoot, recursive: true);
+            throw;
         }
     }
 }

@@ -234,6 +234,22 @@ public sealed class StraySegmentTests(ReplicaPair pair)
         ShouldBe(Closed);
     }
 
+    /// <summary>Taking a FIN back moves the start of the flow, and a replica ignores the end of a flow that has begun earlier.</summary>
+    [RootTheory]
+    [InlineData(Side.Client)]
+    [InlineData(Side.Node)]
+    public void Disconnect_AtTheReplicaThatNeverLearnedOfAStrayFin_EndsTheConnectionOnBoth(Side side)
+    {
+        Connect(moves: true);
+        Send(side, FinAck, Wrong);
+        Send(side, Ack, Next, 10);
+        ShouldBe(Established);
+
+        _cluster.Disconnect(side == Side.Client ? _cluster.Other : _cluster.Holder, _route).Should().BeTrue();
+
+        ShouldBe(Closed);
+    }
+
     private void Connect(bool moves, int ageMs = 5_000)
     {
         _cluster = new Cluster(pair);

@@ -21,7 +21,7 @@ public static class PacketBuilder
 
     public static byte[] Build(
         IPEndPoint source, IPEndPoint destination, byte protocol, byte tcpFlags = 0, byte[]? payload = null, byte ttl = 64,
-        uint sequence = 1)
+        uint sequence = 1, uint acknowledged = 0)
     {
         payload ??= [];
         bool ipv4 = source.AddressFamily == AddressFamily.InterNetwork;
@@ -59,6 +59,7 @@ public static class PacketBuilder
         if (protocol == Tcp)
         {
             BinaryPrimitives.WriteUInt32BigEndian(l4[4..], sequence);
+            BinaryPrimitives.WriteUInt32BigEndian(l4[8..], acknowledged);
             l4[12] = 0x50;
             l4[13] = tcpFlags;
             BinaryPrimitives.WriteUInt16BigEndian(l4[14..], 0xffff);
