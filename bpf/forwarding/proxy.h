@@ -60,6 +60,8 @@ static __always_inline __u64 proxy_segment_sum(const __u32 *segment, const void 
 {
 	__u64 sum = 0;
 
+	/* If the compiler knows the lengths, it checks a word in the round before its use, which costs the verifier another pass. */
+	barrier_var(length);
 #pragma clang loop unroll(disable)
 	for (__u32 n = 0; n < PROXY_SEGMENT_WORDS; n++) {
 		const __u32 *word = segment + n;
