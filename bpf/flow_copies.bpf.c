@@ -92,11 +92,13 @@ static __always_inline bool copy_misses_datagrams(const struct gale_copy *copy, 
 
 /*
  * Whether a copy replaces another flow of its client at the same port. The later one counts. But a brief exchange is never copied, so after
- * two moves a client may be back in an earlier flow. A report rounds the time of its last datagram down.
+ * two moves a client may be back in an earlier flow, also if the later one has ended. A report rounds the time of its last datagram down.
  */
 static __always_inline bool copy_replaces(const struct gale_copy *copy, const struct gale_flow *found)
 {
-	if (found->state == GALE_FLOW_UDP_ONE_WAY && (__s32)(found->last_seen_ms - copy->flow.last_seen_ms) < LAST_SEEN_GRAIN_MS)
+	bool may_yield = copy->key.protocol == IPPROTO_UDP && found->state != GALE_FLOW_UDP;
+
+	if (may_yield && (__s32)(found->last_seen_ms - copy->flow.last_seen_ms) < LAST_SEEN_GRAIN_MS)
 		return true;
 	return begun_later_ms(copy->flow.created_ms, found->created_ms, clock_ms()) >= 0;
 }
@@ -109,15 +111,30 @@ static __always_inline int_bool has_client(const struct gale_flow *found, const 
 	return has_addresses && found->destination_port == key->source_port && found->source_port == key->destination_port;
 }
 
-/*
- * Whether a copy is a new connection at the same ports, or one that has gone on after a stray FIN or reset (slot_resume). is_news: the
- * other replica has yet to learn of a change here.
- */
+/* Whether the sender of a copy has not known the end of the flow here. is_news: this replica has yet to report a change. */
+static __always_inline bool copy_misses_end(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later, int is_news)
+{
+	bool is_reset_by_node = (slot->fin_client | slot->fin_node) & FIN_IMPLIED;
+
+	/* Any other state may be that of a new connection. */
+	if (copy->flow.state != GALE_FLOW_FIN)
+		return false;
+	if (is_news)
+		return true;
+	/* Only the owner sees whether the node goes on after its reset. */
+	if (!copy->copied)
+		return is_reset_by_node;
+	/* The client's reset has come here after the owner's last report, and the owner has taken nothing back. */
+	return !is_reset_by_node && !slot->copied && !is_later;
+}
+
+/* Whether a copy is a new connection at the same ports, or one that has gone on after a stray FIN or reset (slot_resume). */
 static __always_inline bool copy_reopens(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later, int is_news)
 {
-	/* A half-closed one is no new connection, so its report has crossed the end that has just come here. */
+	if (state_is_over(slot->state) && copy_misses_end(slot, copy, is_later, is_news))
+		return false;
 	if (state_is_over(slot->state) && is_later)
-		return !is_news || copy->flow.state != GALE_FLOW_FIN;
+		return true;
 	/* A replica that sees only the client's packets has yet to learn of the node's FIN or reset. */
 	if (!copy->copied && slot->fin_node)
 		return false;

@@ -167,6 +167,23 @@ public sealed class FlowEndTests(ReplicaPair pair)
         Ask(cluster, Client).Should().Be(first);
     }
 
+    [RootFact]
+    public void UdpFlow_ALaterOneOfItsClientHasEndedAtTheOtherReplica_IsCopiedThere()
+    {
+        Cluster cluster = new(pair);
+        Route first = Ask(cluster, Client);
+        cluster.Time.Pass(2_000);
+        cluster.Move();
+        Route second = Ask(cluster, Client);
+        cluster.Send(second, Side.Node, Segment.Datagram).Should().BeTrue();
+        cluster.Time.Pass(2_500);
+        Ask(cluster, Client).Should().Be(second);
+        cluster.SendError(second, Side.Node, isPortUnreachable: true).Should().BeTrue();
+        cluster.Move();
+
+        Lasting(cluster, Client).Should().Be(first);
+    }
+
     private static Route Connect(Cluster cluster)
     {
         Route route = cluster.FromClient(Client, PacketBuilder.Tcp, new Segment(PacketBuilder.Syn))!;

@@ -222,6 +222,34 @@ public sealed class StraySegmentTests(ReplicaPair pair)
     }
 
     [RootFact]
+    public void StrayReset_CrossesTheReportOfARealFin_IsTakenBackOnBoth()
+    {
+        Connect(moves: true);
+        Send(Side.Client, Rst, Wrong);
+        Send(Side.Node, FinAck, Next);
+        ShouldBe(Closed);
+
+        Send(Side.Client, Ack, Next, 10);
+
+        ShouldBe(GaleFlowState.Fin);
+    }
+
+    [RootFact]
+    public void ResetOfTheNode_CrossesTheReportOfALateSegment_EndsTheHalfClosedConnectionOnBoth()
+    {
+        Connect(moves: true);
+        Send(Side.Node, FinAck, Next);
+        ShouldBe(GaleFlowState.Fin);
+        Send(Side.Client, Rst, Next);
+        _cluster.Time.Pass(2_000);
+
+        Send(Side.Client, Ack, Next);
+        Send(Side.Node, Rst, Next + 1);
+
+        ShouldBe(Closed);
+    }
+
+    [RootFact]
     public void Disconnect_TheEndsGoOn_StaysEnded()
     {
         Connect(moves: true);

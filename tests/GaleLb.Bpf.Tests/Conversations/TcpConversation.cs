@@ -16,20 +16,25 @@ internal sealed class TcpConversation : Conversation
     /// <summary>The time after which both replicas know that a young connection goes on after a stray FIN.</summary>
     private const int SettleMs = 5_000;
 
+    /// <summary>A connection has a copy after this time, unless it has ended.</summary>
+    private const int CopiedMs = 200;
+
     private readonly Route _route;
     private readonly TcpEnd[] _ends;
     private readonly bool[] _hasSentReset = new bool[2];
 
     /// <summary>When both replicas know that the handshake is complete. Until then, a stray reset ends it.</summary>
     private readonly long _confirmedMs;
+    private readonly long _begunMs;
     private Doubt? _doubt;
     private long _settledMs, _crossings;
     private bool _isExcused, _isDisconnected, _mayLinger, _mayHaveResumed, _hadStray, _hasFinInDoubt;
-    private long? _strayFinMs;
+    private long? _strayFinMs, _earlyResetMs;
 
     public TcpConversation(Cluster cluster, Random random, IPEndPoint client)
         : base(cluster, random, client)
     {
+        _begunMs = Time.NowMs;
         uint[] first = [AnyNumber(), AnyNumber()];
         Route? route = cluster.FromClient(client, PacketBuilder.Tcp, new Segment(PacketBuilder.Syn, first[0] - 1));
         Check(route is not null, KeepsItsNode, () => "the SYN reaches no node");
@@ -139,7 +144,13 @@ internal sealed class TcpConversation : Conversation
         if (flag == PacketBuilder.Fin)
         {
             _isExcused |= _ends[(int)side].HasSentFin || (_strayFinMs is not null && !IsSettled);
+            // In a report, a reset with both FINs is that of the node.
+            _isExcused |= _doubt is not null && _ends[1 - (int)side].HasSentFin && Cluster.MovedMs >= _begunMs;
             _strayFinMs ??= Time.NowMs;
+        }
+        else if (Time.NowMs - _begunMs < CopiedMs)
+        {
+            _earlyResetMs ??= Time.NowMs;
         }
 
         _hadStray = true;
@@ -159,6 +170,8 @@ internal sealed class TcpConversation : Conversation
     private bool Cross(Side side, Segment segment)
     {
         bool arrives = Cluster.Send(_route, side, segment);
+        // A connection that seems to have ended gets no first copy.
+        _isExcused |= !arrives && _doubt?.SinceMs <= _earlyResetMs && Cluster.MovedMs >= _earlyResetMs;
         if (IsInUse)
             Check(arrives, KeepsItsNode, () => $"{segment} of the {side} does not arrive by {_route}");
         return arrives;
