@@ -50,7 +50,7 @@ public sealed class RunnerTests() : ScriptTests(nameof(RunnerTests))
     }
 
     [Theory]
-    [InlineData("test Decisions", "State")]
+    [InlineData("test Decisions", "State Simulation")]
     [InlineData("test LoadBalancer import", "LoadBalancer Cli")]
     [InlineData("test Cli Import", "Cli")]
     [InlineData("paused Api", "Cli LoadBalancer")]
