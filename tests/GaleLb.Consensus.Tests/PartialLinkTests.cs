@@ -39,7 +39,12 @@ public sealed class PartialLinkTests : IDisposable
     public async Task TransferLeadershipAsync_ThirdVoterHasAnOldLog_TheSuccessorLeadsAndStays(string open, bool hasLaterTerm)
     {
         MemoryDisk[] disks = [.. Enumerable.Range(0, 3).Select(n => new MemoryDisk(Path.Combine(_directory, $"{n}"), static work => work))];
-        await using TestCluster cluster = new(3) { OpenDisk = n => disks[n], Carry = Carry };
+        await using TestCluster cluster = new(3)
+        {
+            OpenDisk = n => disks[n],
+            Carry = Carry,
+            Configure = static options => options with { Store = options.Store with { SegmentBytes = 64 << 10 } },
+        };
         await cluster.StartAllAsync();
         await cluster.SettleAsync();
         _open = "";
