@@ -182,6 +182,9 @@ public static class StateVersions
     /// <summary>The keys persistence_during_drain and persistence_shared.</summary>
     public const uint PersistentSessions = 11;
 
+    /// <summary>A node that is down gets the reason NotServing when it reports a failed check.</summary>
+    public const uint CurrentReasons = 11;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -230,6 +233,7 @@ public static class StateVersions
         (InheritedSources, "source addresses that stay in use while their replica is replaced"),
         (QuickReleases, "wait_after_failure = false of floating addresses"),
         (PersistentSessions, "persistence_during_drain and persistence_shared"),
+        (CurrentReasons, "nodes that show a failed check after a stop"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

@@ -157,7 +157,7 @@ public sealed partial class NodeHealthEvaluator
         return asksForDrain ? DownReason.Leaving : DownReason.NotServing;
     }
 
-    /// <summary>Decides whether a node that is down returns, loses its open connections, or is forgotten.</summary>
+    /// <summary>Decides whether a node that is down returns, gets another reason, loses its open connections, or is forgotten.</summary>
     private Command? DecideDown(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance process, bool silent, LogTime logTimeNow, TimeSpan now)
     {
@@ -168,6 +168,9 @@ public sealed partial class NodeHealthEvaluator
                 : new NodeReturned(record.Name, record.LastChange);
         }
 
+        bool failsCheck = !silent && process.Last is { Status: ServingStatus.NotServing };
+        if (failsCheck && record.IsDownForAbsence && _state.StateVersion >= StateVersions.CurrentReasons)
+            return new NodeFailureConfirmed(record.Name, record.LastChange);
         bool isFinishing = record.DownReason == DownReason.Drained && !silent && process.Last is null or { Silent.IsEmpty: true };
         if (!isFinishing && DecideFlows(record, logTimeNow) is { } refused)
             return refused;

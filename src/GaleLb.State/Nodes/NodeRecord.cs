@@ -110,6 +110,9 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     /// <summary>Whether the node has gale-node, and has stopped in order. Its machine may be gone for good.</summary>
     public bool HasStopped => this is { IsStatic: false, Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained };
 
+    /// <summary>Whether the node is down because it has stopped or fallen silent.</summary>
+    public bool IsDownForAbsence => DownReason is DownReason.Leaving or DownReason.Timeout or DownReason.Silent && Phase == NodePhase.Down;
+
     /// <summary>Whether the node can get new flows. It is then in the rings of the services that it serves.</summary>
     public bool InRing => Phase == NodePhase.Routable && !IsDrained && Place is not null;
 

@@ -24,6 +24,8 @@ internal static class HealthRules
             NodeSuspectCleared => Clear(t, node),
             NodeDown down => TakeDown(t, node, down.Reason, FailureEvidence.Silence),
             NodeUnreachable unreachable => TakeDown(t, node, unreachable.Reason, FailureEvidence.Unreachable),
+            NodeFailureConfirmed when node.Phase == NodePhase.Down && t.State.StateVersion >= StateVersions.CurrentReasons =>
+                StayDown(t, node),
             NodeFailureConfirmed => TakeDown(t, node, DownReason.NotServing, FailureEvidence.Answer),
             NodeServiceHealth health => SetServiceHealth(t, node, health.NotServing, draining: []),
             NodeDrainRequests drain => SetServiceHealth(t, node, drain.NotServing, drain.Draining),
@@ -104,6 +106,27 @@ internal static class HealthRules
         t.PutNode(node, Down(t, node, reason));
         t.Record(EventKind.NodeDown, node.Name, Describe(reason));
         return t.Ok();
+    }
+
+    /// <summary>A failed check keeps out a node that was down for another reason. That counts as no further failure.</summary>
+    private static CommandAnswer StayDown(Transition t, NodeRecord node)
+    {
+        if (!node.IsDownForAbsence)
+            return WrongPhase(t, node);
+        t.PutNode(node, node with { DownReason = DownReason.NotServing });
+        t.Record(EventKind.NodeDown, node.Name, TextCode.CheckFailed);
+        return t.Ok();
+    }
+
+    /// <summary>
+    /// Returns a node whose drain no longer explains its closed ports. It fails its checks, and flow_grace begins for its connections.
+    /// </summary>
+    public static NodeRecord AfterDrain(Transition t, NodeRecord node)
+    {
+        bool isUnexplained = node is { DownReason: DownReason.Drained, Draining: false, EffectiveWeight: > 0 };
+        return isUnexplained && t.State.StateVersion >= StateVersions.CurrentReasons
+            ? node with { DownReason = DownReason.NotServing, PhaseSince = t.Now }
+            : node;
     }
 
     /// <summary>Removes the node from the rings and counts a failure. If a guard keeps it, the node becomes suspect instead.</summary>

@@ -56,7 +56,8 @@ internal static class NodeCommandRules
                 : t.Conflict($"node '{node.Name}' asks for the drain by its health check");
         }
 
-        t.PutNode(node, node with { Draining = false, Fails = node.Phase == NodePhase.Blacklisted ? node.Fails : 0 });
+        NodeRecord after = node with { Draining = false, Fails = node.Phase == NodePhase.Blacklisted ? node.Fails : 0 };
+        t.PutNode(node, node.Phase == NodePhase.Down ? HealthRules.AfterDrain(t, after) : after);
         t.Record(EventKind.NodeUndrained, node.Name, TextCode.Ordered);
         return t.Ok();
     }

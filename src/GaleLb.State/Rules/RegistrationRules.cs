@@ -160,6 +160,11 @@ internal static class RegistrationRules
                 FlowsRefused = false,
             };
         }
+        else if (node is { IsStatic: false, Phase: NodePhase.Down } && node.Instance != after.Instance)
+        {
+            // Only the former process has asked for the drain.
+            after = HealthRules.AfterDrain(t, after);
+        }
 
         t.PutNode(node, after);
         if (left is not null)
