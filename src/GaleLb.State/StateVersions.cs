@@ -185,6 +185,9 @@ public static class StateVersions
     /// <summary>A node that is down gets the reason NotServing when it reports a failed check.</summary>
     public const uint CurrentReasons = 11;
 
+    /// <summary>The log says at which ports a failed node accepts no connections, and guards do not protect it there.</summary>
+    public const uint ClosedPorts = 11;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -234,6 +237,7 @@ public static class StateVersions
         (QuickReleases, "wait_after_failure = false of floating addresses"),
         (PersistentSessions, "persistence_during_drain and persistence_shared"),
         (CurrentReasons, "nodes that show a failed check after a stop"),
+        (ClosedPorts, "guards that let dead suspects be replaced"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

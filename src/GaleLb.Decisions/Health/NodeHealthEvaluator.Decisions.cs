@@ -56,7 +56,8 @@ public sealed partial class NodeHealthEvaluator
         bool silent = process.IsUnanswered || IsSilent(process, now);
         return record.Phase switch
         {
-            NodePhase.Routable or NodePhase.Probing => DecideUp(tracker, record, process, silent, logTimeNow, now),
+            NodePhase.Routable or NodePhase.Probing =>
+                DecideUp(tracker, record, process, silent, logTimeNow, now) ?? DecideClosedPorts(tracker, record),
             NodePhase.Down => DecideDown(tracker, record, process, silent, logTimeNow, now),
             _ => (silent ? null : DecideBlacklisted(tracker, record, process, now)) ?? DecideFlows(record, logTimeNow),
         };

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
@@ -44,6 +45,9 @@ internal sealed class NodeHealthTracker(string name)
 
     public bool IsReached => Probe is { IsReached: true } probe && probe.Seen == Record?.LastChange;
     public bool IsUnreachable => Probe is { IsReached: false } probe && probe.Seen == Record?.LastChange;
+
+    /// <summary>The <see cref="NodeRecord.Closed"/> that the replicas have found last, for which version of the record, and when.</summary>
+    public (LogIndex Seen, ImmutableArray<string> Closed, TimeSpan At)? Ports { get; set; }
 
     /// <summary>A message for the node's log, set at <see cref="NoticeAt"/>.</summary>
     public string? Notice { get; set; }

@@ -71,6 +71,7 @@ internal static class StateFields
         Add(fields, "address", node.Place?.Address.ToString());
         Add(fields, "second_address", node.SecondPlace?.Address.ToString());
         Add(fields, "second_not_serving", string.Join(',', node.SecondNotServing));
+        Add(fields, "closed", string.Join(',', node.Closed));
         Add(fields, "generation", node.Place is { } place ? Text(place.Generation.Value) : null);
         Add(fields, "ordered_weight", node.WeightOverride is { } weight ? Text(weight) : null);
         Add(fields, "former_port", node.FormerPort is { } port ? Text(port) : null);

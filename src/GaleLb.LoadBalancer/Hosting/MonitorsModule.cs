@@ -26,6 +26,7 @@ internal sealed class MonitorsModule : IAsyncDisposable
         _work = new WorkList(
             new FailedNodeMonitor(ofSuspects: false, replica, nodes.Health, connects, time, context.Log<FailedNodeMonitor>()),
             new FailedNodeMonitor(ofSuspects: true, replica, nodes.Health, connects, time, context.Log<FailedNodeMonitor>()),
+            new ClosedPortMonitor(replica, nodes.Health, connects, time, context.Log<ClosedPortMonitor>()),
             new ReplicaStatusMonitor(context, plane, cluster, nodes),
             new NodeChangeLog(store, context.Facts.CatchUp, time, context.Log<NodeChangeLog>()),
             new LeadershipHandover(replica, store, context.Facts.Fitness, time, context.Log<LeadershipHandover>()));

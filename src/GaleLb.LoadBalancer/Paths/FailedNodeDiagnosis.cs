@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
@@ -19,7 +20,7 @@ internal enum NodeReach
     Unreachable,
 }
 
-/// <summary>Finds out whether an unanswered node works again, and whether a silent suspect is dead.</summary>
+/// <summary>Finds out whether an unanswered node works again, whether a silent suspect is dead, and which of its ports are.</summary>
 /// <param name="clients">Null if this replica forwards nothing.</param>
 internal sealed class FailedNodeDiagnosis(ITableSource tables, IStateSource store, IPortProber prober, SuspectTraffic? clients)
 {
@@ -57,11 +58,42 @@ internal sealed class FailedNodeDiagnosis(ITableSource tables, IStateSource stor
         }
     }
 
-    private Task<PortState[]> ProbeAsync(ProbedNode node, CancellationToken stop) => Task.WhenAll(node.Services.Select(async service =>
+    /// <summary>Tries the ports at which failed nodes are still in use. A port about which this replica cannot tell is left out.</summary>
+    public async Task<ProbedPort[]> TryPortsAsync(string[] names, CancellationToken stop)
     {
-        PortState probed = await prober.ProbeAsync(service, node.Record, stop);
-        return clients?.Correct(service.Name, node.Record, probed) ?? probed;
-    }));
+        if (names.Length == 0)
+            return [];
+        ClusterState cluster = store.State;
+        ILookup<string, ServiceRow> rows = tables.View.Table.Services.ToLookup(row => row.Name, StringComparer.Ordinal);
+        IEnumerable<Task<ProbedPort?>> probes =
+            from node in names.Distinct().Select(cluster.FindNode).OfType<NodeRecord>()
+            from service in ProbedServices.InUseDespiteFailure(cluster, node).Take(LifeDiagnosis.EndpointsMax)
+            from row in rows[service.Name].Take(1)
+            select TryPortAsync(row, node, stop);
+        return [.. (await Task.WhenAll(probes)).OfType<ProbedPort>()];
+    }
+
+    private async Task<ProbedPort?> TryPortAsync(ServiceRow service, NodeRecord node, CancellationToken stop)
+    {
+        // Other ports of a range may be open, and with L2 and L3 the server may listen only at the address of the service.
+        bool? isOpen = await ProbeAsync(service, node, stop) switch
+        {
+            PortState.Open or PortState.Quiet => true,
+            PortState.Absent => false,
+            PortState.Closed when service is { Forwarding: ForwardingMode.L4, IsRange: false } => false,
+            _ => null,
+        };
+        return isOpen is { } known ? new ProbedPort { Node = node.Name, Service = service.Name, IsOpen = known } : null;
+    }
+
+    private Task<PortState[]> ProbeAsync(ProbedNode node, CancellationToken stop) =>
+        Task.WhenAll(node.Services.Select(service => ProbeAsync(service, node.Record, stop)));
+
+    private async Task<PortState> ProbeAsync(ServiceRow service, NodeRecord node, CancellationToken stop)
+    {
+        PortState probed = await prober.ProbeAsync(service, node, stop);
+        return clients?.Correct(service.Name, node, probed) ?? probed;
+    }
 
     /// <summary>Probes some healthy nodes of a service. A firewall may treat this machine and the other IP version differently.</summary>
     private Task<PortState[]> ProbeHealthyAsync(ClusterState cluster, ServiceRow row, NodeRecord suspect, CancellationToken stop)

@@ -33,6 +33,7 @@ public static partial class CommandCodec
             when codec.StateVersion >= StateVersions.ConfirmedFailures => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeUnreachable
             when codec.StateVersion >= StateVersions.UnreachableSuspects => Decision(ref codec, kind, (NodeDecision?)value),
+        CommandKind.NodeClosedPorts when codec.StateVersion >= StateVersions.ClosedPorts => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
         CommandKind.PlaceEmptied when codec.StateVersion >= StateVersions.GracefulChanges =>
             PlaceEmptied.Fields(ref codec, (PlaceEmptied?)value),
@@ -108,6 +109,8 @@ public static partial class CommandCodec
                 codec.Texts(((NodeDrainRequests?)value)?.Draining, NodeDescription.ServicesMax)),
             CommandKind.NodeFailureConfirmed => new NodeFailureConfirmed(node, seen),
             CommandKind.NodeUnreachable => new NodeUnreachable(node, seen, codec.Reason(((NodeUnreachable?)value)?.Reason)),
+            CommandKind.NodeClosedPorts => new NodeClosedPorts(
+                node, seen, codec.Texts(((NodeClosedPorts?)value)?.Services, NodeDescription.ServicesMax)),
             CommandKind.NodeFlowsRefused => new NodeFlowsRefused(node, seen),
             CommandKind.NodeFailsReset => new NodeFailsReset(node, seen),
             CommandKind.NodeForget => new NodeForget(node, seen),

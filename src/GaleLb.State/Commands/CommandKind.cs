@@ -134,4 +134,7 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 10.</summary>
     NodeUnreachable = 100,
+
+    /// <summary>Requires state version 11.</summary>
+    NodeClosedPorts = 101,
 }

@@ -54,6 +54,10 @@ public sealed record NodeServiceHealth(string Node, LogIndex Seen, ImmutableArra
 public sealed record NodeDrainRequests(string Node, LogIndex Seen, ImmutableArray<string> NotServing, ImmutableArray<string> Draining)
     : NodeDecision(CommandKind.NodeDrainRequests, Node, Seen);
 
+/// <summary>Sets <see cref="NodeRecord.Closed"/>.</summary>
+public sealed record NodeClosedPorts(string Node, LogIndex Seen, ImmutableArray<string> Services)
+    : NodeDecision(CommandKind.NodeClosedPorts, Node, Seen);
+
 /// <summary>Sets the address of a node in the other IP version, and the services that fail there, in ordinal order.</summary>
 /// <param name="Address">Null for none. For a defined node, it must be that of its definition.</param>
 public sealed record NodeSecondAddress(string Node, LogIndex Seen, IPAddress? Address, ImmutableArray<string> NotServing)

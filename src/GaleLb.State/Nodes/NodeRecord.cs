@@ -84,6 +84,12 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     /// </summary>
     public bool IsUnansweredSuspect { get; init; }
 
+    /// <summary>
+    /// The services that still use the node although it has failed, and at whose ports no replica gets a connection, in order. For all
+    /// others, it may serve clients.
+    /// </summary>
+    public ImmutableArray<string> Closed { get; init; } = [];
+
     public int Fails { get; init; }
 
     /// <summary>Whether the node's flows are refused, because flow_grace has passed or the node is banned.</summary>

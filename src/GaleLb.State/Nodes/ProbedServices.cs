@@ -10,6 +10,10 @@ public static class ProbedServices
     public static ServiceRecord[] OfSuspect(ClusterState state, NodeRecord node) =>
         [.. state.ServicesOf(node).Where(service => service.CanServe(node))];
 
+    /// <summary>Returns the services that may send clients to a node although it has failed, and that allow probes.</summary>
+    public static IEnumerable<ServiceRecord> InUseDespiteFailure(ClusterState state, NodeRecord node) =>
+        node.IsSuspect ? OfSuspect(state, node).Where(service => service.Definition.Probes) : [];
+
     /// <summary>
     /// Returns the services whose clients a node would get after its return. If it would get none, those count for which it would be a
     /// standby. Otherwise they do not: their open ports would bring it back to clients that it still refuses.

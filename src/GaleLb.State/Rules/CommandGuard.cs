@@ -7,6 +7,10 @@ using GaleLb.State.Services;
 namespace GaleLb.State.Rules;
 
 /// <summary>Refuses requests that would remove too many nodes from the rings, unless they are forced.</summary>
+/// <remarks>
+/// A guard protects only what serves clients. A suspect may do that, unless the log says that its ports are closed. But it may also be
+/// dead, so it replaces no healthy node.
+/// </remarks>
 internal static class CommandGuard
 {
     /// <summary>Returns the refusal; null if <paramref name="node"/> can be removed from all rings.</summary>
@@ -14,16 +18,19 @@ internal static class CommandGuard
     {
         if (force || !node.InRing)
             return null;
-        if (Refuse(t, t.State, node) is { } refusal)
+        ClusterState state = WithoutClosedPorts(t.State);
+        if (state.FindNode(node.Name) is not { } open)
+            return null;
+        if (Refuse(t, state, open) is { } refusal)
             return refusal;
-        return HasSuspectsToIgnore(t.State) ? NameSuspects(t, Refuse(t, WithoutSuspects(t.State, except: node.Name), node)) : null;
+        return HasSuspectsToIgnore(state) ? NameSuspects(t, Refuse(t, WithoutSuspects(state, except: node.Name), open)) : null;
     }
 
     /// <summary>Returns the refusal of all changes since <paramref name="before"/>; null if enough nodes remain.</summary>
     public static CommandAnswer? RefuseLoss(Transition t, ClusterState before)
     {
         Renames renames = t.State.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, t.State) : Renames.None;
-        if (RefuseLoss(t, before, t.State, renames) is { } refusal)
+        if (RefuseLoss(t, WithoutClosedPorts(before), WithoutClosedPorts(t.State), renames) is { } refusal)
             return refusal;
         return HasSuspectsToIgnore(t.State)
             ? NameSuspects(t, RefuseLoss(t, WithoutSuspects(before), WithoutSuspects(t.State), renames))
@@ -41,13 +48,37 @@ internal static class CommandGuard
     private static bool HasSuspectsToIgnore(ClusterState state) =>
         state is { Tally.Suspect: > 0, StateVersion: >= StateVersions.StricterCommandGuards };
 
-    /// <summary>Leaves the suspects out of the nodes and their counts. The result is only for the guards to read.</summary>
-    private static ClusterState WithoutSuspects(ClusterState state, string? except = null)
+    private static ClusterState WithoutSuspects(ClusterState state, string? except = null) =>
+        WithSuspectsAs(state, suspect => suspect.Name == except ? suspect : null);
+
+    /// <summary>Takes suspects out of the services whose ports are closed, and leaves those out that have no other service.</summary>
+    private static ClusterState WithoutClosedPorts(ClusterState state) => WithSuspectsAs(state, suspect =>
     {
-        NodeRecord[] suspects = [.. state.Nodes.Values.Where(node => node.IsSuspect && node.Name != except)];
+        if (suspect.Closed.IsEmpty)
+            return suspect;
+        NodeRecord open = suspect with
+        {
+            NotServing = NodeDescription.Canonical(suspect.NotServing.AddRange(suspect.Closed)),
+            DrainRequests = suspect.DrainRequests.RemoveRange(suspect.Closed),
+        };
+        return state.ServicesOf(open).Any(service => service.CanServe(open)) ? open : null;
+    });
+
+    /// <summary>Replaces the suspects, or leaves them out for null, and counts again. The result is only for the guards to read.</summary>
+    private static ClusterState WithSuspectsAs(ClusterState state, Func<NodeRecord, NodeRecord?> replace)
+    {
+        NodeRecord[] suspects = state.Tally.Suspect == 0 ? [] : [.. state.Nodes.Values.Where(node => node.IsSuspect)];
         ClusterState rest = state;
         foreach (NodeRecord suspect in suspects)
-            rest = rest with { Nodes = rest.Nodes.Remove(suspect.Name), Tally = rest.Tally.With(suspect, added: null) };
+        {
+            NodeRecord? other = replace(suspect);
+            rest = rest with
+            {
+                Nodes = other is null ? rest.Nodes.Remove(suspect.Name) : rest.Nodes.SetItem(suspect.Name, other),
+                Tally = rest.Tally.With(suspect, other),
+            };
+        }
+
         foreach (ServiceRecord service in state.Services.Values.Where(service => suspects.Any(service.CanServe)))
             rest = rest with { Services = rest.Services.SetItem(service.Name, service.Count(rest.Nodes.Values)) };
         return rest;

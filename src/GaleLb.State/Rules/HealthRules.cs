@@ -30,6 +30,7 @@ internal static class HealthRules
             NodeServiceHealth health => SetServiceHealth(t, node, health.NotServing, draining: []),
             NodeDrainRequests drain => SetServiceHealth(t, node, drain.NotServing, drain.Draining),
             NodeSecondAddress second => SecondAddressRules.Apply(t, node, second),
+            NodeClosedPorts closed => ClosedPortRules.Apply(t, node, closed),
             NodeFlowsRefused => RefuseFlows(t, node),
             NodeFailsReset => ResetFails(t, node),
             NodeForget => Forget(t, node),

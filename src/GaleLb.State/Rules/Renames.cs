@@ -81,6 +81,7 @@ internal sealed record Renames(ImmutableSortedDictionary<string, string> Nodes, 
         NotServing = OfHealth(node.NotServing),
         DrainRequests = OfHealth(node.DrainRequests),
         Bypassed = OfHealth(node.Bypassed),
+        Closed = OfHealth(node.Closed),
         SecondNotServing = OfHealth(node.SecondNotServing),
         Departures = OfDepartures(node.Departures),
     };

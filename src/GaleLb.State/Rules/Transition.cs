@@ -94,6 +94,7 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
             LastChange = Index,
             Departures = DepartureRules.After(State, before, after),
             Bypassed = bypassed,
+            Closed = ClosedPortRules.After(State, before, after),
             IsUnansweredSuspect = after.IsUnansweredSuspect && after.IsSuspect,
         });
     }

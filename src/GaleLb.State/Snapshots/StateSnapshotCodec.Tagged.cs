@@ -31,7 +31,8 @@ public static partial class StateSnapshotCodec
         .Field(tag: 2, new KeyKind<ushort?>(FormerPort), n => n.FormerPort, (n, v) => n with { FormerPort = v })
         .Field(tag: 3, new KeyKind<NodePlace?>(Place), n => n.SecondPlace, (n, v) => n with { SecondPlace = v })
         .Field(tag: 4, ServiceNames, n => n.SecondNotServing, (n, v) => n with { SecondNotServing = v })
-        .Field(tag: 5, KeyKinds.Flag, n => n.IsUnansweredSuspect, (n, v) => n with { IsUnansweredSuspect = v });
+        .Field(tag: 5, KeyKinds.Flag, n => n.IsUnansweredSuspect, (n, v) => n with { IsUnansweredSuspect = v })
+        .Field(tag: 6, ServiceNames, n => n.Closed, (n, v) => n with { Closed = v });
 
     private static readonly KeyTable<ServiceRecord> ServiceFields = new KeyTable<ServiceRecord>(
             new() { Definition = ServiceKeys.All.Blank, Endpoints = [], LastChange = default })

@@ -69,6 +69,8 @@ internal static class CurrentTexts
         TextCode.Source => "source",
         TextCode.ProxyProtocol => "proxy_protocol",
         TextCode.ChangeHeld => "no node passes its new check or port; it keeps the former ones until one does",
+        TextCode.PortsClosed => "accepts no connections for {0}",
+        TextCode.PortsOpen => "accepts connections again",
         TextCode.ServiceChecked => "{0} of {1} nodes pass its check",
         TextCode.NodeChosen => "{0} gets the connections",
         TextCode.NoNodeChosen => "{0} gets no more connections, and no other node can",

@@ -163,6 +163,10 @@ public enum TextCode : byte
     SecondDoesNotServe = 191,
     SecondServesAll = 192,
 
+    // Failed nodes that are still in use.
+    PortsClosed = 193,
+    PortsOpen = 194,
+
     // Backups.
     Restored = 200,
     RestoredUnlikeFiles = 201,

@@ -136,6 +136,27 @@ public sealed class FailedNodeDiagnosisTests
         (await RunAsync(side, "suspect", clients)).Should().Be(Enum.Parse<NodeReach>(later));
     }
 
+    [Theory]
+    [InlineData("tcp", "Open", true)]
+    [InlineData("tcp", "Closed", false)]
+    [InlineData("tcp", "Absent", false)]
+    [InlineData("udp", "Quiet", true)]
+    [InlineData("udp", "Closed", false)]
+    [InlineData("udp", "Unknown", null)]
+    [InlineData("l2", "Closed", null)]
+    [InlineData("l2", "Absent", false)]
+    [InlineData("range", "Closed", null)]
+    [InlineData("unprobed", "Absent", null)]
+    public async Task TryPorts_Suspect_IsClosedOnlyIfNoClientCouldConnect(string service, string found, bool? isOpen)
+    {
+        await using NodeSide side = Start(service);
+        _ports.Finds = (_, _) => Enum.Parse<PortState>(found);
+
+        var ports = await _ports.DiagnosisOf(side).TryPortsAsync(["suspect", "healthy", "down", "removed"], CancellationToken.None);
+
+        ports.Select(port => (port.Node, port.Service, port.IsOpen)).Should().Equal(isOpen is { } known ? [("suspect", service, known)] : []);
+    }
+
     private static PortState StateOf(string service, string services, string states) =>
         Enum.Parse<PortState>(states.Split(' ')[Array.IndexOf(services.Split(' '), service)]);
 

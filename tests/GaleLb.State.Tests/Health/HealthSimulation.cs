@@ -140,6 +140,19 @@ internal sealed class HealthSimulation
         return string.Join(' ', nodes.Select(node => node.Name));
     }
 
+    /// <summary>Finds these services closed on all nodes whose ports the leader wants tried, and runs one step. Returns their names.</summary>
+    public string ProbePorts(params string[] closed) => ProbePorts(_ => closed);
+
+    public string ProbePorts(Func<string, string[]> closedOn)
+    {
+        Check.NoteChanges(State, Now);
+        ImmutableArray<NodeRecord> nodes = Check.FindPortsToProbe(Now);
+        foreach (NodeRecord node in nodes)
+            Check.ProbedPorts(node, closedOn(node.Name), Now);
+        Run(0.1);
+        return string.Join(' ', nodes.Select(node => node.Name));
+    }
+
     public HeartbeatAnswer Answer(string key) =>
         HeartbeatAnswer.Of(State, LogTimeNow, _nodes[key].Name, Check.Verdict(_nodes[key].Name, _nodes[key].Instance, Now));
 

@@ -31,8 +31,10 @@ internal sealed class ConnectSurvey(
     {
         IReadOnlySet<string> answering = await inUse.FindAnsweringAsync(request.Nodes.Take(NodesMax), stop);
         ILookup<NodeReach, string> byReach = await failed.RunAsync([.. request.Failed.Take(NodesMax)], stop);
+        ProbedPort[] ports = await failed.TryPortsAsync([.. request.InUse.Take(NodesMax)], stop);
         return new ConnectResponse
         {
+            Ports = { ports },
             Answering = { answering },
             Reached = { byReach[NodeReach.Reached] },
             Unreachable = { byReach[NodeReach.Unreachable] },

@@ -18,10 +18,10 @@ internal sealed class FailedNodeMonitor(
     : PeriodicWork(Interval, time, log, Work.Nodes)
 {
     /// <summary>Linux sends each replica at most one port unreachable in this time (net.ipv4.icmp_ratelimit).</summary>
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>A probe takes up to 1.4 s, and a suspect gets two in a row.</summary>
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.8);
+    public static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.8);
 
     /// <summary>The next round begins after this name, so that each of many nodes gets its turn.</summary>
     private string _lastProbed = "";

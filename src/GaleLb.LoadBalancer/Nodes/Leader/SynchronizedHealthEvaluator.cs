@@ -106,6 +106,20 @@ internal sealed class SynchronizedHealthEvaluator(
             _evaluator.Probed(node, isReached);
     }
 
+    /// <inheritdoc cref="NodeHealthEvaluator.FindPortsToProbe"/>
+    public ImmutableArray<NodeRecord> FindPortsToProbe()
+    {
+        lock (_gate)
+            return _leads ? _evaluator.FindPortsToProbe(_now.Time) : [];
+    }
+
+    /// <inheritdoc cref="NodeHealthEvaluator.ProbedPorts"/>
+    public void ProbedPorts(NodeRecord node, IEnumerable<string> closed)
+    {
+        lock (_gate)
+            _evaluator.ProbedPorts(node, closed, _now.Time);
+    }
+
     /// <summary>Records that a follower has sent a batch.</summary>
     /// <param name="next">The time within which it sends the next one, even an empty one; null if it does not say.</param>
     /// <param name="isBehind">Whether it has received heartbeats that it has not handled yet.</param>

@@ -1,0 +1,47 @@
+using System.Collections.Immutable;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.Decisions.Health;
+
+// Finds out where failed nodes that are still in use accept connections. A failed check does not tell: it may use another port.
+public sealed partial class NodeHealthEvaluator
+{
+    /// <summary>Such a node may stay for days, and a firewall may count its probes.</summary>
+    private static readonly TimeSpan PortsPeriod = TimeSpan.FromSeconds(10);
+
+    /// <summary>Returns the nodes whose ports the replicas should try, beginning with those that have waited longest.</summary>
+    public ImmutableArray<NodeRecord> FindPortsToProbe(TimeSpan now)
+    {
+        if (_state.StateVersion < StateVersions.ClosedPorts || _state.Tally.Suspect == 0)
+            return [];
+        return [.. _state.Nodes.Values.Where(IsDue).OrderBy(record => _trackers[record.Name].Ports?.At)];
+
+        bool IsDue(NodeRecord record)
+        {
+            if (!ProbedServices.InUseDespiteFailure(_state, record).Any())
+                return false;
+            return _trackers[record.Name].Ports is not { } last || last.Seen != record.LastChange || now - last.At >= PortsPeriod;
+        }
+    }
+
+    /// <summary>Records the result for a node of <see cref="FindPortsToProbe"/>. It has no effect if the node has changed since.</summary>
+    /// <param name="closed">The services at whose ports a majority got no connection, and no replica got one.</param>
+    public void ProbedPorts(NodeRecord record, IEnumerable<string> closed, TimeSpan now)
+    {
+        if (_trackers.GetValueOrDefault(record.Name) is not { } tracker)
+            return;
+        tracker.Ports = (record.LastChange, NodeDescription.Canonical([.. closed]), now);
+        Enqueue(tracker);
+    }
+
+    private NodeClosedPorts? DecideClosedPorts(NodeHealthTracker tracker, NodeRecord record)
+    {
+        if (tracker.Ports is not { } found || found.Seen != record.LastChange)
+            return null;
+        ImmutableArray<string> closed =
+            [.. found.Closed.Intersect(ProbedServices.InUseDespiteFailure(_state, record).Select(service => service.Name))];
+        return closed.SequenceEqual(record.Closed) ? null : new NodeClosedPorts(record.Name, record.LastChange, closed);
+    }
+}

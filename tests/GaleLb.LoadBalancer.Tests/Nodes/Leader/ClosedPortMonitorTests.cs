@@ -1,0 +1,43 @@
+using GaleLb.LoadBalancer.Nodes.Leader;
+using GaleLb.LoadBalancer.Paths;
+using GaleLb.LoadBalancer.Tests.Paths;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace GaleLb.LoadBalancer.Tests.Nodes.Leader;
+
+/// <summary>Both nodes fall silent, and n2 stays as a suspect. The leader gets no connection to it.</summary>
+public sealed class ClosedPortMonitorTests
+{
+    [Theory]
+    [InlineData(false, null, true)]
+    [InlineData(null, null, false)]
+    [InlineData(false, true, false)]
+    public async Task Round_ThePortIsClosedIfAMajorityAgreesAndNobodyObjects(bool? isOpenForOne, bool? isOpenForOther, bool isClosed)
+    {
+        await using PeerDouble one = await PeerDouble.StartAsync(new MemberId(0x22)), other = await PeerDouble.StartAsync(new MemberId(0x33));
+        await using NodeSide side = await NodeSide.LinkedToAsync(one, other);
+        await side.RunAsync(4, [("n1", "10.0.0.1"), ("n2", "10.0.0.2")]);
+        await side.RunAsync(12, []);
+        side.AddMember(one.Id, one.Address);
+        side.AddMember(other.Id, other.Address);
+        string service = side.State.Services.Keys.Single();
+        (one.Called, other.Called) = (_ => Finds(service, isOpenForOne), _ => Finds(service, isOpenForOther));
+        ScriptedPorts ports = new() { Finds = (_, _) => PortState.Absent };
+        LifeDiagnosis inUse = LifeDiagnosisTests.ProbeOf(side.Tables.View.Table);
+        ConnectSurvey survey = new(side.Network, inUse, ports.DiagnosisOf(side), side.Time, NullLogger<ConnectSurvey>.Instance);
+        await using ClosedPortMonitor monitor = new(side.Replica, side.Health, survey, side.Time, NullLogger<ClosedPortMonitor>.Instance);
+
+        await monitor.RunOnceAsync(CancellationToken.None);
+        await side.RoundAsync();
+
+        ports.Probed.Should().Equal("n2");
+        side.Node("n2").Closed.Should().Equal(isClosed ? [service] : []);
+    }
+
+    private static ConnectResponse Finds(string service, bool? isOpen) => isOpen is { } known
+        ? new ConnectResponse { Ports = { new ProbedPort { Node = "n2", Service = service, IsOpen = known } } }
+        : new ConnectResponse();
+}
