@@ -188,6 +188,9 @@ public static class StateVersions
     /// <summary>The log says at which ports a failed node accepts no connections, and guards do not protect it there.</summary>
     public const uint ClosedPorts = 11;
 
+    /// <summary>The keys independent and if_all_fail of services.</summary>
+    public const uint KeptNodes = 11;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -238,6 +241,7 @@ public static class StateVersions
         (PersistentSessions, "persistence_during_drain and persistence_shared"),
         (CurrentReasons, "nodes that show a failed check after a stop"),
         (ClosedPorts, "guards that let dead suspects be replaced"),
+        (KeptNodes, "independent and if_all_fail of services"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

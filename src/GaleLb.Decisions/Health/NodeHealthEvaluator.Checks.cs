@@ -89,6 +89,22 @@ public sealed partial class NodeHealthEvaluator
             _trackers[other.Name].Find(other.Instance) is { } process && !IsSilent(process, now) ? process.Last : null;
     }
 
+    /// <summary>
+    /// Keeps a node up whose machine answers, but which fails all its checks, if one of its services still wants it. The node then fails
+    /// in each service that is not independent, as if it had a further one that passes.
+    /// </summary>
+    private Heartbeat FailByService(Heartbeat failed, NodeRecord node)
+    {
+        ServiceDefinition[] services = [.. _state.ServicesOf(node).Select(service => service.Definition)];
+        if (!Array.Exists(services, service => service.IsIndependent || service.KeepsFailedNodes))
+            return failed;
+        return failed with
+        {
+            Status = ServingStatus.Serving,
+            NotServing = NodeDescription.Canonical([.. services.Where(service => !service.IsIndependent).Select(service => service.Name)]),
+        };
+    }
+
     private bool MayBeOfPendingCheck(Heartbeat result, ServiceRecord service)
     {
         if (!service.IsHeld)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 
 namespace GaleLb.Decisions.Health;
 
@@ -14,14 +15,18 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>Returns the nodes whose ports the replicas should try, beginning with those that have waited longest.</summary>
     public ImmutableArray<NodeRecord> FindPortsToProbe(TimeSpan now)
     {
-        if (_state.StateVersion < StateVersions.ClosedPorts || _state.Tally.Suspect == 0)
+        if (_state.StateVersion < StateVersions.ClosedPorts || _state.Tally is { Suspect: 0, Failing: 0 })
             return [];
         return [.. _state.Nodes.Values.Where(IsDue).OrderBy(record => _trackers[record.Name].Ports?.At)];
 
         bool IsDue(NodeRecord record)
         {
-            if (!ProbedServices.InUseDespiteFailure(_state, record).Any())
+            ServiceRecord[] services = [.. ProbedServices.InUseDespiteFailure(_state, record)];
+            if (services.Length == 0)
                 return false;
+            // The first port that opens ends an outage.
+            if (Array.Exists(services, service => service.Ring is null))
+                return true;
             return _trackers[record.Name].Ports is not { } last || last.Seen != record.LastChange || now - last.At >= PortsPeriod;
         }
     }

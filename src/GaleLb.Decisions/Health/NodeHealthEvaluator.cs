@@ -147,6 +147,8 @@ public sealed partial class NodeHealthEvaluator
 
         if (!heartbeat.Logins.IsEmpty && tracker.Record is { } known)
             heartbeat = WithKeptVerdicts(heartbeat, known, at);
+        if (heartbeat is { Status: ServingStatus.NotServing, Silent.IsEmpty: true } && tracker.Record is { } answering)
+            heartbeat = FailByService(heartbeat, answering);
         if (tracker.Record is { InRing: true } record && record.Instance == heartbeat.Description.Instance)
             _loadShares.Observe(heartbeat);
         bool isNew = process.Hear(heartbeat, at, order ?? at, via, Interval, Timeout, StaysUnanswered(tracker.Record, process, heartbeat));

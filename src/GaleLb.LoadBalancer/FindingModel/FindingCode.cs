@@ -19,6 +19,9 @@ internal static class FindingCode
         seconds: 2);
     public static readonly string ServiceOnBackup = Define(
         "service_on_backup", Risk, Leader, "backup nodes are in use", "Repair the other nodes, or end a drain or a ban", seconds: 2);
+    public static readonly string ServiceOnFailedNodes = Define(
+        "service_on_failed_nodes", Risk, Leader, "all nodes fail the check, and `if_all_fail` keeps them in use",
+        "Repair the check, or the servers", seconds: 2);
     public static readonly string NodeFailed = Define(
         "node_failed", Risk, Leader, "a node has failed; a note if it was stopped, drained or banned", seconds: 2);
     public static readonly string NodeRefused = Define(

@@ -8,9 +8,12 @@ namespace GaleLb.LoadBalancer.Findings;
 /// <param name="MayBeOtherRole">See <see cref="CheckResult.MayBeOtherRole"/>.</param>
 internal readonly record struct FailedCheck(string? Detail, bool MayBeOtherRole)
 {
+    /// <summary>Whether the check of this replica got no answer from the machine.</summary>
+    public bool IsSilent { get; init; }
+
     /// <summary>Takes the result of this replica's own check if there is one, and otherwise the node's last heartbeat.</summary>
     public static FailedCheck Of(CheckResult? own, NodeLiveness heard) => own is { } result
-        ? new FailedCheck(result.Detail, result.MayBeOtherRole)
+        ? new FailedCheck(result.Detail, result.MayBeOtherRole) { IsSilent = result.Outcome == CheckOutcome.Unreached }
         : new FailedCheck(heard.CheckFailure, heard.MayBeOtherRole ?? IsAnswerInReleasedText(heard.CheckFailure ?? ""));
 
     /// <summary>Reads the wording of 0.3.0, whose nodes and replicas send only a text. Their standbys must not count as failed.</summary>

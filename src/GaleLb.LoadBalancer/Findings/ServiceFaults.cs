@@ -80,6 +80,13 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
 
     private Finding? OfService(ServiceRecord service, ServiceSummaryDocument counts)
     {
+        if (service.IsOnFailedNodes)
+        {
+            return new(
+                FindingCode.ServiceOnFailedNodes, "No node passes its check, so those that still accept connections get them. "
+                + $"Repair the check or the servers; galectl services show {service.Name} has the reasons");
+        }
+
         if (service.Input.Nodes > 0)
             return service.IsOnBackup ? new(FindingCode.ServiceOnBackup, "Backup nodes take its connections") : null;
         if (_drained.Contains(service.Name) || (counts.Draining == counts.Nodes && !_abandoned.Contains(service.Definition)))
@@ -110,12 +117,25 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
             _ => "Check its server and gale-node",
         };
         string check = isDetailed && services.LastFailure(node, service.Name) is [_, ..] detail ? $" The check says: {detail}" : "";
-        return new(FindingCode.NodeFailed, $"It is {word} in service {service.Name}{reason?.Insert(0, ": ")}. {remedy}.{check}")
+        return new(FindingCode.NodeFailed, $"It is {word} in service {service.Name}{reason?.Insert(0, ": ")}. {remedy}.{check}{Followers(state, node)}")
         {
             Node = node.Name,
             After = IsJoining(node, service) ? Joining : FindingCode.KindOf(FindingCode.NodeFailed).After,
             Severity = IsOutOnPurpose(state, node) ? Severity.Note : Severity.Risk,
         };
+    }
+
+    /// <summary>Names the services that have lost a running machine only because it fails the checks of other services.</summary>
+    private string Followers(ClusterState state, NodeRecord node)
+    {
+        ILookup<bool, ServiceRecord> isChecked = state.ServicesOf(node).ToLookup(service => service.Definition.EffectiveCheck is not null);
+        bool isFailing = node is { Phase: NodePhase.Down, DownReason: DownReason.NotServing } or { Phase: NodePhase.Routable };
+        if (!isFailing || !isChecked[true].Any(service => !services.IsSilent(node, service.Name)))
+            return "";
+        IEnumerable<ServiceRecord> lost = isChecked[false].Where(service => node.Phase == NodePhase.Down || !node.Passes(service.Name));
+        return Finding.Some(lost.Where(service => !service.HasInRing(node)).Select(service => service.Name)) is [_, ..] names
+            ? $" These services have no check, and have lost the node only for that reason: {names}. With independent = true, they keep it."
+            : "";
     }
 
     private static bool IsOutOnPurpose(ClusterState state, NodeRecord node) =>

@@ -13,6 +13,8 @@ namespace GaleLb.LoadBalancer.Findings;
 /// <param name="State">One of <see cref="States"/>.</param>
 internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, string? Reason)
 {
+    private const string FollowsOthers = "it fails the checks of its other services";
+
     public static ImmutableArray<string> States { get; } =
         ["active", "starting", "standby", "checking", "draining", "failing", "down", "blacklisted", "absent"];
 
@@ -54,6 +56,8 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
 
     private static (string, string?) InRing(NodeRecord node, ServiceRecord service)
     {
+        if (service.UsesDespiteFailure(node))
+            return ("failing", "it fails its check, but gets connections as a last resort");
         if (service.Bypasses(node))
             return ("failing", "connections fail on the clients' path, but it gets them as a last resort");
         if (node.IsSuspect)
@@ -67,12 +71,14 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
     private static (string, string?) OutOfRing(NodeRecord node, ServiceRecord service, ClusterState state) => node switch
     {
         { Phase: NodePhase.Blacklisted } => ("blacklisted", StateDocuments.ReasonOf(node, state) is { Length: > 0 } why ? why : null),
+        { Phase: NodePhase.Down, DownReason: DownReason.NotServing } when Follows(node, service, state) => ("down", FollowsOthers),
         { Phase: NodePhase.Down } => ("down", Describe(node.DownReason)),
         { Draining: true } => ("draining", "an operator has drained it"),
         _ when service.WeightOf(node) == 0 || node.EffectiveWeight == 0 => ("draining", "its weight is 0"),
         { Phase: NodePhase.Probing } => ("checking", "it has not passed enough checks yet"),
         _ when service.Pending is { IsNew: true } => ("checking", "the service is new"),
         _ when node.DrainRequests.Contains(service.Name) => ("draining", "it asks for a drain"),
+        _ when !service.CanServe(node) && Follows(node, service, state) => ("failing", FollowsOthers),
         _ when !service.CanServe(node) => ("failing", "it fails the check of this service"),
         _ when service.Bypasses(node) => ("failing", "bypassed: it passes its check, but connections fail on the clients' path"),
         _ when service.Definition.Scheduler == Scheduler.First || service.IsOnBackup => ("standby", $"{service.Chosen} is in use"),
@@ -80,6 +86,11 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
             ("standby", "enough other nodes serve; in Kubernetes, it is cordoned, excluded, or without a network or ready pods"),
         _ => ("standby", "enough other nodes serve"),
     };
+
+    /// <summary>Whether a service has no check of its own, and other services of the node have one.</summary>
+    private static bool Follows(NodeRecord node, ServiceRecord service, ClusterState state) =>
+        service.Definition is { EffectiveCheck: null, IsIndependent: false }
+        && state.ServicesOf(node).Any(other => other.Definition.EffectiveCheck is not null);
 
     private static string Describe(DownReason reason) => reason switch
     {

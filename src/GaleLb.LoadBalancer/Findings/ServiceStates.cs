@@ -68,6 +68,8 @@ internal sealed class ServiceStates(Func<NodeRecord, string, FailedCheck> lastFa
 
     public string? LastFailure(NodeRecord node, string service) => lastFailure(node, service).Detail;
 
+    public bool IsSilent(NodeRecord node, string service) => lastFailure(node, service).IsSilent;
+
     private static string StateOf(ServiceRecord service, ServiceSummaryDocument counts) => counts switch
     {
         _ when service.Pending is { IsNew: true } => "checking",

@@ -20,7 +20,8 @@ internal sealed class FlowEndings(ClusterState state)
         if (flows == NodeFlows.Refuse && LongerThanTheCluster(node) is { Count: > 0 } lasting)
             return (NodeFlows.Keep, Rows(state.Services.Values.Where(service => !lasting.Contains(service.Name))));
         IEnumerable<ServiceRecord> departed =
-            node.Departures.Where(d => d.Since is null).Select(d => state.FindService(d.Service)).OfType<ServiceRecord>();
+            node.Departures.Where(d => d.Since is null).Select(d => state.FindService(d.Service)).OfType<ServiceRecord>()
+                .Where(service => !service.UsesDespiteFailure(node));
         return (flows, Rows(
             departed.Concat(_withOneNode.Where(service => service.Chosen != node.Name && service.Includes(node)))));
     }
@@ -44,7 +45,8 @@ internal sealed class FlowEndings(ClusterState state)
         };
         if (node.SecondNotServing.IsEmpty)
             return row;
-        ServiceRecord[] failing = [.. node.SecondNotServing.Select(state.FindService).OfType<ServiceRecord>()];
+        ServiceRecord[] failing =
+            [.. node.SecondNotServing.Select(state.FindService).OfType<ServiceRecord>().Where(service => !service.UsesDespiteFailure(node))];
         ImmutableArray<ServiceId> moved = Rows(failing.Where(service => service.Definition.Protocol == Protocol.Udp));
         return row with
         {

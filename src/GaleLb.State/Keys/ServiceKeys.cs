@@ -323,6 +323,24 @@ public static class ServiceKeys
         ReachesPackets = true,
     });
 
+    public static readonly Key<ServiceDefinition> Independent = All.Add<bool>(new(
+        tag: 33, "independent", KeyKinds.Flag, s => s.IsIndependent, (s, v) => s with { IsIndependent = v })
+    {
+        Help = "For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the "
+            + "machine or its gale-node answers (docs/operations/checks.md).",
+        Since = StateVersions.KeptNodes,
+        AppliesTo = s => s.EffectiveCheck is null,
+    });
+
+    public static readonly Key<ServiceDefinition> IfAllFail = All.Add<long>(new(
+        tag: 34, "if_all_fail", new ChoiceKind(new("refuse", 0), new("keep", 1)), s => s.KeepsFailedNodes ? 1 : 0,
+        (s, v) => s with { KeepsFailedNodes = v == 1 })
+    {
+        Help = "What happens to clients when all nodes fail the check. \"keep\": they go to the nodes that still accept connections. Do "
+            + "not use that with an HTTP check that asks for a role, such as that of Patroni (docs/operations/checks.md).",
+        Since = StateVersions.KeptNodes,
+    });
+
     private static DurationKind RouteHold => new(ServiceDefinition.RouteHoldMsMin, ServiceDefinition.RouteHoldMsMax);
 
     private static ListKind<IPAddress> AddressList =>

@@ -11,8 +11,13 @@ public static class ProbedServices
         [.. state.ServicesOf(node).Where(service => service.CanServe(node))];
 
     /// <summary>Returns the services that may send clients to a node although it has failed, and that allow probes.</summary>
-    public static IEnumerable<ServiceRecord> InUseDespiteFailure(ClusterState state, NodeRecord node) =>
-        node.IsSuspect ? OfSuspect(state, node).Where(service => service.Definition.Probes) : [];
+    public static IEnumerable<ServiceRecord> InUseDespiteFailure(ClusterState state, NodeRecord node)
+    {
+        if (node is { IsSuspect: false, NotServing.IsEmpty: true })
+            return [];
+        return state.ServicesOf(node)
+            .Where(service => service.Definition.Probes && (service.MayKeep(node) || (node.IsSuspect && service.CanServe(node))));
+    }
 
     /// <summary>
     /// Returns the services whose clients a node would get after its return. If it would get none, those count for which it would be a

@@ -61,7 +61,7 @@ internal static class CommandGuard
             NotServing = NodeDescription.Canonical(suspect.NotServing.AddRange(suspect.Closed)),
             DrainRequests = suspect.DrainRequests.RemoveRange(suspect.Closed),
         };
-        return state.ServicesOf(open).Any(service => service.CanServe(open)) ? open : null;
+        return state.ServicesOf(open).Any(service => service.CanServe(open) || service.UsesDespiteFailure(open)) ? open : null;
     });
 
     /// <summary>Replaces the suspects, or leaves them out for null, and counts again. The result is only for the guards to read.</summary>
@@ -79,7 +79,7 @@ internal static class CommandGuard
             };
         }
 
-        foreach (ServiceRecord service in state.Services.Values.Where(service => suspects.Any(service.CanServe)))
+        foreach (ServiceRecord service in state.Services.Values.Where(service => suspects.Any(service.Includes)))
             rest = rest with { Services = rest.Services.SetItem(service.Name, service.Count(rest.Nodes.Values)) };
         return rest;
     }
@@ -121,7 +121,8 @@ internal static class CommandGuard
         {
             if (state.FindService(renames.OfService(former.Name)) is not { } service || service.Pending is { IsNew: true })
                 continue;
-            bool losesAllNodes = former.HasUsableNodes && !service.HasUsableNodes;
+            bool losesAllNodes =
+                !service.HasUsableNodes && (former.HasUsableNodes || (former.IsOnFailedNodes && !service.IsOnFailedNodes));
             bool losesRegularNodes = former.Regular.Nodes > 0 && service.Regular.Nodes == 0;
             if (losesAllNodes || losesRegularNodes)
                 return Conflict(t, $"service '{service.Name}' would lose its last routable node; add new nodes first, or");

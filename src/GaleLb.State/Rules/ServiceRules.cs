@@ -61,6 +61,8 @@ internal static class ServiceRules
             changed = (changed with { SlowStart = SlowStart.None }).Count(t.State.Nodes.Values);
         else if (!definition.Nodes.Equals(service.Definition.Nodes))
             changed = changed.Relist(service, t.State.Nodes, t.Now);
+        else if (definition.KeepsFailedNodes != service.Definition.KeepsFailedNodes)
+            changed = changed.Count(t.State.Nodes.Values);
         t.PutService(changed);
         ServiceCheckRules.AwaitListed(t, service);
         SecondAddressRules.AwaitService(t, definition.Name, service);

@@ -60,6 +60,12 @@ public sealed partial record ServiceDefinition
     /// <summary>Whether each datagram gets a node by itself.</summary>
     public bool PerDatagram { get; init; }
 
+    /// <summary>For a service without a check: whether it keeps a node that fails the checks of all its other services.</summary>
+    public bool IsIndependent { get; init; }
+
+    /// <summary>Whether nodes that fail, but may accept connections, get them while no other node can.</summary>
+    public bool KeepsFailedNodes { get; init; }
+
     /// <summary>The keys of the policy and of later state versions that differ from their defaults.</summary>
     public IEnumerable<Setting> Policy => ServiceKeys.All.Stored
         .Where(key => key.Since >= StateVersions.ServicePolicy && key.IsSetIn(this)).Select(key => new Setting(key.Name, key.TextIn(this)));
@@ -71,7 +77,7 @@ public sealed partial record ServiceDefinition
             return ("nodes", list);
         if (!Failback && Scheduler != Scheduler.First)
             return ("failback", "it is for the scheduler \"first\"; expected that scheduler, or nothing");
-        if ((Scheduler.Implementation().Check(this) ?? CheckChoice()) is { } choice)
+        if ((Scheduler.Implementation().Check(this) ?? CheckChoice() ?? CheckKeeping()) is { } choice)
             return choice;
         if (BackupUse != BackupUse.All && BackupNodes.IsEmpty)
             return ("backup_use", "there are no backup_nodes; expected those too, or nothing");
@@ -102,6 +108,25 @@ public sealed partial record ServiceDefinition
             ("per_datagram", "with \"l2\" and \"l3\" there are no flows to log; expected forwarding \"l4\", or no log_connections"),
         _ => null,
     };
+
+    private (string Field, string Message)? CheckKeeping()
+    {
+        if (IsIndependent && EffectiveCheck is not null)
+            return ("independent", "the service has a check, which alone decides about its nodes; expected nothing");
+        string? selector = this switch
+        {
+            { KeepsFailedNodes: false } => null,
+            { Scheduler: Scheduler.First } => "with the scheduler \"first\", the check",
+            { BackupUse: BackupUse.First } => "with backup_use \"first\", the check",
+            { HealthCheck.IsSql: true } => "the check of a database",
+            { HealthCheck: { HasDialogue: true } check } when check.Send.Length + check.Expect.Length + check.Steps.Length > 0 =>
+                "a check with a dialogue",
+            _ => null,
+        };
+        return selector is null
+            ? null
+            : ("if_all_fail", $"{selector} may select a role, so clients could write to a standby; expected \"refuse\"");
+    }
 
     private (string Field, string Message)? CheckWithdrawal()
     {

@@ -29,6 +29,12 @@ public sealed record ServiceRecord
     /// <summary>The nodes that ask for a drain or are bypassed. They get connections while no other node can.</summary>
     internal RingInput Draining { get; init; }
 
+    /// <summary>The failed nodes that if_all_fail keeps. They get connections while the three groups above are empty.</summary>
+    internal RingInput Kept { get; init; }
+
+    /// <summary>Whether failed nodes get connections, because no other node can.</summary>
+    public bool IsOnFailedNodes => Kept.Nodes > 0 && !HasUsableNodes;
+
     /// <summary>Whether backup nodes get connections.</summary>
     public bool IsOnBackup => Backups.Nodes > 0 && Regular.Nodes < Definition.MinNodes;
 
@@ -102,7 +108,7 @@ public sealed record ServiceRecord
     public bool HasInRing(NodeRecord node)
     {
         if (!CanServe(node))
-            return false;
+            return UsesDespiteFailure(node);
         if (Definition.Scheduler == Scheduler.First)
             return node.Name == Chosen;
         if (IsLastResort(node))
@@ -111,6 +117,13 @@ public sealed record ServiceRecord
             return IsOnBackup && (!ChoosesNode || node.Name == Chosen);
         return true;
     }
+
+    /// <summary>Whether a node gets connections although it fails, because no other node can.</summary>
+    public bool UsesDespiteFailure(NodeRecord node) => IsOnFailedNodes && Keeps(node);
+
+    /// <summary>Whether if_all_fail keeps a failed node, unless its port is closed.</summary>
+    public bool MayKeep(NodeRecord node) =>
+        Definition.KeepsFailedNodes && node.Offers(Name) && !Works(node) && Admits(node) && !IsBackup(node);
 
     /// <summary>Whether only a drain or a weight of 0 keeps a node out of the ring, and its persistent clients stay with it.</summary>
     internal bool KeepsClientsOn(NodeRecord node)
@@ -129,6 +142,8 @@ public sealed record ServiceRecord
     {
         if (HasAsRegular(node))
             return Regular.Nodes == 1;
+        if (UsesDespiteFailure(node))
+            return Kept.Nodes == 1;
         int fallbackNodes = Backups.Nodes > 0 ? Backups.Nodes : Draining.Nodes;
         return HasInRing(node) && Regular.Nodes + fallbackNodes == 1;
     }
@@ -152,16 +167,16 @@ public sealed record ServiceRecord
     /// <summary>Counts the nodes again.</summary>
     internal ServiceRecord Count(IEnumerable<NodeRecord> nodes)
     {
-        RingInput regular = new(Definition.Scheduler, 0, 0), backups = regular, draining = regular;
+        RingInput regular = new(Definition.Scheduler, 0, 0), backups = regular, draining = regular, kept = regular;
         foreach (NodeRecord node in nodes)
         {
-            if (!CanServe(node))
+            if (!IsCounted(node))
                 continue;
-            ref RingInput group = ref Of(node, ref regular, ref backups, ref draining);
+            ref RingInput group = ref Of(node, ref regular, ref backups, ref draining, ref kept);
             group = group.Add(node, ListedWeight(node));
         }
 
-        return this with { Regular = regular, Backups = backups, Draining = draining };
+        return this with { Regular = regular, Backups = backups, Draining = draining, Kept = kept };
     }
 
     /// <summary>Counts the nodes again after the list has changed. Nodes that were added to it start slowly.</summary>
@@ -193,33 +208,25 @@ public sealed record ServiceRecord
                 start = start.Remove(before!.Name, Regular.Nodes - 1, now, Definition.SlowStartMs);
         }
 
-        RingInput regular = Regular, backups = Backups, draining = Draining;
-        if (before is not null && CanServe(before))
+        RingInput regular = Regular, backups = Backups, draining = Draining, kept = Kept;
+        if (before is not null && IsCounted(before))
         {
-            ref RingInput group = ref Of(before, ref regular, ref backups, ref draining);
+            ref RingInput group = ref Of(before, ref regular, ref backups, ref draining, ref kept);
             group = group.Remove(before, ListedWeight(before));
         }
 
-        if (after is not null && CanServe(after))
+        if (after is not null && IsCounted(after))
         {
-            ref RingInput group = ref Of(after, ref regular, ref backups, ref draining);
+            ref RingInput group = ref Of(after, ref regular, ref backups, ref draining, ref kept);
             group = group.Add(after, ListedWeight(after));
         }
 
-        return regular == Regular && backups == Backups && draining == Draining
-            ? this : this with { Regular = regular, Backups = backups, Draining = draining, SlowStart = start };
+        return (regular, backups, draining, kept) == (Regular, Backups, Draining, Kept)
+            ? this : this with { Regular = regular, Backups = backups, Draining = draining, Kept = kept, SlowStart = start };
     }
 
     /// <summary>Whether a node can get connections if it is needed.</summary>
-    public bool CanServe(NodeRecord node)
-    {
-        if (Pending is { IsNew: true } || !node.InRing)
-            return false;
-        bool isWorking = node.Passes(Name) || AsksForDrain(node);
-        if (!isWorking || !Definition.OwnersMatch(node.Group, node.Services))
-            return false;
-        return Definition.Nodes.IsEmpty || (Definition.Lists(node.Name) && ListedWeight(node) != 0);
-    }
+    public bool CanServe(NodeRecord node) => Works(node) && Admits(node);
 
     /// <summary>Returns the service with the result of <see cref="NodeChoice"/>.</summary>
     internal ServiceRecord Choose(NodeRecord? node) => this with
@@ -227,6 +234,20 @@ public sealed record ServiceRecord
         Chosen = node?.Name,
         ChosenInput = node is null ? default : new RingInput(Definition.Scheduler, 0, 0).Add(node, ListedWeight(node)),
     };
+
+    private bool Works(NodeRecord node) => node.Passes(Name) || AsksForDrain(node);
+
+    /// <summary>Whether a node could get connections if it passed the check.</summary>
+    private bool Admits(NodeRecord node)
+    {
+        if (Pending is { IsNew: true } || !node.InRing || !Definition.OwnersMatch(node.Group, node.Services))
+            return false;
+        return Definition.Nodes.IsEmpty || (Definition.Lists(node.Name) && ListedWeight(node) != 0);
+    }
+
+    private bool Keeps(NodeRecord node) => MayKeep(node) && !node.Closed.Contains(Name);
+
+    private bool IsCounted(NodeRecord node) => CanServe(node) || Keeps(node);
 
     /// <summary>A weight that an operator has set for the node takes precedence over that of the list, unless that is 0.</summary>
     private ushort? ListedWeight(NodeRecord node) =>
@@ -237,11 +258,15 @@ public sealed record ServiceRecord
     {
         if (IsOnBackup)
             return Regular.Add(ChoosesNode ? ChosenInput : Backups);
+        if (IsOnFailedNodes)
+            return Kept;
         return Regular.Nodes > 0 ? Regular : Draining;
     }
 
-    private ref RingInput Of(NodeRecord node, ref RingInput regular, ref RingInput backups, ref RingInput draining)
+    private ref RingInput Of(NodeRecord node, ref RingInput regular, ref RingInput backups, ref RingInput draining, ref RingInput kept)
     {
+        if (!Works(node))
+            return ref kept;
         if (IsLastResort(node))
             return ref draining;
         if (IsBackup(node))
