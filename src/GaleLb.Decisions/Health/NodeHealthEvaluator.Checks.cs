@@ -149,7 +149,7 @@ public sealed partial class NodeHealthEvaluator
         bool takesUnnamed = waited >= Interval + UnnamedChecksTime;
         bool isComplete = true, isServed = false;
         List<NodeIndex> passed = [];
-        foreach (NodeRecord node in _state.Nodes.Values.Where(service.Includes))
+        foreach (NodeRecord node in _state.Nodes.Values.Where(service.Definition.Includes))
         {
             if (node.Place is null || _trackers.GetValueOrDefault(node.Name)?.Find(node.Instance) is not { IsLeaving: false } process)
                 continue;

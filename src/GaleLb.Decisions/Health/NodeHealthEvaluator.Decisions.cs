@@ -215,7 +215,7 @@ public sealed partial class NodeHealthEvaluator
         Heartbeat last = Counted(process, record)!;
         // gale-node also checks services whose lists leave it out.
         ImmutableArray<string> reported =
-            last.NotServing.RemoveAll(name => _state.FindService(name)?.Definition.Lists(record.Name) == false);
+            last.NotServing.RemoveAll(name => _state.FindService(name)?.Lists(record.Name) == false);
         ImmutableArray<string> asking = _state.StateVersion >= StateVersions.DrainRequests ? last.Draining : [];
         if (asking.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
             return null;

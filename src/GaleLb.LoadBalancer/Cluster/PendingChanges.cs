@@ -11,7 +11,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
-/// <summary>Follows the changed checks and ports of a request until nodes have passed them, and forces or withdraws them.</summary>
+/// <summary>Follows the changed checks, ports and lists of a request until nodes have passed them, and forces or withdraws them.</summary>
 /// <param name="findFailure">Returns what the new check of a service has found on a node; null if this replica does not know.</param>
 internal sealed class PendingChanges(
     StateStore store, IReplica replica, CommandProposer proposer, MemberDigests members, Func<string, string?> findFailure,
@@ -67,7 +67,7 @@ internal sealed class PendingChanges(
     /// <summary>Says what <see cref="ForceAsync"/> does. The request's own entry may change nothing.</summary>
     public string[] DescribeForcing(ChangedServices changed) =>
     [
-        .. changed.Services.Select(service => $"service {service.Name} switches to its new check and port, "
+        .. changed.Services.Select(service => $"service {service.Name} switches to its new {ChangedPart(service)}, "
             + (service.HasFailedChange ? $"which no node passes, so its clients may fail{FailureOf(service)}" : "even if no node passes")),
     ];
 
@@ -80,11 +80,11 @@ internal sealed class PendingChanges(
         {
             ClusterState state = store.State;
             if (changed.Services.FirstOrDefault(service => IsReplaced(service, changed.State, state)) is { } replaced)
-                return $"the new check or port of service {replaced.Name} was withdrawn or replaced by another request";
+                return $"the new {ChangedPart(replaced, "or")} of service {replaced.Name} was withdrawn or replaced by another request";
             if (StillPending(changed, state) is not { Length: > 0 } failed)
                 return null;
-            string reason =
-                string.Join("; ", failed.Select(s => $"no node passes the new check or port of service {s.Name}{FailureOf(s)}"));
+            string reason = string.Join(
+                "; ", failed.Select(s => $"no node passes the new {ChangedPart(s, "or")} of service {s.Name}{FailureOf(s)}"));
             string group = failed[0].Definition.Group;
             Command withdrawal = new ChangeWithdrawal(state, group, failed).Build(members.List(), member);
             CommandResult result = await SubmitAsync(new(withdrawal) { Origin = origin, IfMatch = state.LastChangeOfOwner(group) });
@@ -103,14 +103,23 @@ internal sealed class PendingChanges(
     private static bool IsReplaced(ServiceRecord service, ClusterState then, ClusterState now)
     {
         IEnumerable<NodeRecord> nodes = then.Nodes.Values.Where(node => node.FormerPort is not null && service.Includes(node));
-        return now.FindService(service.Name)?.Definition.HasTargetOf(service.Definition) != true
-            || nodes.Any(node => now.FindNode(node.Name)?.Port != node.Port);
+        if (now.FindService(service.Name)?.Definition is not { } present || !present.HasTargetOf(service.Definition))
+            return true;
+        bool hasOtherList = service.IsSwitching && !present.Nodes.Equals(service.Definition.Nodes);
+        return hasOtherList || nodes.Any(node => now.FindNode(node.Name)?.Port != node.Port);
     }
 
-    private string Describe(ServiceRecord service) => service.HasFailedChange
-        ? $"service {service.Name} keeps its former check and port, because no node passes the new ones. The change is pending, and takes "
-            + $"effect when a node passes{FailureOf(service)}"
-        : $"service {service.Name} keeps its former check and port until a node passes the new ones; galectl status says if none does";
+    private static string ChangedPart(ServiceRecord service, string conjunction = "and") =>
+        service.IsSwitching ? "list of nodes" : $"check {conjunction} port";
+
+    private string Describe(ServiceRecord service)
+    {
+        string keeps = $"service {service.Name} keeps its former {ChangedPart(service)}";
+        string passes = service.IsSwitching ? "of the new one passes" : "passes the new ones";
+        return service.HasFailedChange
+            ? $"{keeps}, because no node {passes}. The change is pending, and takes effect when a node passes{FailureOf(service)}"
+            : $"{keeps} until a node {passes}; galectl status says if none does";
+    }
 
     private string FailureOf(ServiceRecord service) => findFailure(service.Name) is { } failure ? $" ({failure})" : "";
 

@@ -15,7 +15,12 @@ internal static class StateDocuments
 {
     /// <summary>Why a node is down or blacklisted; null for other nodes.</summary>
     public static string? ReasonOf(NodeRecord node, ClusterState state) =>
-        state.Blacklist.GetValueOrDefault(node.Name)?.Reason ?? (node.Phase == NodePhase.Down ? Word(node.DownReason) : null);
+        state.Blacklist.GetValueOrDefault(node.Name)?.Reason ?? node switch
+        {
+            { Phase: NodePhase.Down } => Word(node.DownReason),
+            { IsStatic: true, State: NodeState.Routable } when !state.ServicesOf(node).Any() => "unused",
+            _ => null,
+        };
 
     public static StateDocument Of(ClusterState state, string tableDigest) => new()
     {

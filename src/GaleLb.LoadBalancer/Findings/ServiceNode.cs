@@ -77,6 +77,8 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
         _ when service.WeightOf(node) == 0 || node.EffectiveWeight == 0 => ("draining", "its weight is 0"),
         { Phase: NodePhase.Probing } => ("checking", "it has not passed enough checks yet"),
         _ when service.Pending is { IsNew: true } => ("checking", "the service is new"),
+        _ when service.IsSwitching && !service.HasFailedChange && !service.Forwarded.Includes(node) =>
+            ("checking", "the service still uses its former list"),
         _ when node.DrainRequests.Contains(service.Name) => ("draining", "it asks for a drain"),
         _ when !service.CanServe(node) && Follows(node, service, state) => ("failing", FollowsOthers),
         _ when !service.CanServe(node) => ("failing", "it fails the check of this service"),

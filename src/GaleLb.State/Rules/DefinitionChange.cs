@@ -58,7 +58,7 @@ internal sealed record DefinitionChange(
         foreach (string node in RemovedNodes)
             NodeCommandRules.Apply(t, new RemoveNode(node, Force: true));
         foreach (ServiceDefinition service in Services)
-            ServiceRules.Put(t, service);
+            ServiceRules.Put(t, service, coming: Nodes);
         foreach (NodeDefinition node in Nodes)
         {
             if (DefinitionRules.Put(t, node) is { IsOk: false } refusal)

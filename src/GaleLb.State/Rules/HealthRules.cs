@@ -70,7 +70,10 @@ internal static class HealthRules
             return WrongPhase(t, node);
         t.PutNode(node, node with { Phase = NodePhase.Routable, PhaseSince = t.Now });
         t.State = t.State with { Ejections = t.State.Ejections.Except(t.State.Ejections.Where(e => e.Node == node.Name)) };
-        t.Record(EventKind.NodeRoutable, node.Name, new(TextCode.ChecksPassed, t.State.NodeHealth.ChecksBeforeRouting));
+        bool isChecked = !node.IsStatic || t.State.ServicesOf(node).Any(service => service.Definition.EffectiveCheck is not null);
+        t.Record(EventKind.NodeRoutable, node.Name, isChecked || t.State.StateVersion < StateVersions.HeldLists
+            ? new StateText(TextCode.ChecksPassed, t.State.NodeHealth.ChecksBeforeRouting)
+            : TextCode.NotChecked);
         return t.Ok();
     }
 

@@ -1,12 +1,13 @@
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Texts;
 
 namespace GaleLb.State.Rules;
 
-/// <summary>Lets a working service keep its former check and ports until a node passes the new ones.</summary>
+/// <summary>Lets a working service keep its former check, ports and list of nodes until a node passes with the new ones.</summary>
 internal static class HeldChangeRules
 {
     /// <summary>Whether the changes of this entry can be held.</summary>
@@ -22,6 +23,26 @@ internal static class HeldChangeRules
         return whole.ApplyTo(after).Check() is null ? whole : pending;
     }
 
+    /// <summary>
+    /// Returns a changed service that goes on with its former nodes, if its new list has none that can serve, but some that nobody has
+    /// checked yet. The scheduler first never waits: its former writer must stop at once.
+    /// </summary>
+    /// <param name="coming">The nodes that the same entry is about to define.</param>
+    public static ServiceRecord WithFormerList(Transition t, ServiceRecord before, ServiceRecord after, IEnumerable<NodeDefinition> coming)
+    {
+        ServiceDefinition former = before.Forwarded, next = after.Definition;
+        bool mayWait = AreInForce(t) && t.State.StateVersion >= StateVersions.HeldLists && next.Scheduler != Scheduler.First;
+        bool isServing = before.Regular.Nodes > 0 || before.IsOnFailedNodes;
+        if (!mayWait || !isServing || next.EffectiveCheck is null || next.Nodes.Equals(former.Nodes))
+            return after;
+        ILookup<bool, NodeRecord> isKnown = t.State.Nodes.Values.Where(next.Includes).ToLookup(former.Includes);
+        bool hasNewNodes = isKnown[false].Any() || coming.Any(node => next.Includes(node) && t.State.FindNode(node.Name) is null);
+        if (!hasNewNodes || isKnown[true].Any((after with { Pending = null }).HasAsRegular))
+            return after;
+        ServiceRecord waiting = ServiceCheckRules.Restart(t, before, after);
+        return waiting.Pending is { Former: not null } held ? waiting with { Pending = held with { FormerNodes = former.Nodes } } : after;
+    }
+
     /// <summary>Whether the results of the new check must not take effect.</summary>
     /// <param name="after">The state with these results.</param>
     public static bool MustHold(ServiceRecord service, ClusterState before, ClusterState after, IEnumerable<NodeRecord> passed)
@@ -35,14 +56,15 @@ internal static class HeldChangeRules
     /// <summary>Returns the nodes of which one has to pass. If only ports of nodes change, the others prove nothing.</summary>
     public static IEnumerable<NodeRecord> Deciding(ServiceRecord service, ClusterState state)
     {
-        IEnumerable<NodeRecord> nodes = state.Nodes.Values.Where(service.Includes), moved = nodes.Where(n => n.FormerPort is not null);
+        IEnumerable<NodeRecord> nodes = state.Nodes.Values.Where(service.Definition.Includes);
+        IEnumerable<NodeRecord> moved = nodes.Where(node => node.FormerPort is not null);
         return service.Definition.HasTargetOf(service.Forwarded) && moved.Any(service.CanServe) ? moved : nodes;
     }
 
     public static CommandAnswer Hold(Transition t, ServiceRecord service)
     {
         if (!service.HasFailedChange)
-            t.Record(EventKind.ServiceChanged, service.Name, TextCode.ChangeHeld);
+            t.Record(EventKind.ServiceChanged, service.Name, service.IsSwitching ? TextCode.ListHeld : TextCode.ChangeHeld);
         return Continue(t, service, service.Pending!.Former! with { Stage = ChangeStage.Held });
     }
 

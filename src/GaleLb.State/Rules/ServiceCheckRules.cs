@@ -33,8 +33,13 @@ internal static class ServiceCheckRules
     }
 
     /// <summary>Returns a changed service that waits for new results.</summary>
-    public static ServiceRecord Restart(Transition t, ServiceRecord before, ServiceRecord after) =>
-        after with { CheckChange = t.Index, Pending = ChoosePending(t, before, after.Definition) };
+    public static ServiceRecord Restart(Transition t, ServiceRecord before, ServiceRecord after)
+    {
+        PendingCheck pending = ChoosePending(t, before, after.Definition);
+        if (after.IsSwitching && !pending.IsNew)
+            pending = pending with { FormerNodes = after.UsedNodes };
+        return after with { CheckChange = t.Index, Pending = pending };
+    }
 
     private static PendingCheck ChoosePending(Transition t, ServiceRecord before, ServiceDefinition after)
     {
@@ -70,7 +75,7 @@ internal static class ServiceCheckRules
         if (added.Length == 0)
             return;
         t.PutService(service with { CheckChange = t.Index });
-        bool standsIn = check.DrainStatus != 0 && service.Definition.Scheduler != Scheduler.First;
+        bool standsIn = check.DrainStatus != 0 && service.Definition.Scheduler != Scheduler.First && !service.IsSwitching;
         foreach (NodeRecord node in added.Where(node => node.Phase is NodePhase.Routable or NodePhase.Probing))
         {
             NodeRecord after = With(t, node, node.NotServing.Add(service.Name), standsIn ? service.Name : null);
@@ -99,18 +104,25 @@ internal static class ServiceCheckRules
             return t.Stale($"service '{service.Name}' does not wait for the checks of index {command.Seen}");
         Transition.Savepoint before = t.Save();
         HashSet<NodeIndex> passed = [.. command.Passed];
-        ILookup<bool, NodeRecord> nodes = t.State.Nodes.Values.Where(service.Includes)
+        ILookup<bool, NodeRecord> nodes = t.State.Nodes.Values.Where(service.Definition.Includes)
             .ToLookup(node => node.Place is { } place && passed.Contains(place.Index));
         foreach (NodeRecord node in nodes[true].Where(node => !node.Passes(service.Name) && !node.DrainRequests.Contains(service.Name)))
             SetHealth(t, node, node.NotServing.Remove(service.Name));
         // Nodes in other phases are checked before they return.
         foreach (NodeRecord node in nodes[false].Where(n => n.Passes(service.Name) && n.Phase is (NodePhase.Routable or NodePhase.Probing)))
             SetHealth(t, node, node.NotServing.Add(service.Name));
-        t.PutService((t.State.Services[service.Name] with { Pending = null }).Count(t.State.Nodes.Values));
+        ServiceRecord waiting = t.State.Services[service.Name], done = waiting with { Pending = null };
+        t.PutService(service.IsSwitching ? done.Relist(waiting, t.State.Nodes, t.Now) : done.Count(t.State.Nodes.Values));
         if (HeldChangeRules.MustHold(service, before.State, t.State, nodes[true]))
         {
             t.GoBackTo(before);
             return HeldChangeRules.Hold(t, service);
+        }
+
+        if (service.IsSwitching)
+        {
+            DepartureRules.Follow(t, service.Name, service);
+            FindingRules.Follow(t, service.Name);
         }
 
         StateText cause = new(TextCode.ServiceChecked, nodes[true].Count(), nodes[true].Count() + nodes[false].Count());

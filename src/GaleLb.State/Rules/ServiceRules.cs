@@ -41,7 +41,8 @@ internal static class ServiceRules
     }
 
     /// <summary>Replaces a service, or adds it if the name is new.</summary>
-    public static CommandAnswer Put(Transition t, ServiceDefinition definition)
+    /// <param name="coming">The nodes that the same entry is about to define.</param>
+    public static CommandAnswer Put(Transition t, ServiceDefinition definition, IEnumerable<NodeDefinition>? coming = null)
     {
         if (t.State.FindService(definition.Name) is not { } service)
             return Add(t, definition);
@@ -52,14 +53,16 @@ internal static class ServiceRules
             Definition = definition,
             Endpoints = Number(t.State, definition, service.Endpoints),
             LastChange = t.Index,
+            Pending = service.IsSwitching ? service.Pending! with { FormerNodes = null } : service.Pending,
         });
+        changed = HeldChangeRules.WithFormerList(t, service, changed, coming ?? []);
         bool wasNew = service.Pending is { IsNew: true }, isNew = changed.Pending is { IsNew: true };
         bool hasSameScheduling = definition.Scheduler == service.Definition.Scheduler
             && definition.SlowStartMs == service.Definition.SlowStartMs
             && definition.BackupNodes.AsSpan().SequenceEqual(service.Definition.BackupNodes.AsSpan());
         if (isNew != wasNew || !hasSameScheduling)
             changed = (changed with { SlowStart = SlowStart.None }).Count(t.State.Nodes.Values);
-        else if (!definition.Nodes.Equals(service.Definition.Nodes))
+        else if (!changed.UsedNodes.Equals(service.UsedNodes))
             changed = changed.Relist(service, t.State.Nodes, t.Now);
         else if (definition.KeepsFailedNodes != service.Definition.KeepsFailedNodes)
             changed = changed.Count(t.State.Nodes.Values);

@@ -14,12 +14,17 @@ public sealed record PendingCheck(bool IsNew, ushort TargetPort, bool TargetPort
     /// <summary>Null if the change takes effect even if no node passes.</summary>
     public FormerCheck? Former { get; init; }
 
-    /// <summary>Returns a definition with the former target port, and with the former check if that is kept.</summary>
+    /// <summary>The list of the nodes that get connections meanwhile; null for that of the definition.</summary>
+    public NodeList? FormerNodes { get; init; }
+
+    /// <summary>Returns a definition with the former target port, and with the former check and list if these are kept.</summary>
     internal ServiceDefinition ApplyTo(ServiceDefinition definition)
     {
         if (IsNew)
             return definition;
         definition = definition with { TargetPort = TargetPort, TargetPortSet = TargetPortSet, ProxyProtocol = ProxyProtocol };
+        if (FormerNodes is not null)
+            definition = definition with { Nodes = FormerNodes };
         return Former is null ? definition : definition with { HealthCheck = Former.Check };
     }
 }

@@ -91,8 +91,17 @@ public sealed record ServiceRecord
 
     public string Name => Definition.Name;
 
+    /// <summary>Whether the service still uses a former list of nodes, and checks those of both lists.</summary>
+    public bool IsSwitching => Pending?.FormerNodes is not null;
+
+    /// <summary>The list of the nodes that can get connections.</summary>
+    internal NodeList UsedNodes => Pending?.FormerNodes ?? Definition.Nodes;
+
     /// <inheritdoc cref="ServiceDefinition.Includes(NodeRecord)"/>
-    public bool Includes(NodeRecord node) => Definition.Includes(node);
+    public bool Includes(NodeRecord node) => Definition.Includes(node) || (IsSwitching && Forwarded.Includes(node));
+
+    /// <inheritdoc cref="ServiceDefinition.Lists"/>
+    public bool Lists(string node) => Definition.Lists(node) || (IsSwitching && Forwarded.Lists(node));
 
     /// <summary>Whether the service avoids a node because its clients cannot reach it.</summary>
     public bool Bypasses(NodeRecord node) => !node.Bypassed.IsEmpty && node.Bypassed.Contains(Name);
@@ -133,7 +142,7 @@ public sealed record ServiceRecord
         bool isWorking = node.Phase == NodePhase.Routable && (node.Passes(Name) || AsksForDrain(node));
         bool isNeeded = !IsBackup(node) || Regular.Nodes < Definition.MinNodes;
         bool isDrained = !node.InRing || AsksForDrain(node) || ListedWeight(node) == 0;
-        bool isUsable = isWorking && Includes(node) && !Bypasses(node);
+        bool isUsable = isWorking && Forwarded.Includes(node) && !Bypasses(node);
         return isUsable && isNeeded && isDrained;
     }
 
@@ -242,7 +251,7 @@ public sealed record ServiceRecord
     {
         if (Pending is { IsNew: true } || !node.InRing || !Definition.OwnersMatch(node.Group, node.Services))
             return false;
-        return Definition.Nodes.IsEmpty || (Definition.Lists(node.Name) && ListedWeight(node) != 0);
+        return UsedNodes.IsEmpty || ((UsedNodes.IndexOf(node.Name) >= 0 || IsBackup(node)) && ListedWeight(node) != 0);
     }
 
     private bool Keeps(NodeRecord node) => MayKeep(node) && !node.Closed.Contains(Name);
@@ -251,7 +260,7 @@ public sealed record ServiceRecord
 
     /// <summary>A weight that an operator has set for the node takes precedence over that of the list, unless that is 0.</summary>
     private ushort? ListedWeight(NodeRecord node) =>
-        Definition.Nodes.WeightOf(node.Name) is { } weight && (weight == 0 || node.WeightOverride is null) ? weight : null;
+        UsedNodes.WeightOf(node.Name) is { } weight && (weight == 0 || node.WeightOverride is null) ? weight : null;
 
     /// <summary>Returns the nodes that get connections with any scheduler but <c>first</c>.</summary>
     private RingInput NodesInUse()

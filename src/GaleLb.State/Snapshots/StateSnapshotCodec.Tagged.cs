@@ -36,7 +36,8 @@ public static partial class StateSnapshotCodec
 
     private static readonly KeyTable<ServiceRecord> ServiceFields = new KeyTable<ServiceRecord>(
             new() { Definition = ServiceKeys.All.Blank, Endpoints = [], LastChange = default })
-        .Field(tag: 1, new KeyKind<FormerCheck?>(FormerCheck), s => s.Pending?.Former, WithFormerCheck);
+        .Field(tag: 1, new KeyKind<FormerCheck?>(FormerCheck), s => s.Pending?.Former, WithFormerCheck)
+        .Field(tag: 2, new KeyKind<NodeList?>(FormerNodes), s => s.Pending?.FormerNodes, WithFormerNodes);
 
     private static readonly KeyTable<ClusterState> ClusterFields = new KeyTable<ClusterState>(ClusterState.Empty)
         .Field(tag: 1, Members, s => s.DrainedMembers, (s, v) => s with { DrainedMembers = v })
@@ -62,6 +63,12 @@ public static partial class StateSnapshotCodec
 
     private static ServiceRecord WithFormerCheck(ServiceRecord service, FormerCheck? former) =>
         service.Pending is { IsNew: false } pending ? service with { Pending = pending with { Former = former } } : service;
+
+    private static NodeList FormerNodes(scoped ref FieldCodec codec, NodeList? value) => new(codec.List(
+        value?.Items, NodeList.ItemsMax, elementBytesMin: 2, static (scoped ref c, item) => KeyKinds.ListedNode.Code(ref c, item)));
+
+    private static ServiceRecord WithFormerNodes(ServiceRecord service, NodeList? former) =>
+        service.Pending is { IsNew: false } pending ? service with { Pending = pending with { FormerNodes = former } } : service;
 
     /// <param name="read">The record with its fields before the tagged ones.</param>
     private static T WithTagged<T>(scoped ref FieldCodec codec, KeyTable<T> fields, T? value, T read)

@@ -69,6 +69,8 @@ internal static class CurrentTexts
         TextCode.Source => "source",
         TextCode.ProxyProtocol => "proxy_protocol",
         TextCode.ChangeHeld => "no node passes its new check or port; it keeps the former ones until one does",
+        TextCode.ListHeld => "no node of its new list passes the check; it keeps the former list until one does",
+        TextCode.NotChecked => "no service checks it",
         TextCode.PortsClosed => "accepts no connections for {0}",
         TextCode.PortsOpen => "accepts connections again",
         TextCode.ServiceChecked => "{0} of {1} nodes pass its check",

@@ -62,6 +62,7 @@ public enum TextCode : byte
     HeardAgain = 60,
     HeardAgainAfter = 61,
     ChecksPassed = 62,
+    NotChecked = 242,
     Failure = 63,
     FailureOf = 64,
     LastOfService = 65,
@@ -105,6 +106,7 @@ public enum TextCode : byte
     ProxyProtocol = 112,
     ServiceChecked = 113,
     ChangeHeld = 240,
+    ListHeld = 241,
     NodeChosen = 114,
     NoNodeChosen = 115,
 

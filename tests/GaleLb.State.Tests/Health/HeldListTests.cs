@@ -1,0 +1,163 @@
+using System.Net;
+using GaleLb.Decisions.Health;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
+using GaleLb.State.Settings;
+using GaleLb.State.Tests.Services;
+
+namespace GaleLb.State.Tests.Health;
+
+/// <summary>One edit switches a service from the blue nodes n1 and n2 to the green ones n3 and n4.</summary>
+public sealed class HeldListTests
+{
+    private static readonly ServiceDefinition Blue = Cluster.Web with { Nodes = NodeListTests.List("n1", "n2") };
+    private static readonly ServiceDefinition Green = Cluster.Web with { Nodes = NodeListTests.List("n3", "n4") };
+
+    [Fact]
+    public void Switch_TheNewNodesPass_ChangesAllNodesWithOneEntry()
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 4, Blue);
+        nodes.Simulation.State.Events.Last(e => e.Subject == "n4").Cause.Should().Be("no service checks it");
+
+        Apply(nodes.Simulation, Green).IsOk.Should().BeTrue();
+
+        Rings(nodes, seconds: 5).Should().Equal("n1 n2", "n3 n4");
+        nodes.Simulation.State.Services["web"].Pending.Should().BeNull();
+    }
+
+    [Fact]
+    public void Switch_TheSameFileDefinesTheNewNodes_WaitsForThem()
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 2, Blue);
+        NodeDefinition[] green =
+            [.. Enumerable.Range(3, 2).Select(n => new NodeDefinition($"n{n}", IPAddress.Parse($"10.0.0.{n}"), 0, 100, []))];
+
+        Apply(nodes.Simulation, Green, Overrides.None, green).IsOk.Should().BeTrue();
+
+        Rings(nodes, seconds: 5).Should().Equal("n1 n2", "n3 n4");
+    }
+
+    [Fact]
+    public void Switch_NoNewNodePasses_TheFormerNodesServeAndAreCheckedUntilOneDoes()
+    {
+        HealthSimulation simulation = WithHeartbeats(Blue);
+        Fail(simulation, "n3", "n4");
+        Apply(simulation, Green).IsOk.Should().BeTrue();
+        Rings(simulation, seconds: 60).Should().Equal("n1 n2");
+        simulation.State.Events.Should().ContainSingle(e => e.Cause.StartsWith("no node of its new list", StringComparison.Ordinal));
+        simulation.Proposed.OfType<RetryCheck>().Should().BeEmpty("only the trials of new nodes count");
+        simulation.RestartAll(TimeSpan.FromSeconds(1));
+        simulation["n1"].NotServing = ["web"];
+        Rings(simulation, seconds: 5).Should().Equal("n1 n2", "n2");
+
+        (simulation["n4"].Status, simulation["n4"].PassedTrials) = (ServingStatus.Serving, ["web"]);
+
+        Rings(simulation, seconds: 15).Should().Equal("n2", "n4");
+    }
+
+    [Theory]
+    [InlineData("back", "n1 n2")]
+    [InlineData("other key", "n1 n2")]
+    [InlineData("forced", "")]
+    [InlineData("skip checks", "")]
+    public void Switch_IsHeld_ALaterChangeDecidesAnew(string change, string ring)
+    {
+        HealthSimulation simulation = WithHeartbeats(Blue);
+        Fail(simulation, "n3", "n4");
+        Apply(simulation, Green).IsOk.Should().BeTrue();
+        simulation.Run(10);
+
+        CommandAnswer answer = change switch
+        {
+            "back" => Apply(simulation, Blue),
+            "other key" => Apply(simulation, Green with { LogConnections = true }),
+            "forced" => Apply(simulation, Green with { LogConnections = true }, Overrides.Force),
+            _ => simulation.Apply(new RetryCheck("web", default, Force: true)),
+        };
+
+        answer.IsOk.Should().BeTrue();
+        Rings(simulation, seconds: 10).Should().EndWith(ring).And.HaveCountLessThanOrEqualTo(ring.Length > 0 ? 1 : 2);
+        simulation.State.Services["web"].IsSwitching.Should().Be(change == "other key");
+    }
+
+    [Theory]
+    [InlineData("forced", true)]
+    [InlineData("first", true)]
+    [InlineData("version 10", false)]
+    [InlineData("no such nodes", false)]
+    [InlineData("a node stays", true)]
+    public void Switch_MustNotWait_TakesEffectOrIsRefused(string kind, bool isAccepted)
+    {
+        Scheduler scheduler = kind == "first" ? Scheduler.First : Scheduler.Maglev;
+        CheckedNodes nodes = new(kind == "version 10" ? 10 : ClusterState.StateVersionMax, nodes: 4, Blue with { Scheduler = scheduler });
+        ServiceDefinition next = kind switch
+        {
+            "no such nodes" => Green with { Nodes = NodeListTests.List("gren-*") },
+            "a node stays" => Green with { Nodes = NodeListTests.List("n2", "n3") },
+            _ => Green with { Scheduler = scheduler },
+        };
+
+        CommandAnswer answer = Apply(nodes.Simulation, next, kind == "forced" ? Overrides.Force : Overrides.None);
+
+        answer.IsOk.Should().Be(isAccepted);
+        nodes.Simulation.State.Services["web"].IsSwitching.Should().BeFalse();
+        nodes.Simulation.Ring("web").Contains("n1").Should().Be(!answer.IsOk);
+    }
+
+    [Fact]
+    public void Switch_OfUdp_FlowGraceBeginsWhenTheFormerNodesLeave()
+    {
+        ServiceDefinition blue = Blue with { Protocol = Protocol.Udp, HealthCheck = new() { Type = CheckType.Udp } };
+        HealthSimulation simulation = WithHeartbeats(blue);
+        Fail(simulation, "n3", "n4");
+        Apply(simulation, blue with { Nodes = Green.Nodes }).IsOk.Should().BeTrue();
+        simulation.Run(60).Record("n1").Departures.Should().BeEmpty();
+
+        (simulation["n4"].Status, simulation["n4"].PassedTrials) = (ServingStatus.Serving, ["web"]);
+        simulation.Until(() => simulation.Ring("web").Contains("n4"), atMost: 15);
+
+        simulation.Record("n1").Departures.Should().ContainSingle(departure => departure.Since == simulation.State.LogTime);
+    }
+
+    private static HealthSimulation WithHeartbeats(ServiceDefinition service)
+    {
+        HealthSimulation simulation = new();
+        Apply(simulation, service).IsOk.Should().BeTrue();
+        simulation.AddRoutable(4);
+        simulation["n1"].PassedTrials = simulation["n2"].PassedTrials = ["web"];
+        return simulation;
+    }
+
+    private static void Fail(HealthSimulation simulation, params string[] nodes)
+    {
+        foreach (string node in nodes)
+            (simulation[node].Status, simulation[node].PassedTrials) = (ServingStatus.NotServing, []);
+    }
+
+    private static CommandAnswer Apply(
+        HealthSimulation simulation, ServiceDefinition service, Overrides overrides = Overrides.None, params NodeDefinition[] added) =>
+        simulation.Apply(new ApplySettings(new ClusterSettings(new(), [service]) { Nodes = [.. added] }, [], Prune: false, overrides));
+
+    private static List<string> Rings(CheckedNodes nodes, int seconds) => Rings(nodes.Simulation, seconds, () => nodes.Run(0.1));
+
+    private static List<string> Rings(HealthSimulation simulation, int seconds) => Rings(simulation, seconds, () => simulation.Run(0.1));
+
+    /// <summary>Returns the rings that the service has had, one after the other.</summary>
+    private static List<string> Rings(HealthSimulation simulation, int seconds, Action step)
+    {
+        List<string> rings = [];
+        for (int steps = 0; steps < 10 * seconds; steps++)
+        {
+            string ring = string.Join(' ', simulation.Ring("web"));
+            simulation.State.Services["web"].Input.Nodes.Should().Be(simulation.Ring("web").Count());
+            if (rings.Count == 0 || rings[^1] != ring)
+                rings.Add(ring);
+            step();
+        }
+
+        return rings;
+    }
+}
