@@ -133,7 +133,16 @@ internal sealed partial class CheckVotes
         if (failsAll && isAwaited && node.Phase == NodePhase.Probing)
             return null;
         if (failsAll && !StaysRoutable(node, services, isAwaited, hasAnswered))
-            return combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail };
+        {
+            return combined with
+            {
+                Status = ServingStatus.NotServing,
+                Silent = hasAnswered ? [] : [.. notServing],
+                Detail = detail,
+                MayBeOtherRole = failingVotes.Select(vote => vote.Result.MayBeOtherRole).Max(),
+            };
+        }
+
         return combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
     }
 

@@ -96,7 +96,9 @@ public sealed partial class NodeHealthEvaluator
     private Heartbeat FailByService(Heartbeat failed, NodeRecord node)
     {
         ServiceDefinition[] services = [.. _state.ServicesOf(node).Select(service => service.Definition)];
-        if (!Array.Exists(services, service => service.IsIndependent || service.KeepsFailedNodes))
+        // A drained server may stop without failing. Only a wrong answer shows that it runs again.
+        bool hasStopped = (IsDrained(node) || node.DownReason == DownReason.Drained) && failed.MayBeOtherRole != true;
+        if (!Array.Exists(services, service => service.IsIndependent || (service.KeepsFailedNodes && !hasStopped)))
             return failed;
         return failed with
         {

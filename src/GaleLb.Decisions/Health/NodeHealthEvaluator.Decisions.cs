@@ -150,13 +150,13 @@ public sealed partial class NodeHealthEvaluator
     /// </summary>
     private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance process)
     {
-        bool asksForDrain = !record.DrainRequests.IsEmpty;
-        bool isDrained = record.Draining || record.EffectiveWeight == 0 || asksForDrain;
         bool stillAnswers = process.Last is { Silent.IsEmpty: true };
-        if (isDrained && stillAnswers && _state.StateVersion >= StateVersions.ServicePolicy)
+        if (IsDrained(record) && stillAnswers && _state.StateVersion >= StateVersions.ServicePolicy)
             return DownReason.Drained;
-        return asksForDrain ? DownReason.Leaving : DownReason.NotServing;
+        return record.DrainRequests.IsEmpty ? DownReason.NotServing : DownReason.Leaving;
     }
+
+    private static bool IsDrained(NodeRecord record) => record.Draining || record.EffectiveWeight == 0 || !record.DrainRequests.IsEmpty;
 
     /// <summary>Decides whether a node that is down returns, gets another reason, loses its open connections, or is forgotten.</summary>
     private Command? DecideDown(

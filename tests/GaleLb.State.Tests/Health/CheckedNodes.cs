@@ -12,6 +12,7 @@ internal enum Finding
 {
     Passes,
     Refused,
+    WrongAnswer,
     NoAnswer,
 
     /// <summary>The last check got no answer, but fewer than <c>fall</c> have failed.</summary>
@@ -77,6 +78,7 @@ internal sealed class CheckedNodes
         return new Heartbeat(node.Name, node.Definition!.Describe(node.Instance), ServingStatus.Serving, failing, $"{Verb} by {replica}")
         {
             IsCheck = true,
+            MayBeOtherRole = failing.IsEmpty ? null : failing.Any(s => Finds(replica, node.Name, s) == Finding.WrongAnswer),
             Logins = Logins(node.Name),
             Second = node.SecondPlace is { } second ? new(second.Address, Fails(atSecond) ? ["web"] : []) : null,
             SecondSilent = AreOld ? null : IsSilent(atSecond) ? ["web"] : [],
@@ -88,7 +90,7 @@ internal sealed class CheckedNodes
         };
     }
 
-    private static bool Fails(Finding found) => found is Finding.Refused or Finding.NoAnswer;
+    private static bool Fails(Finding found) => found is Finding.Refused or Finding.WrongAnswer or Finding.NoAnswer;
 
     private static bool IsSilent(Finding found) => found is Finding.NoAnswer or Finding.FirstSilence;
 }

@@ -78,7 +78,8 @@ public sealed class ClosedPortTests
         Moved(nodes.Simulation).IsOk.Should().BeFalse();
     }
 
-    private static HealthSimulation Fail(uint version = ClusterState.StateVersionMax, int minRoutable = 0, ServiceDefinition? other = null) =>
+    private static HealthSimulation Fail(
+        uint version = ClusterState.StateVersionMax, int minRoutable = 0, ServiceDefinition? other = null) =>
         Start(version, minRoutable, other).Simulation;
 
     private static CheckedNodes Start(uint version, int minRoutable, ServiceDefinition? other)

@@ -140,7 +140,7 @@ internal sealed class HealthSimulation
         return string.Join(' ', nodes.Select(node => node.Name));
     }
 
-    /// <summary>Finds these services closed on all nodes whose ports the leader wants tried, and runs one step. Returns their names.</summary>
+    /// <summary>Finds these services closed on the nodes that the leader wants tried, and runs one step. Returns their names.</summary>
     public string ProbePorts(params string[] closed) => ProbePorts(_ => closed);
 
     public string ProbePorts(Func<string, string[]> closedOn)
@@ -190,6 +190,7 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
     public ImmutableArray<string>? PassedTrials { get; set; }
     public ImmutableArray<LoginResult> Logins { get; set; } = [];
     public uint? Load { get; set; }
+    public bool? MayBeOtherRole { get; set; }
 
     public SecondReport? Second { get; set; }
     public bool Silent { get; set; }
@@ -206,5 +207,12 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
             Name,
             new NodeDescription(Instance, Address, Port, Weight, NodeDescription.Canonical(Services)) { MaxConnections = MaxConnections },
             Status, NodeDescription.Canonical(NotServing), "")
-        { Load = Load, Draining = Draining, PassedTrials = PassedTrials, Second = Second, Logins = Logins };
+        {
+            Load = Load,
+            Draining = Draining,
+            PassedTrials = PassedTrials,
+            Second = Second,
+            Logins = Logins,
+            MayBeOtherRole = MayBeOtherRole,
+        };
 }

@@ -1,6 +1,7 @@
 using GaleLb.Decisions.Health;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
@@ -101,6 +102,36 @@ public sealed class IfAllFailTests
 
         IEnumerable<string> Departed() =>
             ForwardingTableBuilder.Derive(simulation.State).Nodes.Where(row => !row.DepartedServices.IsEmpty).Select(row => row.Name);
+    }
+
+    [Fact]
+    public void GaleNode_AsksForADrainAndStops_HasNotFailedUntilItAnswersWrongly()
+    {
+        HealthSimulation simulation = Start(Web, nodes: 1);
+        SimulatedNode node = simulation["n1"];
+        (node.NotServing, node.Draining) = (["web"], ["web"]);
+        simulation.Run(2);
+        (node.NotServing, node.Draining, node.Status, node.MayBeOtherRole) = ([], [], ServingStatus.NotServing, false);
+        simulation.Run(10).Record("n1").DownReason.Should().Be(DownReason.Drained);
+
+        node.MayBeOtherRole = true;
+
+        Ring(simulation.Run(6)).Should().Be("n1");
+    }
+
+    [Theory]
+    [InlineData(false, NodePhase.Down)]
+    [InlineData(true, NodePhase.Routable)]
+    public void DefinedNode_IsDrainedAndFails_StaysUpOnlyWithAWrongAnswer(bool answers, NodePhase phase)
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 3, Web);
+        nodes.Simulation.Apply(new DrainNode("n1", Force: false)).IsOk.Should().BeTrue();
+        Finding failure = answers ? Finding.WrongAnswer : Finding.Refused;
+
+        nodes.Finds = (_, node, _) => node == "n1" ? failure : Finding.Passes;
+        nodes.Run(10);
+
+        nodes.Simulation.Record("n1").Phase.Should().Be(phase);
     }
 
     [Fact]
