@@ -187,6 +187,20 @@ public sealed partial record ServiceRequest
     /// </summary>
     [KeyField("persistence_shared"), JsonPropertyOrder(31), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? PersistenceShared { get; set; }
+
+    /// <summary>
+    /// For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the machine or
+    /// its gale-node answers (docs/operations/checks.md). Default: false.
+    /// </summary>
+    [KeyField("independent"), JsonPropertyOrder(33), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Independent { get; set; }
+
+    /// <summary>
+    /// Treatment of clients when all nodes fail the check. "keep": they go to the nodes that still accept connections. Do not use that with
+    /// an HTTP check that asks for a role, such as that of Patroni (docs/operations/checks.md). One of refuse, keep. Default: "refuse".
+    /// </summary>
+    [KeyField("if_all_fail"), JsonPropertyOrder(34), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? IfAllFail { get; set; }
 }
 
 public sealed partial record CheckFields
@@ -494,6 +508,20 @@ public sealed partial record ServiceDocument
     /// </summary>
     [KeyField("persistence_shared"), JsonPropertyOrder(31)]
     public bool PersistenceShared { get; set; }
+
+    /// <summary>
+    /// For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the machine or
+    /// its gale-node answers (docs/operations/checks.md). Default: false.
+    /// </summary>
+    [KeyField("independent"), JsonPropertyOrder(33)]
+    public bool Independent { get; set; }
+
+    /// <summary>
+    /// Treatment of clients when all nodes fail the check. "keep": they go to the nodes that still accept connections. Do not use that with
+    /// an HTTP check that asks for a role, such as that of Patroni (docs/operations/checks.md). One of refuse, keep. Default: "refuse".
+    /// </summary>
+    [KeyField("if_all_fail"), JsonPropertyOrder(34)]
+    public string IfAllFail { get; set; } = "refuse";
 }
 
 public sealed partial record ServiceStateDocument
@@ -557,6 +585,20 @@ public sealed partial record ServiceStateDocument
     /// </summary>
     [KeyField("persistence_shared"), JsonPropertyOrder(31)]
     public bool PersistenceShared { get; set; }
+
+    /// <summary>
+    /// For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the machine or
+    /// its gale-node answers (docs/operations/checks.md). Default: false.
+    /// </summary>
+    [KeyField("independent"), JsonPropertyOrder(33)]
+    public bool Independent { get; set; }
+
+    /// <summary>
+    /// Treatment of clients when all nodes fail the check. "keep": they go to the nodes that still accept connections. Do not use that with
+    /// an HTTP check that asks for a role, such as that of Patroni (docs/operations/checks.md). One of refuse, keep. Default: "refuse".
+    /// </summary>
+    [KeyField("if_all_fail"), JsonPropertyOrder(34)]
+    public string IfAllFail { get; set; } = "refuse";
 }
 
 public sealed partial record NodeDocument

@@ -73,7 +73,7 @@ public sealed partial record NodeDocument : AnswerDocument
     public DateTimeOffset? BlacklistedUntil { get; set; }
     public long? BlacklistedMsLeft { get; set; }
 
-    /// <summary>Why the node is down or blacklisted; <c>unused</c> for a defined node that no service lists, and so nobody checks.</summary>
+    /// <summary>Why the node is down or blacklisted; <c>unused</c> for a defined node that no service lists.</summary>
     public string? Reason { get; set; }
 
     /// <summary>What the last failed health check found; null while all pass.</summary>

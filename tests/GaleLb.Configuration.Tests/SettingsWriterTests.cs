@@ -115,6 +115,12 @@ public sealed class SettingsWriterTests
         check = { type = "dns", port = 53, query = "example.com", query_type = "AAAA" }
 
         [[services]]
+        name = "tunnel"
+        port = 51820
+        protocol = "udp"
+        independent = true
+
+        [[services]]
         name = "mail"
         port = 465
         [services.check]

@@ -117,7 +117,8 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
             _ => "Check its server and gale-node",
         };
         string check = isDetailed && services.LastFailure(node, service.Name) is [_, ..] detail ? $" The check says: {detail}" : "";
-        return new(FindingCode.NodeFailed, $"It is {word} in service {service.Name}{reason?.Insert(0, ": ")}. {remedy}.{check}{Followers(state, node)}")
+        string followers = isDetailed ? Followers(state, node) : "";
+        return new(FindingCode.NodeFailed, $"It is {word} in service {service.Name}{reason?.Insert(0, ": ")}. {remedy}.{check}{followers}")
         {
             Node = node.Name,
             After = IsJoining(node, service) ? Joining : FindingCode.KindOf(FindingCode.NodeFailed).After,

@@ -33,8 +33,8 @@ public sealed record NodeDown(string Node, LogIndex Seen, DownReason Reason) : N
 
 /// <summary>
 /// Like <see cref="NodeDown"/> with <see cref="DownReason.NotServing"/>, for a node that has answered: it reports the failure itself, or a
-/// majority of the replicas got a wrong answer or a refusal. The guards do not keep it if another node can take over. From state version 11 on,
-/// it also changes the reason of a node that is down.
+/// majority of the replicas got a wrong answer or a refusal. The guards do not keep it if another node can take over.
+/// From state version 11 on, it also changes the reason of a node that is down.
 /// </summary>
 public sealed record NodeFailureConfirmed(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeFailureConfirmed, Node, Seen);
 

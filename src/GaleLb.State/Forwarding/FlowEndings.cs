@@ -46,7 +46,7 @@ internal sealed class FlowEndings(ClusterState state)
         if (node.SecondNotServing.IsEmpty)
             return row;
         ServiceRecord[] failing =
-            [.. node.SecondNotServing.Select(state.FindService).OfType<ServiceRecord>().Where(service => !service.UsesDespiteFailure(node))];
+            [.. node.SecondNotServing.Select(state.FindService).OfType<ServiceRecord>().Where(one => !one.UsesDespiteFailure(node))];
         ImmutableArray<ServiceId> moved = Rows(failing.Where(service => service.Definition.Protocol == Protocol.Udp));
         return row with
         {

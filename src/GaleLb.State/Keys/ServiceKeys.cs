@@ -336,7 +336,7 @@ public static class ServiceKeys
         tag: 34, "if_all_fail", new ChoiceKind(new("refuse", 0), new("keep", 1)), s => s.KeepsFailedNodes ? 1 : 0,
         (s, v) => s with { KeepsFailedNodes = v == 1 })
     {
-        Help = "What happens to clients when all nodes fail the check. \"keep\": they go to the nodes that still accept connections. Do "
+        Help = "Treatment of clients when all nodes fail the check. \"keep\": they go to the nodes that still accept connections. Do "
             + "not use that with an HTTP check that asks for a role, such as that of Patroni (docs/operations/checks.md).",
         Since = StateVersions.KeptNodes,
     });

@@ -22,7 +22,7 @@ internal static class ClosedPortRules
         return t.Ok();
     }
 
-    /// <summary>Returns what still holds for a node that changes. Nothing is known about a new address or port, or a later failure.</summary>
+    /// <summary>Returns what holds after a change of a node. Nothing is known about a new address or port, or a later failure.</summary>
     public static ImmutableArray<string> After(ClusterState state, NodeRecord? before, NodeRecord after)
     {
         if (after.Closed.IsEmpty || before?.Place != after.Place || before?.ForwardedPort != after.ForwardedPort)

@@ -214,6 +214,48 @@ public sealed class ServiceStatesTests : IAsyncLifetime
         ofNode.Should().Be(ofReplica);
     }
 
+    [Theory]
+    [InlineData(CheckOutcome.Failed, true)]
+    [InlineData(CheckOutcome.Unreached, false)]
+    public async Task Find_ServiceWithoutACheckLosesANode_NamesTheKeyIfTheMachineAnswers(CheckOutcome outcome, bool namesKey)
+    {
+        await AddAsync("web", Http);
+        await AddAsync("vpn", """ "protocol":"udp" """);
+        Apply(new NodeDown("node-2", _api.State.Nodes["node-2"].LastChange, DownReason.NotServing));
+        FailedCheck failure = FailedCheck.Of(new CheckResult(outcome, "refused"), default);
+
+        Finding found = new ServiceFaults(new ServiceStates((_, _) => failure), new ManualTime()).Find(_api.State).Single();
+
+        found.Message.Should().StartWith("It is down in service vpn: it fails the checks of its other services");
+        found.Message.EndsWith("only for that reason: vpn. With independent = true, they keep it.", StringComparison.Ordinal)
+            .Should().Be(namesKey);
+    }
+
+    [Fact]
+    public async Task Find_AllNodesFailAndAreKept_IsARiskThatSaysSo()
+    {
+        await AddAsync("web", Http + """, "if_all_fail":"keep" """);
+        foreach (NodeRecord node in _api.State.Nodes.Values)
+            Apply(new NodeServiceHealth(node.Name, node.LastChange, ["web"]));
+
+        Find().Should().Contain("Risk service_on_failed_nodes web").And.NotContainMatch("*no_nodes*");
+        (await _api.GetAsync("services/web/nodes")).Column("nodes", "reason").Should().OnlyContain(text => text.EndsWith("last resort"));
+    }
+
+    [Fact]
+    public async Task Put_AnotherListOfNodes_SaysThatTheServiceKeepsTheFormerOne()
+    {
+        await AddAsync("web", """ "nodes":["node-1"] """);
+        Apply(new DefineNode(new("green", System.Net.IPAddress.Parse("10.98.2.200"), 0, 100, [])));
+        Apply(new NodeRoutable("green", _api.State.Nodes["green"].LastChange));
+        (await _api.GetAsync("nodes/green"))["reason"].Should().Be("unused");
+
+        ApiAnswer answer = (await _api.SendAsync("PUT", "services/web", """{"port":80,"nodes":["green"]}""")).Being(200);
+
+        answer.Json.GetRawText().Should().Contain("service web keeps its former list of nodes until a node of the new one passes");
+        (await _api.GetAsync("services/web/nodes")).Column("nodes", "state").Should().BeEquivalentTo("active", "checking");
+    }
+
     private static FailedCheck FromRelease030(string? detail) => FailedCheck.Of(null, new NodeLiveness(0, 0, null, detail ?? ""));
 
     private IEnumerable<string> Find() => _faults.Find(_api.State).Select(f => $"{f.Severity} {f.Code} {f.Service}{f.Node}");

@@ -154,7 +154,8 @@ public sealed class FailedNodeDiagnosisTests
 
         var ports = await _ports.DiagnosisOf(side).TryPortsAsync(["suspect", "healthy", "down", "removed"], CancellationToken.None);
 
-        ports.Select(port => (port.Node, port.Service, port.IsOpen)).Should().Equal(isOpen is { } known ? [("suspect", service, known)] : []);
+        ports.Select(port => (port.Node, port.Service, port.IsOpen))
+            .Should().Equal(isOpen is { } known ? [("suspect", service, known)] : []);
     }
 
     private static PortState StateOf(string service, string services, string states) =>

@@ -49,6 +49,8 @@ internal sealed class TextHistory
             history.ChangeAccess();
         if (version >= StateVersions.FloatingAddresses)
             history.ReleaseFloating();
+        if (version >= StateVersions.HeldLists)
+            history.KeepFailedNodes();
         return history._cluster.State;
     }
 
@@ -66,6 +68,25 @@ internal sealed class TextHistory
         IPAddress address = IPAddress.Parse("192.0.2.234");
         Do(new ApplySettings(_cluster.State.Baseline with { Floating = [new("front", [address])] }, [], Prune: false, Overrides.Force));
         Do(new AssignAddress(address, default, default, default, new(1)));
+    }
+
+    private void KeepFailedNodes()
+    {
+        foreach (string service in _cluster.State.Services.Keys)
+            Do(new RemoveService(service));
+        ServiceDefinition shop = Cluster.Service("shop", 98) with { Nodes = new([new("blue")]), KeepsFailedNodes = true };
+        Do(new AddService(shop));
+        foreach ((string node, string address) in new[] { ("blue", "10.0.8.1"), ("green", "10.0.8.2") })
+        {
+            Do(new DefineNode(new(node, IPAddress.Parse(address), 0, 100, [])));
+            Do(new NodeRoutable(node, Seen(node)));
+        }
+
+        Do(new ReplaceService(shop with { Nodes = new([new("green")]) }));
+        Do(new ServiceChecked("shop", _cluster.State.Services["shop"].CheckChange, []));
+        Do(new NodeServiceHealth("blue", Seen("blue"), ["shop"]));
+        Do(new NodeClosedPorts("blue", Seen("blue"), ["shop"]));
+        Do(new NodeClosedPorts("blue", Seen("blue"), []));
     }
 
     private void RenameServices()

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes.Leader;
 
-/// <summary>Both nodes fall silent, and n2 stays as a suspect. The leader gets no connection to it.</summary>
+/// <summary>All three nodes fall silent, and n2 and n3 stay as suspects. The leader gets no connection to them.</summary>
 public sealed class ClosedPortMonitorTests
 {
     [Theory]
@@ -17,9 +17,10 @@ public sealed class ClosedPortMonitorTests
     [InlineData(false, true, false)]
     public async Task Round_ThePortIsClosedIfAMajorityAgreesAndNobodyObjects(bool? isOpenForOne, bool? isOpenForOther, bool isClosed)
     {
-        await using PeerDouble one = await PeerDouble.StartAsync(new MemberId(0x22)), other = await PeerDouble.StartAsync(new MemberId(0x33));
+        await using PeerDouble one = await PeerDouble.StartAsync(new MemberId(0x22));
+        await using PeerDouble other = await PeerDouble.StartAsync(new MemberId(0x33));
         await using NodeSide side = await NodeSide.LinkedToAsync(one, other);
-        await side.RunAsync(4, [("n1", "10.0.0.1"), ("n2", "10.0.0.2")]);
+        await side.RunAsync(4, [("n1", "10.0.0.1"), ("n2", "10.0.0.2"), ("n3", "10.0.0.3")]);
         await side.RunAsync(12, []);
         side.AddMember(one.Id, one.Address);
         side.AddMember(other.Id, other.Address);
@@ -33,7 +34,7 @@ public sealed class ClosedPortMonitorTests
         await monitor.RunOnceAsync(CancellationToken.None);
         await side.RoundAsync();
 
-        ports.Probed.Should().Equal("n2");
+        ports.Probed.Should().Equal("n2", "n3");
         side.Node("n2").Closed.Should().Equal(isClosed ? [service] : []);
     }
 
