@@ -11,13 +11,13 @@ network_prefix() { # NUMBER : prints the prefix of that copy
 
 # add_network OPTION... : makes a copy with one replica and three nodes, and sets prefix to that of its namespaces
 add_network() {
-	local n
+	local machine defaults
 	prefix=$(network_prefix "${#networks[@]}")
 	networks+=("$prefix")
 	e2e/topology.sh -p "$prefix" -l 1 -n 3 -w "$@" up
-	in_ns client sysctl -qw net.ipv4.ip_local_port_range='1024 65535'
-	# Rounds use the same addresses and ports towards the nodes. A node with the pair in TIME_WAIT would delay the new connection.
-	for n in 1 2 3; do in_ns "node-$n" sysctl -qw net.ipv4.tcp_max_tw_buckets=0; done
+	# topology.sh changes these settings for the tests. A new namespace shows their defaults.
+	defaults=$(unshare --net sysctl net.ipv4.tcp_congestion_control net.ipv4.tcp_max_syn_backlog net.core.somaxconn)
+	for machine in client lb-1 node-{1,2,3}; do in_ns "$machine" sysctl -q -p - <<<"$defaults"; done
 }
 
 in_ns() { nsenter --net="/run/netns/$prefix$1" "${@:2}"; } # NAMESPACE COMMAND... : in the latest copy

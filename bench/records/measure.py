@@ -58,6 +58,8 @@ def start_haproxy(site, logs):
         bind {ADDRESS}:{PORT}
         mode tcp
         balance roundrobin
+        option tcp-smart-accept
+        option tcp-smart-connect
         timeout connect 5s
         timeout client 30s
         timeout server 30s

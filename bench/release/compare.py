@@ -89,7 +89,9 @@ def packets(options, suspects):
 
 def traffic(options, _suspects):
     modes = {mode: (f"gale-{mode}-tc", f"gale-{mode}-tc@{options.against}/bin") for mode in ("l4", "l3")}
-    found = run("wire", options.rounds or 31, "--offload", "--only", "connections,requests,bulk1,datagrams", *sum(modes.values(), ()))
+    found = run(
+        "wire", options.rounds or 31, *["--quick"] * options.quick, "--offload", "--seconds", "0.2", "--only",
+        "connections,requests,bulk1,datagrams", *sum(modes.values(), ()))
     return [
         pair(f"{mode} {name}", found, (name, now, unit), (name, release, unit)) for mode, (now, release) in modes.items()
         for name, unit in (("connections", "1/s"), ("requests", "1/s"), ("1 stream", "Gbit/s"), ("datagrams", "k/s"))]

@@ -2,9 +2,11 @@
 /*
  * load - both ends of the load that bench/wire and bench/failover put through a load balancer.
  *
- *   load serve ADDRESS HTTP-PORT SINK-PORT        a node: answers HTTP, and takes TCP and UDP on SINK-PORT without looking at it
+ *   load serve ADDRESS HTTP-PORT SINK-PORT [NAMESPACE...]
+ *        a node: answers HTTP, and takes TCP and UDP on SINK-PORT without looking at it. The same thread also serves in each NAMESPACE,
+ *        which is the file of a network namespace
  *   load http ADDRESS PORT CONNECTIONS SECONDS close|keep
- *        one request after the other on each connection, or a new connection for each; prints
+ *        one request after the other on each connection, or a new connection for each, which the server closes first; prints
  *        "requests R errors E p50 MICROSECONDS p99 MICROSECONDS" (of close: from connect to the whole answer)
  *   load bulk ADDRESS PORT FLOWS SECONDS          prints "gbps G": payload acknowledged by the other end, after a warm-up of SECONDS / 2,
  *                                                 at most half a second
@@ -25,6 +27,7 @@
 #include <math.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <sched.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -166,9 +169,30 @@ static void accept_all(int poll, int listener, int kind)
 		watch(poll, fd, EPOLLIN, (uint64_t)kind << 32 | (uint32_t)fd);
 }
 
+static void listen_here(int poll, char **args)
+{
+	int datagrams = bound(args[0], args[2], SOCK_DGRAM);
+
+	for (int kind = LISTEN_HTTP; kind <= LISTEN_SINK; kind++) {
+		int fd = bound(args[0], args[1 + kind], SOCK_STREAM);
+
+		watch(poll, fd, EPOLLIN, (uint64_t)kind << 32 | (uint32_t)fd);
+	}
+	watch(poll, datagrams, EPOLLIN, (uint64_t)DATAGRAMS << 32 | (uint32_t)datagrams);
+}
+
+static void enter(const char *namespace)
+{
+	int fd = open(namespace, O_RDONLY);
+
+	if (fd < 0 || setns(fd, CLONE_NEWNET))
+		die(namespace);
+	close(fd);
+}
+
 static _Noreturn int serve(char **args)
 {
-	int poll = epoll_create1(0), datagrams = bound(args[0], args[2], SOCK_DGRAM);
+	int poll = epoll_create1(0);
 	struct epoll_event events[EVENTS];
 	struct iovec vectors[64];
 	struct mmsghdr messages[64] = {};
@@ -177,12 +201,11 @@ static _Noreturn int serve(char **args)
 		vectors[i] = (struct iovec){ scratch + i * 64, 64 };
 		messages[i].msg_hdr = (struct msghdr){ .msg_iov = &vectors[i], .msg_iovlen = 1 };
 	}
-	for (int kind = LISTEN_HTTP; kind <= LISTEN_SINK; kind++) {
-		int fd = bound(args[0], args[1 + kind], SOCK_STREAM);
-
-		watch(poll, fd, EPOLLIN, (uint64_t)kind << 32 | (uint32_t)fd);
+	listen_here(poll, args);
+	for (char **namespace = args + 3; *namespace; namespace ++) {
+		enter(*namespace);
+		listen_here(poll, args);
 	}
-	watch(poll, datagrams, EPOLLIN, (uint64_t)DATAGRAMS << 32 | (uint32_t)datagrams);
 	for (;;) {
 		int count = epoll_wait(poll, events, EVENTS, -1);
 
@@ -262,6 +285,11 @@ static void turn(int poll, struct connection *c, const struct addrinfo *to, bool
 
 		if (got < 0 && (errno == EAGAIN || errno == ENOTCONN))
 			return;
+		/* A client that closed first would keep its ports in TIME_WAIT, and have none left after some seconds. */
+		if (!got && c->got == ANSWER_LENGTH) {
+			redial(poll, c, to, false);
+			return;
+		}
 		if (got <= 0 || c->got + (size_t)got > ANSWER_LENGTH || memcmp(part, answer + c->got, (size_t)got)) {
 			redial(poll, c, to, true);
 			return;
@@ -272,11 +300,8 @@ static void turn(int poll, struct connection *c, const struct addrinfo *to, bool
 		microseconds = (now_ns() - c->since) / 1000;
 		took[microseconds < 1000000 ? microseconds : 1000000]++;
 		requests++;
-		if (!keep) {
-			redial(poll, c, to, false);
-			return;
-		}
-		ask(c, request_keep);
+		if (keep)
+			ask(c, request_keep);
 	}
 }
 
@@ -481,15 +506,18 @@ int main(int argc, char **argv)
 {
 	static const struct {
 		const char *name;
-		int arguments;
+		int least, most; /* arguments */
 		int (*run)(char **);
-	} verbs[] = { { "serve", 3, serve }, { "http", 5, http }, { "bulk", 4, bulk }, { "udp", 5, udp }, { "hold", 5, hold } };
+	} verbs[] = {
+		{ "serve", 3, 64, serve }, { "http", 5, 5, http }, { "bulk", 4, 4, bulk }, { "udp", 5, 5, udp }, { "hold", 5, 5, hold },
+	};
 
 	for (unsigned i = 0; i < sizeof(verbs) / sizeof(*verbs); i++)
-		if (argc == 2 + verbs[i].arguments && !strcmp(argv[1], verbs[i].name))
+		if (argc >= 2 + verbs[i].least && argc <= 2 + verbs[i].most && !strcmp(argv[1], verbs[i].name))
 			return verbs[i].run(argv + 2);
-	fprintf(stderr, "load: expected serve ADDRESS HTTP-PORT SINK-PORT, http ADDRESS PORT CONNECTIONS SECONDS close|keep,\n"
-			"      bulk ADDRESS PORT FLOWS SECONDS, udp ADDRESS PORT FLOWS SECONDS RATE,\n"
-			"      or hold ADDRESS PORT CONNECTIONS DOWNLOADS SECONDS\n");
+	fprintf(stderr,
+		"load: expected serve ADDRESS HTTP-PORT SINK-PORT [NAMESPACE...], http ADDRESS PORT CONNECTIONS SECONDS close|keep,\n"
+		"      bulk ADDRESS PORT FLOWS SECONDS, udp ADDRESS PORT FLOWS SECONDS RATE,\n"
+		"      or hold ADDRESS PORT CONNECTIONS DOWNLOADS SECONDS\n");
 	return 2;
 }
