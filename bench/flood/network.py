@@ -54,7 +54,7 @@ class Network(Machines):
         for namespace in ("far", "router", "lb-1", "nodes"):
             call("ip", "netns", "add", self.namespace(namespace))
             self.ip(namespace, "link set lo up")
-            self.sysctl(namespace, "net.ipv4.tcp_syncookies=1", f"net.ipv4.ip_forward={int(namespace == 'router')}")
+            self.sysctl(namespace, f"net.ipv4.ip_forward={int(namespace == 'router')}")
         self.ip(
             "lb-1", f"link add pub address 02:00:00:00:00:01 type veth peer name to-lb netns {self.prefix}router",
             f"link add priv type veth peer name to-nat netns {self.prefix}nodes", "link set pub up", "link set priv up",
