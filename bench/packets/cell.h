@@ -7,14 +7,15 @@
 
 enum { TEMPLATE_SHORT = 64, TEMPLATE_LONG = 80, FLOW_PORT_BITS = 14, FLOW_PORT_FIRST = 1024 };
 
-/* Distances between the flows of two packets. Odd, so that all flows are visited. */
+/* Distances between the flows of two packets. They are no multiples of 2 or 5, so that all flows are visited. */
 enum { STEP_OPENING = 0x9e3779b1, STEP_OTHER = 0x85ebca6b };
 
 /* Offsets are relative to the frame. Sums are ones-complement sums of all that a checksum covers, with source address and port as 0. */
 struct cell {
 	__u8 template[TEMPLATE_LONG] __attribute__((aligned(8)));
-	__u32 length;	 /* TEMPLATE_SHORT or TEMPLATE_LONG */
-	__u32 flow_mask; /* flows - 1, of a power of two up to 2^30 */
+	__u32 length;	  /* TEMPLATE_SHORT or TEMPLATE_LONG */
+	__u32 flow_mask;  /* flows - 1, of a power of two up to 2^30 */
+	__u32 flow_count; /* not 0: another number of flows, which costs a division */
 	__u32 flow_step;
 	__u32 source_at;   /* the low 16 bits of the source address */
 	__u32 port_at;	   /* the source port */

@@ -99,6 +99,7 @@ void build_cell(struct cell *cell, enum packet_kind kind, enum target target, en
 	memcpy(cell->template, macs, sizeof(macs));
 	cell->length = is_ipv6(kind) ? TEMPLATE_LONG : TEMPLATE_SHORT;
 	cell->flow_mask = flows - 1;
+	cell->flow_count = flows & cell->flow_mask ? flows : 0;
 	cell->flow_step = STEP_OPENING;
 	payload = cell->length - ETHERNET_BYTES - (is_ipv6(kind) ? IPV6_BYTES : IPV4_BYTES);
 	ip_bytes = write_ip(cell, kind, target, clients, payload);

@@ -80,6 +80,7 @@ def main():
     parser = argparse.ArgumentParser(prog="bench packets", usage=argparse.SUPPRESS)
     parser.add_argument("--rounds", type=rounds.count)
     parser.add_argument("--clients", type=int)
+    parser.add_argument("--ten-million", action="store_true")
     for name in ("--json", "--repeats", "--only", "--katran"):
         parser.add_argument(name)
     for name in ("--now", "--against"):
@@ -88,8 +89,9 @@ def main():
     if options.clients:
         show_clients(options)
         return
-    common, katran = ["-n", options.repeats, "-f", options.only], ["-k", options.katran] if options.katran else []
-    harnesses = [Harness("now" if options.against else "", options.now[0], *common, *katran, options.now[1])]
+    common = ["-n", options.repeats, "-f", options.only]
+    own = (["-k", options.katran] if options.katran else []) + (["-l"] if options.ten_million else [])
+    harnesses = [Harness("now" if options.against else "", options.now[0], *common, *own, options.now[1])]
     if options.against:
         harnesses.append(Harness("against", options.against[0], *common, options.against[1]))
     times = measure(harnesses, options.rounds)

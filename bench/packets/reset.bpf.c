@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
  * Runs before the program under test in each repeat of a test run, because the kernel passes each repeat the frame as the previous one left
- * it. Restores the frame and its headers from the template, as the next of 2^n flows, and then tail-calls the program.
+ * it. Restores the frame and its headers from the template, as the next flow, and then tail-calls the program.
  */
 #include <linux/bpf.h>
 #include <bpf/bpf_endian.h>
@@ -51,6 +51,8 @@ static __always_inline __u32 next_flow(void)
 {
 	__u32 lane;
 
+	if (cell.flow_count)
+		return counters[0][0]++ * cell.flow_step % cell.flow_count;
 	if (!cell.is_shared)
 		return (counters[0][0]++ * cell.flow_step) & cell.flow_mask;
 	lane = bpf_get_smp_processor_id() & 1;
@@ -95,7 +97,8 @@ int reset_and_call(struct xdp_md *ctx)
 		return XDP_DROP;
 	asm volatile("" : "+r"(grown)); /* no pointer arithmetic from here on */
 	grown -= cell.length;
-	if (grown && bpf_xdp_adjust_head(ctx, (int)grown))
+	/* Encapsulation adds to the head of a frame, and a refusal cuts its tail. */
+	if (grown && (grown > 0 ? bpf_xdp_adjust_head(ctx, (int)grown) : bpf_xdp_adjust_tail(ctx, (int)-grown)))
 		return XDP_ABORTED;
 	data = (void *)(long)ctx->data;
 	end = (void *)(long)ctx->data_end;

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # bench/packets/run.sh - what one packet costs in the replica's program, in ns, by program test-run. Needs root.
 #
-#   run.sh [--quick] [--json FILE] [--rounds N] [--against OBJECT|CLONE] [--only TEXT] [--katran OBJECT] [--clients RATE]
+#   run.sh [--quick] [--json FILE] [--rounds N] [--against OBJECT|CLONE] [--only TEXT] [--katran OBJECT] [--ten-million]
+#          [--clients RATE]
 #     --quick           one round of few repeats over some cells, to see that the benchmark works: no measurement
 #     --json FILE       write the records there as well
 #     --rounds N        so many rounds over all cells (default 31)
@@ -10,7 +11,10 @@
 #     --only TEXT       only cells whose name contains TEXT, such as "l4 tcp4", or one of several: "scheduler|not ours"
 #     --katran OBJECT   Katran's balancer.bpf.o with the same packets in the same rounds, and the ratio to it.
 #                       Build it as it ships. With -DMAX_CONN_RATE=4000000000U, it stores every new flow, also in a flood.
-#                       The published figures are for its commit 19f08fec
+#                       The published figures are for its commit 19f08fec, built in its clone with
+#                         clang-14 -O2 -g -target bpf -mcpu=v3 -D__KERNEL__ -D__x86_64__ -I. -Ikatran/lib/linux_includes
+#                           -I/usr/include/x86_64-linux-gnu -c katran/lib/bpf/balancer.bpf.c -o balancer.bpf.o
+#     --ten-million     also the cell "l4 tcp4 established, mixed" with ten million flows to 200 nodes; with Katran, it needs 6 GB
 #     --clients RATE    instead of times: the share of clients that connect during a flood of RATE SYNs a second on their CPU; 10 s a round
 #
 # Every cell: the real object, maps of the default sizes, flows opened by first packets. A reset program restores the frame
@@ -20,11 +24,16 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p}' "$0"; }
 
-json='' rounds=31 against='' only='' repeats=50000 katran='' clients=0
+json='' rounds=31 against='' only='' repeats=50000 katran='' clients=0 large=()
 while (($#)); do
 	case $1 in
 	--quick)
 		rounds=1 repeats=10000 only='l4 tcp4 established|scheduler|many ports'
+		shift
+		continue
+		;;
+	--ten-million)
+		large=(--ten-million)
 		shift
 		continue
 		;;
@@ -53,7 +62,7 @@ done
 make --silent -C "$root/bench/packets"
 echo "$(uname -r), $(sed -n 's/^model name[^:]*: //p;T;q' /proc/cpuinfo), $(nproc) CPUs, JIT $(cat /proc/sys/net/core/bpf_jit_enable)"
 harness=$root/.build/bench/packets/packets
-options=("--rounds=$rounds" "--repeats=$repeats" "--json=$json" "--only=$only" "--katran=$katran" "--clients=$clients")
+options=("--rounds=$rounds" "--repeats=$repeats" "--json=$json" "--only=$only" "--katran=$katran" "--clients=$clients" "${large[@]}")
 if [[ -d $against ]]; then
 	# The other program gets the same compiler and the same packets. Its own world.c fills its maps.
 	other=$root/.build/bench/packets/against
