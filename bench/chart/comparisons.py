@@ -14,6 +14,7 @@ Results = dict[Key, dict[str, float]]  # the figure of each round
 
 MORE_IS_BETTER = ("1/s", "Gbit/s", "%")
 VERDICTS = {"higher": "win", "level": "level", "lower": "loss"}
+SERVED_PERCENT = 99
 
 
 @dataclasses.dataclass(frozen=True)
@@ -22,6 +23,7 @@ class Comparison:
     peer: str
     ours: Key
     theirs: Key
+    served: tuple[Key, ...] = ()  # shares of clients; dropping their packets with those of a flood would be no win
 
     @property
     def unit(self) -> str:
@@ -51,15 +53,22 @@ def contest(work: str, peer: str, bench: str, name: str, unit: str) -> Compariso
     return Comparison(work, peer, (bench, name, ours, unit), (bench, name, peer.lower(), unit))
 
 
+def highest_flood() -> Comparison:
+    served = tuple(("flood", f"highest rate, {ms} ms: at once", "gale", "%") for ms in (100, 600))
+    return dataclasses.replace(contest("highest rate of a SYN flood", "HAProxy", "flood", "highest rate: reached", "1/s"), served=served)
+
+
 ALL = [
     contest("HTTP requests", "HAProxy", "wire", "requests", "1/s"),
     contest("new connections", "HAProxy", "wire", "connections", "1/s"),
     contest("p99 of requests", "HAProxy", "wire", "requests", "p99 us"),
     contest("one stream", "HAProxy", "wire", "1 stream", "Gbit/s"),
     contest("clients served at once in a SYN flood", "HAProxy", "flood", "200,000 SYNs/s, 100 ms: at once", "%"),
+    highest_flood(),
     contest("eight streams", "nginx", "wire", "8 streams", "Gbit/s"),
     contest("HTTP requests", "nftables", "wire", "requests", "1/s"),
     packet("packet of an open connection", "l4 tcp4 established", 1024),
+    packet("packet of one of ten million connections", "l4 tcp4 established, mixed", 10_000_000),
     packet("first packet of a connection", "l4 tcp4 new", 65536),
     packet("packet of a lasting SYN flood", "l4 tcp4 lasting flood", 2 ** 30),
     contest("pause when a machine dies", "keepalived", "failover", "machine_dies: new connections fail for", "s"),
@@ -85,8 +94,12 @@ def read(files: Iterable[pathlib.Path]) -> Results:
     return results
 
 
+def has_served_clients(comparison: Comparison, results: Results) -> bool:
+    return all(statistics.median(results[key].values()) >= SERVED_PERCENT for key in comparison.served)
+
+
 def judge(comparison: Comparison, results: Results) -> Outcome:
-    for key in comparison.ours, comparison.theirs:
+    for key in comparison.ours, comparison.theirs, *comparison.served:
         if key not in results:
             raise SystemExit('bench chart: the results of bench {} lack "{}" ({}, {})'.format(*key))
     ours, theirs = results[comparison.ours], results[comparison.theirs]

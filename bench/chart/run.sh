@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # bench/chart/run.sh - prints the table of wins and losses of docs/reference/benchmarks.md, and draws its chart.
 #
-#   run.sh [--svg FILE] RESULTS...
+#   run.sh [--svg FILE] [RESULTS...]
 #
-# RESULTS are the files that --json has written for packets (with --katran), wire --offload, flood, failover and raft.
+# RESULTS are the files that --json has written for packets (with --katran and --ten-million), wire --offload, flood, failover
+# and raft. A benchmark without a file keeps the rows that the page has.
 # --svg: where the chart goes; by default, docs/images/benchmarks.svg
 # It needs the package python3-matplotlib.
 set -euo pipefail

@@ -6,7 +6,7 @@ import pathlib
 import tempfile
 import unittest
 
-from chart import comparisons
+from chart import comparisons, table
 from report import report
 
 
@@ -52,3 +52,30 @@ class ChartTests(unittest.TestCase):
             self.file.write_text(text)
             with self.assertRaisesRegex(SystemExit, "raft.json: expected"):
                 comparisons.read([self.file])
+
+
+class TableTests(unittest.TestCase):
+    @staticmethod
+    def after_flood(far_served: float) -> dict[str, table.Row]:
+        figures = {
+            ("highest rate: reached", "1/s"): (600, 300), ("200,000 SYNs/s, 100 ms: at once", "%"): (100, 100),
+            ("highest rate, 100 ms: at once", "%"): (100, 100), ("highest rate, 600 ms: at once", "%"): (far_served, 100)}
+        results = {
+            ("flood", name, variant, unit): dict.fromkeys("123456", float(value))
+            for (name, unit), values in figures.items() for variant, value in zip(("gale", "haproxy"), values)}
+        with contextlib.redirect_stderr(io.StringIO()):
+            return {row.work: row for row in table.updated(table.published(), results)}
+
+    def test_each_published_row_is_a_comparison(self) -> None:
+        rows = {(row.work, row.peer, row.unit) for row in table.published()}
+        self.assertTrue(rows)
+        self.assertLessEqual(rows, {(one.work, one.peer, one.unit) for one in comparisons.ALL})
+
+    def test_results_replace_only_the_rows_of_their_benchmark(self) -> None:
+        rows = self.after_flood(99)
+        self.assertEqual([2, 2, 2], rows["highest rate of a SYN flood"].numbers)
+        self.assertEqual("100", rows["clients served at once in a SYN flood"].ours)
+        self.assertIn(rows["writes of one client"], table.published())
+
+    def test_a_rate_at_which_clients_wait_is_no_win(self) -> None:
+        self.assertNotIn("highest rate of a SYN flood", self.after_flood(98))
