@@ -189,6 +189,13 @@ public sealed partial record ServiceRequest
     public bool? PersistenceShared { get; set; }
 
     /// <summary>
+    /// Whether replicas defend a TCP service during a flood of SYNs. With forwarding "l4", they answer with SYN cookies. With "l3" and
+    /// "l2", they store no handshakes (docs/operations/sizing.md). Default: on, unless the service has allow.
+    /// </summary>
+    [KeyField("syn_cookies"), JsonPropertyOrder(32), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? SynCookies { get; set; }
+
+    /// <summary>
     /// For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the machine or
     /// its gale-node answers (docs/operations/checks.md). Default: false.
     /// </summary>
@@ -510,6 +517,13 @@ public sealed partial record ServiceDocument
     public bool PersistenceShared { get; set; }
 
     /// <summary>
+    /// Whether replicas defend a TCP service during a flood of SYNs. With forwarding "l4", they answer with SYN cookies. With "l3" and
+    /// "l2", they store no handshakes (docs/operations/sizing.md). Default: on, unless the service has allow.
+    /// </summary>
+    [KeyField("syn_cookies"), JsonPropertyOrder(32)]
+    public bool? SynCookies { get; set; }
+
+    /// <summary>
     /// For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the machine or
     /// its gale-node answers (docs/operations/checks.md). Default: false.
     /// </summary>
@@ -585,6 +599,13 @@ public sealed partial record ServiceStateDocument
     /// </summary>
     [KeyField("persistence_shared"), JsonPropertyOrder(31)]
     public bool PersistenceShared { get; set; }
+
+    /// <summary>
+    /// Whether replicas defend a TCP service during a flood of SYNs. With forwarding "l4", they answer with SYN cookies. With "l3" and
+    /// "l2", they store no handshakes (docs/operations/sizing.md). Default: on, unless the service has allow.
+    /// </summary>
+    [KeyField("syn_cookies"), JsonPropertyOrder(32)]
+    public bool? SynCookies { get; set; }
 
     /// <summary>
     /// For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the machine or

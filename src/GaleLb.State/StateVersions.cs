@@ -182,6 +182,9 @@ public static class StateVersions
     /// <summary>The keys persistence_during_drain and persistence_shared.</summary>
     public const uint PersistentSessions = 11;
 
+    /// <summary>Services defend themselves against floods of SYNs. Earlier releases cannot translate the flows of cookies.</summary>
+    public const uint SynCookies = 11;
+
     /// <summary>A node that is down gets the reason NotServing when it reports a failed check.</summary>
     public const uint CurrentReasons = 11;
 
@@ -242,6 +245,7 @@ public static class StateVersions
         (InheritedSources, "source addresses that stay in use while their replica is replaced"),
         (QuickReleases, "wait_after_failure = false of floating addresses"),
         (PersistentSessions, "persistence_during_drain and persistence_shared"),
+        (SynCookies, "SYN cookies during floods, and syn_cookies of services"),
         (CurrentReasons, "nodes that show a failed check after a stop"),
         (ClosedPorts, "guards that let dead suspects be replaced"),
         (KeptNodes, "independent and if_all_fail of services"),

@@ -87,7 +87,7 @@ public sealed class KeyFieldsTests
 
     private static string TypeOf(KeyKind kind) => kind switch
     {
-        FlagKind => "bool",
+        FlagKind or OptionalFlagKind => "bool",
         NumberKind => "int",
         TableKind<ServiceCheck> => "CheckFields",
         TableKind<ClientLimits> => "ClientLimitsFields",

@@ -19,7 +19,7 @@ internal static class KeySamples
 
     private static IEnumerable<object> Of(KeyKind kind) => kind switch
     {
-        FlagKind => [false, true],
+        FlagKind or OptionalFlagKind => [false, true],
         NumberKind number => [number.Max, number.Min],
         DurationKind { AllowsForever: true } duration => [duration.MaxMs, duration.MinMs, DurationKind.Forever],
         DurationKind duration => [duration.MaxMs, duration.MinMs],

@@ -37,7 +37,8 @@ internal sealed class KeyOptions<TOwner>(IEnumerable<Key<TOwner>> keys)
     {
         Option<ushort?> port => (int?)parsed.GetValue(port),
         Option<int?> number => parsed.GetValue(number),
-        Option<string?> flag when key.Kind is FlagKind => parsed.GetValue(flag)?.Equals("on", StringComparison.Ordinal),
+        Option<string?> flag when key.Kind is FlagKind or OptionalFlagKind =>
+            parsed.GetValue(flag)?.Equals("on", StringComparison.Ordinal),
         Option<string?> text => parsed.GetValue(text),
         Option<string[]> list when parsed.GetValue(list) is { Length: > 0 } items => ReadItems(key, items, present),
         _ => null,
@@ -59,7 +60,7 @@ internal sealed class KeyOptions<TOwner>(IEnumerable<Key<TOwner>> keys)
     {
         Option option = key.Kind switch
         {
-            FlagKind => Choice(key.Option, ["on", "off"]),
+            FlagKind or OptionalFlagKind => Choice(key.Option, ["on", "off"]),
             ChoiceKind choice => Choice(key.Option, [.. choice.Words]),
             NumberKind when key.Kind == KeyKinds.Port => new Option<ushort?>(key.Option) { HelpName = key.Kind.Placeholder },
             NumberKind => new Option<int?>(key.Option) { HelpName = "N" },

@@ -27,7 +27,7 @@ internal static class KeyReaders
 
     private static ValueKind<object> Of(KeyKind kind) => kind switch
     {
-        FlagKind => ValueKinds.Boolean.Boxed(),
+        FlagKind or OptionalFlagKind => ValueKinds.Boolean.Boxed(),
         NumberKind when kind == KeyKinds.Port => ValueKinds.Port.Boxed(port => (long)port),
         NumberKind number => ValueKinds.Integer((int)number.Min, (int)number.Max).Boxed(value => (long)value),
         DurationKind { AllowsForever: true } duration =>

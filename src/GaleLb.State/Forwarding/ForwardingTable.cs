@@ -140,6 +140,12 @@ public static class NodeRows
 /// </param>
 public sealed record ServiceRow(ServiceId Id, IPAddress? Address, ServiceDefinition Definition, RingId? Ring)
 {
+    /// <summary>
+    /// Whether the service may defend itself against floods of SYNs, with any forwarding. Packets follow this, and not the key, because it
+    /// also depends on the state version.
+    /// </summary>
+    public bool SynCookies { get; init; }
+
     public string Name => Definition.Name;
 
     public ushort Port => Definition.Port;

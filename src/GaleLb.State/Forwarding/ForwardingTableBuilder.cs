@@ -79,8 +79,9 @@ public sealed class ForwardingTableBuilder
             ServiceDefinition defined = service.Forwarded;
             if (!knowsSetPorts && defined.TargetPortSet)
                 defined = defined with { TargetPortSet = false };
+            bool synCookies = defined.HasSynCookiesIn(state.StateVersion);
             foreach (ServiceEndpoint endpoint in service.Endpoints)
-                rows.Add(new ServiceRow(endpoint.Id, endpoint.Address, defined, service.Ring));
+                rows.Add(new ServiceRow(endpoint.Id, endpoint.Address, defined, service.Ring) { SynCookies = synCookies });
         }
 
         return [.. rows.OrderBy(r => r.Id.Value)];

@@ -37,6 +37,12 @@ public sealed class FlagKind() : KeyKind<bool>(static (scoped ref codec, flag) =
     public override string Format(bool value) => value ? "true" : "false";
 }
 
+/// <summary>A flag that is null if it is omitted, because other keys decide then.</summary>
+public sealed class OptionalFlagKind() : KeyKind<bool?>(static (scoped ref codec, flag) => codec.Bool(flag))
+{
+    public override string Format(bool? value) => value is { } flag ? KeyKinds.Flag.Format(flag) : "";
+}
+
 /// <summary>A list, whose order counts.</summary>
 /// <param name="expected">Describes a valid list as a file has it, with an article.</param>
 public sealed class ListKind<T>(KeyKind<T> item, int countMax, string expected = "") : KeyKind<ImmutableArray<T>>(

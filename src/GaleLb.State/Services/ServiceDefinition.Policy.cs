@@ -60,6 +60,9 @@ public sealed partial record ServiceDefinition
     /// <summary>Whether each datagram gets a node by itself.</summary>
     public bool PerDatagram { get; init; }
 
+    /// <summary>Null if the key is omitted. <see cref="HasSynCookiesIn"/> says what applies.</summary>
+    public bool? SynCookies { get; init; }
+
     /// <summary>For a service without a check: whether it keeps a node that fails the checks of all its other services.</summary>
     public bool IsIndependent { get; init; }
 
@@ -69,6 +72,13 @@ public sealed partial record ServiceDefinition
     /// <summary>The keys of the policy and of later state versions that differ from their defaults.</summary>
     public IEnumerable<Setting> Policy => ServiceKeys.All.Stored
         .Where(key => key.Since >= StateVersions.ServicePolicy && key.IsSetIn(this)).Select(key => new Setting(key.Name, key.TextIn(this)));
+
+    /// <summary>
+    /// Whether replicas may defend the service against floods of SYNs. A guessed cookie would pass <see cref="Allow"/> with a forged
+    /// address, so such a service must ask for them.
+    /// </summary>
+    public bool HasSynCookiesIn(uint stateVersion) =>
+        Protocol == Protocol.Tcp && stateVersion >= StateVersions.SynCookies && (SynCookies ?? Allow.IsEmpty);
 
     /// <summary>Returns the invalid field of the policy and the reason; null if it is valid and fits the other fields.</summary>
     public (string Field, string Message)? CheckPolicy()
@@ -87,6 +97,8 @@ public sealed partial record ServiceDefinition
             return ("idle_timeout", "replicas time the flows of a service only with forwarding \"l4\"; expected that, or nothing");
         if (ClientLimits is not null && (Protocol != Protocol.Tcp || Forwarding != ForwardingMode.L4))
             return ("client_limits", "replicas see whole connections only of TCP with forwarding \"l4\"; expected that, or nothing");
+        if (SynCookies == true && Protocol != Protocol.Tcp)
+            return ("syn_cookies", "UDP has no handshakes; expected the protocol \"tcp\", false, or nothing");
         return ClientLimits?.Check() is { } limits ? ($"client_limits.{limits.Field}", limits.Message) : CheckWithdrawal();
     }
 

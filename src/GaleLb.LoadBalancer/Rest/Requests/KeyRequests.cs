@@ -36,7 +36,7 @@ internal static class KeyRequests
 
     private static object? Convert<TOwner>(Key<TOwner> key, object given, object? stored, string field) => (key.Kind, given) switch
     {
-        (FlagKind or TextKind, _) => given,
+        (FlagKind or OptionalFlagKind or TextKind, _) => given,
         (NumberKind kind, int number) => Number(kind, number, key.WhenOmitted, field),
         (DurationKind, string text) when text == key.ResetWord => key.Default,
         (DurationKind kind, string text) => Duration(kind, text, key.ResetWord, field),
