@@ -34,7 +34,17 @@ public sealed record NodeCounter(NodeIndex Node, string Name, TrafficCounter Tra
     public long? Open { get; init; }
 }
 
-public sealed record ServiceCounter(ServiceId Service, string Name, TrafficCounter Traffic);
+public sealed record ServiceCounter(ServiceId Service, string Name, TrafficCounter Traffic)
+{
+    /// <summary>L4: SYNs that this replica has answered with a SYN cookie, because the service was flooded.</summary>
+    public ulong CookiesSent { get; init; }
+
+    /// <summary>L4: connections that clients have opened with such a cookie.</summary>
+    public ulong CookiesAccepted { get; init; }
+
+    /// <summary>L2 and L3: SYNs that were forwarded without storing their handshake, because the service was flooded.</summary>
+    public ulong HandshakesUnstored { get; init; }
+}
 
 /// <param name="Flows">Confirmed flows that had not ended at the last complete pass.</param>
 /// <param name="Expired">Flows deleted because their timeout had passed.</param>
