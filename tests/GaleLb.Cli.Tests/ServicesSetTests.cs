@@ -18,6 +18,8 @@ public sealed class ServicesSetTests
     [InlineData("""{"last_port":80,"target_port_set":true}""", "--hash source", "target_port_set", "true")]
     [InlineData("""{"proxy_protocol":true}""", "--hash source", "proxy_protocol", "true")]
     [InlineData("""{"proxy_protocol":true}""", "--proxy-protocol off", "proxy_protocol", "false")]
+    [InlineData("{}", "--syn-cookies off", "syn_cookies", "false")]
+    [InlineData("""{"syn_cookies":false}""", "--syn-cookies on", "syn_cookies", "true")]
     [InlineData("""{"scheduler":"maglev"}""", "--scheduler first", "scheduler", "\"first\"")]
     [InlineData("""{"protocol":"tcp"}""", "--protocol udp", "protocol", "\"udp\"")]
     [InlineData("""{"forwarding":"l4"}""", "--forwarding l2", "forwarding", "\"l2\"")]

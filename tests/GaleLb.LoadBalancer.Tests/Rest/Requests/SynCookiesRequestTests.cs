@@ -1,0 +1,39 @@
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
+using GaleLb.State.Commands;
+
+namespace GaleLb.LoadBalancer.Tests.Rest.Requests;
+
+public sealed class SynCookiesRequestTests
+{
+    private const string Off = ",\"syn_cookies\":false";
+
+    [Fact]
+    public async Task Put_SynCookies_AppliesFromItsStateVersionAndStaysUntilTheServiceIsReplaced()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        api.Replica.Apply(new RaiseStateVersion(StateVersions.SynCookies - 1));
+        (await PutAsync(api, Off)).Status.Should().BeOneOf(409, 422);
+        HasCookies(api).Should().BeFalse();
+
+        api.Replica.Apply(new RaiseStateVersion(StateVersions.SynCookies));
+        HasCookies(api).Should().BeTrue();
+
+        (await PutAsync(api, Off)).Being(200);
+        (await PutAsync(api, ",\"hash\":\"source\"")).Being(200);
+        (await api.GetAsync("services/default")).Json.GetProperty("syn_cookies").GetBoolean().Should().BeFalse();
+        HasCookies(api).Should().BeFalse();
+
+        (await api.SendAsync("PUT", "services/default", """{"port":8080}""")).Being(200);
+        HasCookies(api).Should().BeTrue();
+    }
+
+    private static Task<ApiAnswer> PutAsync(ApiHarness api, string keys) => api.SendAsync(
+        "PUT", "services/default", $$"""{"port":8080{{keys}}}""", ifMatch: $"\"{api.State.FindService("default")!.LastChange.Value}\"");
+
+    private static bool HasCookies(ApiHarness api)
+    {
+        api.Tables.Reconcile();
+        return api.Tables.View.Table.Services.Single().SynCookies;
+    }
+}
