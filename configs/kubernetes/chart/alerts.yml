@@ -224,7 +224,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} drops SYNs, because unfinished handshakes have its ports or slots"
-          description: "Clients connect when they repeat their SYN. galectl conntrack --top --state syn_received names the senders."
+          description: >-
+            Clients connect when they repeat their SYN. galectl health names the service and the remedy, and
+            galectl conntrack --top --state syn_received the senders.
+      - alert: GaleLbFloodDefended
+        expr: >-
+          sum by (service) (rate(galelb_service_syn_cookies_sent_total[5m]) + rate(galelb_service_handshakes_unstored_total[5m])) > 0
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.service }} is flooded with SYNs, and its clients are served"
+          description: "galectl health says what the replicas do. With L2 and L3, watch the load of the nodes."
       - alert: GaleLbFlowTableFills
         expr: galelb_flows / galelb_flow_table_slots > 0.8
         for: 90s

@@ -163,6 +163,9 @@ internal static class FindingCode
         "capacity_exhausted", Outage, Replica,
         "source ports or the flow table are [used up](../operations/troubleshooting.md#many-clients-are-refused)");
     public static readonly string CapacityLow = Define("capacity_low", Risk, Replica, "source ports or the flow table are 80 % full");
+    public static readonly string SynFlood = Define(
+        "syn_flood", Note, Replica,
+        "a service is [flooded with SYNs](../operations/sizing.md#floods-of-syns); a risk if clients must repeat theirs");
     public static readonly string IdleResetsPaused = Define(
         "idle_resets_paused", Note, Replica, "idle connections [get no reset](network.md#resets-of-idle-connections)");
     public static readonly string RecordsLost = Define(

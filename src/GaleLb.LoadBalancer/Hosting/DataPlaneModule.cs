@@ -29,7 +29,8 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         Tables = new TableReconciler(context.Store, DataPlane, Sharing.Prepare, time, context.Log<TableReconciler>());
         context.Store.WhenChanged(Tables.Wake);
         Capacity = new CapacityMonitor(DataPlane, Options, Tables, time);
-        Traffic = new TrafficMeter(DataPlane, Capacity, context.Facts.Paths, time, context.Log<TrafficMeter>());
+        FloodMonitor floods = new(context.Store, time);
+        Traffic = new TrafficMeter(DataPlane, Capacity, floods, context.Facts.Paths, time, context.Log<TrafficMeter>());
         Connections = new LocalConnections(DataPlane, Tables, context.Log<LocalConnections>());
         Readiness = new Readiness(Options.Forwards, context.Facts.CatchUp);
         ConnectionLogOptions records = context.File.Started.ConnectionLog;
@@ -41,6 +42,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         findings.AddWarnings(() => Sharing.Findings);
         findings.AddWarnings(() => Capacity.Current.Findings);
         findings.AddWarnings(() => Finding.Each(FindingCode.RecordsLost, Records.Warnings));
+        findings.Add(() => floods.Findings);
     }
 
     public MachineSharing Sharing { get; }

@@ -9,8 +9,10 @@ namespace GaleLb.LoadBalancer.Traffic;
 
 /// <summary>Measures the traffic through this replica every 5 s, and keeps the last hour.</summary>
 /// <param name="capacity">Gets the counters of each measurement too.</param>
+/// <param name="floods">Gets them as well.</param>
 internal sealed class TrafficMeter(
-    ITrafficCounters dataPlane, CapacityMonitor capacity, LatestPaths paths, TimeProvider time, ILogger<TrafficMeter> log)
+    ITrafficCounters dataPlane, CapacityMonitor capacity, FloodMonitor floods, LatestPaths paths, TimeProvider time,
+    ILogger<TrafficMeter> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
     public const int StepsPerMinute = 12;
@@ -75,6 +77,7 @@ internal sealed class TrafficMeter(
     {
         Counters counters = dataPlane.ReadCounters();
         capacity.Measure(counters);
+        floods.Measure(counters);
         lock (_gate)
         {
             TimeSpan since = _measuredAt is { } last ? Time.GetElapsedTime(last) : Step;

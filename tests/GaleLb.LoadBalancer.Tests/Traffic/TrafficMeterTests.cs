@@ -20,7 +20,8 @@ public sealed class TrafficMeterTests : IAsyncDisposable
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
         _dataPlane = new ScriptedDataPlane(new MemoryDataPlane(options, _time));
         CapacityMonitor capacity = new(_dataPlane, options, Given.EmptyTable, _time);
-        _meter = new TrafficMeter(_dataPlane, capacity, _paths, _time, NullLogger<TrafficMeter>.Instance);
+        FloodMonitor floods = new(Given.State(() => State.ClusterState.Empty), _time);
+        _meter = new TrafficMeter(_dataPlane, capacity, floods, _paths, _time, NullLogger<TrafficMeter>.Instance);
         _time.Advance(TimeSpan.FromMinutes(1));
     }
 

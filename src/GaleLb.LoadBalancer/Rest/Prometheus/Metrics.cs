@@ -263,8 +263,17 @@ internal static class Metrics
         Header(text, "galelb_node_open_connections", "gauge", "Open connections to a node that has max_connections.");
         foreach (NodeCounter node in counters.Nodes.Where(node => node.Open is not null))
             Sample(text, "galelb_node_open_connections", $"node=\"{Escape(node.Name)}\"", node.Open!.Value);
-        PerService(text, counters, "galelb_service_connections_total", "New flows of a service.", t => t.Connections);
-        PerService(text, counters, "galelb_service_refused_total", "New flows of a service that were refused.", t => t.Refused);
+        PerService(text, counters, "galelb_service_connections_total", "New flows of a service.", s => s.Traffic.Connections);
+        PerService(text, counters, "galelb_service_refused_total", "New flows of a service that were refused.", s => s.Traffic.Refused);
+        PerService(
+            text, counters, "galelb_service_syn_cookies_sent_total", "SYNs that were answered with a cookie during a flood (L4).",
+            s => s.CookiesSent);
+        PerService(
+            text, counters, "galelb_service_syn_cookies_accepted_total", "Connections that clients opened with such a cookie.",
+            s => s.CookiesAccepted);
+        PerService(
+            text, counters, "galelb_service_handshakes_unstored_total",
+            "SYNs that were forwarded during a flood without storing their handshake (L2 and L3).", s => s.HandshakesUnstored);
         Gauge(text, "galelb_flows", "Open connections in the flow table, as of the last whole sweep.", (ulong)counters.Sweeper.Flows);
         Gauge(text, "galelb_flows_half_open", "Half-open flows as of the last whole sweep.", (ulong)counters.Sweeper.HalfOpen);
         Counter(text, "galelb_flows_expired_total", "Flows whose timeout had passed.", (ulong)counters.Sweeper.Expired);
@@ -315,11 +324,11 @@ internal static class Metrics
             Sample(text, name, $"node=\"{Escape(node.Name)}\"", value(node.Traffic));
     }
 
-    private static void PerService(StringBuilder text, Counters counters, string name, string help, Func<TrafficCounter, ulong> value)
+    private static void PerService(StringBuilder text, Counters counters, string name, string help, Func<ServiceCounter, ulong> value)
     {
         Header(text, name, "counter", help);
         foreach (IGrouping<string, ServiceCounter> service in counters.Services.GroupBy(s => s.Name, StringComparer.Ordinal))
-            Sample(text, name, $"service=\"{Escape(service.Key)}\"", service.Aggregate(0UL, (sum, row) => sum + value(row.Traffic)));
+            Sample(text, name, $"service=\"{Escape(service.Key)}\"", service.Aggregate(0UL, (sum, row) => sum + value(row)));
     }
 
     public static void Gauge<T>(StringBuilder text, string name, string help, T value)

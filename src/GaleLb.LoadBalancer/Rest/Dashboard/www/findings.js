@@ -14,6 +14,12 @@ export const toneOf = (severity) => tones[severity] ?? "warn";
 
 export const allFindings = () => live.status?.health?.findings ?? [];
 
+/** @param {string} service */
+export const isFlooded = (service) => allFindings().some((one) => one.code === "syn_flood" && one.service === service);
+
+/** A flood that costs no clients is only a note, but it explains the traffic on the page. @param {Finding[]} same */
+const isFolded = ([{ severity, code }]) => severity === "note" && code !== "syn_flood";
+
 /** One line for all replicas that have found the same. @param {Finding[]} findings @param {number} [omitted] */
 export function findingList(findings, omitted = 0) {
   /** @type {Map<string, Finding[]>} */
@@ -22,8 +28,8 @@ export function findingList(findings, omitted = 0) {
     const key = JSON.stringify({ ...finding, replica: null });
     groups.set(key, [...(groups.get(key) ?? []), finding]);
   }
-  const notes = [...groups.values()].filter(([{ severity }]) => severity === "note");
-  const urgent = [...groups.values()].filter(([{ severity }]) => severity !== "note");
+  const notes = [...groups.values()].filter(isFolded);
+  const urgent = [...groups.values()].filter((same) => !isFolded(same));
   const folded = notes.length === 1 ? "1 note" : `${count(notes.length)} notes`;
   return h(
     "div.findings",

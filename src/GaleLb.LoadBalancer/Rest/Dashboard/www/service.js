@@ -108,6 +108,7 @@ function settings({ scheduler, check, protocol, slow_start: slowStart, backup_no
     policy?.idle_timeout && `idle timeout ${policy.idle_timeout}`,
     rest.withdraw_after && `withdrawn after ${rest.withdraw_after} without a node`,
     rest.log_connections && "connections are logged",
+    typeof rest.syn_cookies === "boolean" && `SYN cookies ${rest.syn_cookies ? "during floods" : "off"}`,
     limits?.connections && `${count(limits.connections)} connections for each client`,
     limits?.per_second && `${count(limits.per_second)} new ones per second for each client`,
   ].map((text) => text || null);

@@ -1,6 +1,7 @@
 /** The state of every service, the worst first. */
 import { ApiError } from "./api.js";
 import { h } from "./dom.js";
+import { isFlooded } from "./findings.js";
 import { count } from "./format.js";
 import { readLocal } from "./live.js";
 import { badge } from "./parts.js";
@@ -28,13 +29,16 @@ export async function readStates() {
 /** @param {string} name of a service */
 export function stateOf(name) {
   const found = states.services.find((one) => one.name === name);
-  return found && h("small", null, badge(found.state, tones[found.state]), " ", nodesOf(found));
+  return found && h("small", null, badges(found), " ", nodesOf(found));
 }
+
+/** @param {Summary} summary */
+const badges = ({ name, state }) => [badge(state, tones[state]), isFlooded(name) && [" ", badge("flooded", "warn")]];
 
 export function statesSection() {
   const { services } = states;
   if (services.length === 0) return null;
-  const isBrief = (/** @type {Summary} */ { state }) => state === "healthy" && services.length > detailedMax;
+  const isBrief = (/** @type {Summary} */ { name, state }) => state === "healthy" && services.length > detailedMax && !isFlooded(name);
   const counts = Object.entries(tones).map(([state, tone]) => {
     const { length } = services.filter((one) => one.state === state);
     return length > 0 && badge(`${count(length)} ${state}`, tone);
@@ -62,7 +66,7 @@ const tile = (one) =>
     { key: one.name, href: `#services/${one.name}` },
     h("strong", null, one.name),
     " ",
-    badge(one.state, tones[one.state]),
+    badges(one),
     h("small.line", null, nodesOf(one)),
   );
 

@@ -1,0 +1,105 @@
+using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.FindingModel;
+using GaleLb.State;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Traffic;
+
+/// <summary>Finds the services that are flooded with SYNs on this replica, and says what happens to their clients.</summary>
+internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
+{
+    /// <summary>A flood that comes in waves is one finding.</summary>
+    public static readonly TimeSpan EndAfter = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<string, (Finding Finding, long SeenAt)> _flooded = new(StringComparer.Ordinal);
+    private Dictionary<string, Counts> _counts = [];
+    private ulong? _dropped;
+    private volatile Finding[] _findings = [];
+
+    /// <summary>The texts contain no counts, so that they are logged once.</summary>
+    public IEnumerable<Finding> Findings => _findings;
+
+    /// <summary>Takes the counters of the data plane, every few seconds and from one thread at a time.</summary>
+    public void Measure(Counters counters)
+    {
+        ClusterState state = store.State;
+        List<(ServiceDefinition Service, Counts Grown)> growth = TakeGrowth(counters, state);
+        ulong dropped = counters.Reasons.FirstOrDefault(counter => counter.Reason == "drop_handshakes")?.Packets ?? 0;
+        bool dropsSyns = dropped > _dropped;
+        _dropped = dropped;
+
+        // The kernel does not say whose SYNs it has dropped, but it counts each one among the refusals of its service.
+        long mostRefused = growth.Where(one => UsesHandshakes(one.Service)).Select(one => one.Grown.Refused).DefaultIfEmpty().Max();
+        foreach ((ServiceDefinition service, Counts grown) in growth)
+        {
+            bool isAmongMostRefused = UsesHandshakes(service) && grown.Refused > mostRefused / 2;
+            Finding? finding = Defended(grown) ?? (dropsSyns && isAmongMostRefused ? Dropping(service, state.StateVersion) : null);
+            if (finding is not null)
+                _flooded[service.Name] = (finding with { Service = service.Name }, time.GetTimestamp());
+        }
+
+        foreach ((string name, (_, long seenAt)) in _flooded)
+        {
+            if (time.GetElapsedTime(seenAt) >= EndAfter || state.FindService(name) is null)
+                _flooded.Remove(name);
+        }
+
+        _findings = [.. _flooded.Values.Select(flood => flood.Finding)];
+    }
+
+    private static bool UsesHandshakes(ServiceDefinition service) => service is { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4 };
+
+    private static Finding? Defended(Counts grown) => grown switch
+    {
+        { CookiesSent: > 0 } => new(
+            FindingCode.SynFlood, "a flood of SYNs is answered with SYN cookies. Clients are served, and need one more round trip"),
+        { Unstored: > 0 } => new(
+            FindingCode.SynFlood,
+            "a flood of SYNs is passed on without storing its handshakes. Clients are served if the nodes answer it with SYN cookies"),
+        _ => null,
+    };
+
+    private static Finding Dropping(ServiceDefinition service, uint stateVersion)
+    {
+        const string Seen = "clients must repeat their SYNs, because unfinished handshakes have the source ports or slots, as in a flood";
+        string remedy = service switch
+        {
+            _ when stateVersion < StateVersions.SynCookies => "SYN cookies need a later state version, so finish the upgrade",
+            { SynCookies: false } => "SYN cookies are off; set syn_cookies = true, or add source_addresses",
+            _ when !service.HasSynCookiesIn(stateVersion) =>
+                "A service with allow gets SYN cookies only with syn_cookies = true; set that, or add source_addresses",
+            _ => "SYN cookies have not begun; raise half_open_flows, or add source_addresses",
+        };
+        return new Finding(FindingCode.SynFlood, $"{Seen}. {remedy}") { Severity = Severity.Risk };
+    }
+
+    /// <summary>Returns how the counters have grown. The first values of a service may be from an earlier process or name.</summary>
+    private List<(ServiceDefinition Service, Counts Grown)> TakeGrowth(Counters counters, ClusterState state)
+    {
+        Dictionary<string, Counts> before = _counts;
+        _counts = new(StringComparer.Ordinal);
+        foreach (ServiceCounter address in counters.Services)
+            _counts[address.Name] = _counts.GetValueOrDefault(address.Name).Plus(address);
+
+        List<(ServiceDefinition, Counts)> growth = [];
+        foreach ((string name, Counts now) in _counts)
+        {
+            if (before.TryGetValue(name, out Counts earlier) && state.FindService(name) is { } service)
+                growth.Add((service.Definition, now.Minus(earlier)));
+        }
+
+        return growth;
+    }
+
+    /// <summary>The sums of all addresses of a service. They fall if it loses an address.</summary>
+    private readonly record struct Counts(long CookiesSent, long Unstored, long Refused)
+    {
+        public Counts Plus(ServiceCounter address) => new(
+            CookiesSent + (long)address.CookiesSent, Unstored + (long)address.HandshakesUnstored, Refused + (long)address.Traffic.Refused);
+
+        public Counts Minus(Counts earlier) =>
+            new(CookiesSent - earlier.CookiesSent, Unstored - earlier.Unstored, Refused - earlier.Refused);
+    }
+}

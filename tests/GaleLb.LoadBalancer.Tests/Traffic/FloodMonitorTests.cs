@@ -1,0 +1,143 @@
+using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.FindingModel;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.LoadBalancer.Traffic;
+using GaleLb.State;
+using GaleLb.State.Commands;
+
+namespace GaleLb.LoadBalancer.Tests.Traffic;
+
+/// <summary>Tests what a replica says about floods of SYNs.</summary>
+public sealed class FloodMonitorTests : IAsyncLifetime
+{
+    private ApiHarness _api = null!;
+    private FloodMonitor _monitor = null!;
+    private uint _stateVersion = StateVersions.SynCookies;
+
+    public async Task InitializeAsync()
+    {
+        _api = await ApiHarness.StartAsync();
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.SynCookies));
+        _monitor = new(Given.State(() => _api.State with { StateVersion = _stateVersion }), _api.Time);
+        await AddAsync("""{"name":"mail","port":25}""");
+    }
+
+    public Task DisposeAsync() => _api.DisposeAsync().AsTask();
+
+    [Theory]
+    [InlineData(1, 0, "*answered with SYN cookies*")]
+    [InlineData(0, 1, "*without storing its handshakes*")]
+    public void Measure_DefenceBeginsAndEnds_IsANoteOfItsService(ulong cookies, ulong unstored, string message)
+    {
+        Measure(dropped: 0, Counter("mail", cookies, unstored), Counter("default"));
+        _monitor.Findings.Should().BeEmpty("an earlier process has counted these");
+
+        ServiceCounter[] grown = [Counter("mail", cookies, unstored), Counter("mail", cookies, unstored), Counter("default")];
+        Measure(dropped: 0, grown);
+        Found().Should().Equal("Note mail");
+        _monitor.Findings.Single().Message.Should().Match(message);
+
+        Measure(dropped: 0, grown);
+        Found().Should().Equal(["Note mail"], "the next wave may follow");
+        _api.Time.Advance(FloodMonitor.EndAfter);
+        Measure(dropped: 0, grown);
+        _monitor.Findings.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Measure_OnlyLateCookiesAndRefusalsOfOtherKinds_FindsNothing()
+    {
+        Measure(dropped: 3, Counter("mail", cookies: 9));
+
+        Measure(dropped: 3, Counter("mail", cookies: 9, refused: 100) with { CookiesAccepted = 1 });
+
+        _monitor.Findings.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Measure_ServiceLosesAnAddress_FindsNothing()
+    {
+        Measure(dropped: 0, Counter("mail", cookies: 9, refused: 9), Counter("mail", cookies: 9, refused: 9));
+
+        Measure(dropped: 1, Counter("mail", cookies: 9, refused: 9));
+
+        _monitor.Findings.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("", StateVersions.SynCookies - 1, "*finish the upgrade")]
+    [InlineData(",\"syn_cookies\":false", StateVersions.SynCookies, "*are off; set syn_cookies = true*")]
+    [InlineData(",\"allow\":[\"10.0.0.0/8\"]", StateVersions.SynCookies, "*with allow gets SYN cookies only with syn_cookies = true*")]
+    [InlineData(",\"allow\":[\"10.0.0.0/8\"],\"syn_cookies\":true", StateVersions.SynCookies, "*raise half_open_flows*")]
+    [InlineData("", StateVersions.SynCookies, "*raise half_open_flows*")]
+    public async Task Measure_SynsAreDroppedWithoutCookies_IsARiskWithTheRemedy(string keys, uint stateVersion, string message)
+    {
+        await AddAsync($$"""{"name":"db","port":5432{{keys}}}""");
+        await AddAsync("""{"name":"dns","port":53,"protocol":"udp"}""");
+        _stateVersion = stateVersion;
+        Measure(dropped: 0, Counter("db"), Counter("mail"), Counter("dns"));
+
+        Measure(dropped: 1000, Counter("db", refused: 1000), Counter("mail", refused: 20), Counter("dns", refused: 5000));
+
+        Found().Should().Equal("Risk db");
+        _monitor.Findings.Single().Message.Should().Match(message);
+    }
+
+    [Fact]
+    public void Measure_CookiesBeginAfterSomeDrops_TurnsIntoANote()
+    {
+        Measure(dropped: 0, Counter("mail"));
+        Measure(dropped: 1, Counter("mail", refused: 1));
+        Found().Should().Equal("Risk mail");
+
+        Measure(dropped: 2, Counter("mail", cookies: 500, refused: 2));
+
+        Found().Should().Equal("Note mail");
+    }
+
+    [Fact]
+    public async Task Measure_FloodedServiceIsRemoved_EndsItsFinding()
+    {
+        Measure(dropped: 0, Counter("mail"));
+        Measure(dropped: 0, Counter("mail", cookies: 1));
+        Found().Should().Equal("Note mail");
+
+        (await _api.SendAsync("DELETE", "services/mail")).Being(200);
+        Measure(dropped: 0);
+
+        _monitor.Findings.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Rounds_OfAFloodedReplica_ReachItsFindingsAndMetrics()
+    {
+        foreach (ulong cookies in (ulong[])[0, 40])
+        {
+            ServiceCounter address = Counter("mail", cookies, unstored: 0) with { CookiesAccepted = cookies / 10 };
+            _api.DataPlane.Counted = new([], [], [address, address, Counter("default", unstored: 7)], default);
+            _api.Time.Advance(TrafficMeter.Step);
+            await _api.Modules.Plane.Traffic.RunOnceAsync(CancellationToken.None);
+        }
+
+        _api.Facts.Sources.All.SelectMany(source => source()).Should().ContainSingle(finding => finding.Code == FindingCode.SynFlood)
+            .Which.Service.Should().Be("mail");
+        (await _api.GetMetricsAsync()).Split('\n').Should().Contain(
+        [
+            "galelb_service_syn_cookies_sent_total{service=\"mail\"} 80", "galelb_service_syn_cookies_accepted_total{service=\"mail\"} 8",
+            "galelb_service_handshakes_unstored_total{service=\"default\"} 7",
+        ]);
+    }
+
+    private static ServiceCounter Counter(string service, ulong cookies = 0, ulong unstored = 0, ulong refused = 0) =>
+        new(default, service, new TrafficCounter(0, 0, 0, 0, 0, refused)) { CookiesSent = cookies, HandshakesUnstored = unstored };
+
+    private async Task AddAsync(string service) => (await _api.SendAsync("POST", "services", service)).Being(200);
+
+    private void Measure(ulong dropped, params ServiceCounter[] services)
+    {
+        _api.Time.Advance(TrafficMeter.Step);
+        _monitor.Measure(new Counters([new ReasonCounter("drop_handshakes", dropped, 0)], [], [.. services], default));
+    }
+
+    private IEnumerable<string> Found() => _monitor.Findings.Select(finding => $"{finding.Severity} {finding.Service}");
+}
