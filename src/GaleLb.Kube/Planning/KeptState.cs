@@ -73,6 +73,7 @@ internal sealed record KeptState(
         Hash = service.Hash,
         TargetPort = service.TargetPortSet ? service.TargetPort : null,
         ProxyProtocol = service.ProxyProtocol,
+        SynCookies = service.SynCookies,
         Check = service.Check,
         Allow = service.Allow,
         BackupNodes = service.BackupNodes,

@@ -13,7 +13,7 @@ internal sealed record ServiceAnnotations
 {
     private const int ShareKeyMax = 63, NamespaceMax = 63;
     private const string KnownNames =
-        "one of the annotations pool, addresses, share-address, share-namespaces, forwarding and proxy-protocol";
+        "one of the annotations pool, addresses, share-address, share-namespaces, forwarding, proxy-protocol and syn-cookies";
 
     /// <summary>The names of the annotations whose meaning is unknown.</summary>
     private readonly HashSet<string> _unclear = [];
@@ -30,7 +30,7 @@ internal sealed record ServiceAnnotations
                 continue;
             Refuse($"The annotation {key}", text, wrong);
             // An unknown name may be a misspelling of any that is missing.
-            string[] meant = wrong == KnownNames ? ["share-address", "forwarding", "proxy-protocol"] : [];
+            string[] meant = wrong == KnownNames ? ["share-address", "forwarding", "proxy-protocol", "syn-cookies"] : [];
             _unclear.UnionWith(meant.Where(other => !service.Metadata.Annotations.ContainsKey(KnownKeys.Prefix + other)).Append(name));
         }
 
@@ -60,6 +60,9 @@ internal sealed record ServiceAnnotations
     public bool? WantsL2 { get; private set; }
 
     public bool ProxyProtocol { get; private set; }
+
+    /// <summary>Null if the service gets the default.</summary>
+    public bool? SynCookies { get; private set; }
 
     public Verdict? Fault { get; private set; }
 
@@ -108,6 +111,8 @@ internal sealed record ServiceAnnotations
             return kept;
         if (_unclear.Contains("proxy-protocol"))
             kept = kept with { ProxyProtocol = present.Any(service => service.ProxyProtocol) };
+        if (_unclear.Contains("syn-cookies"))
+            kept = kept with { SynCookies = present.Max(service => service.SynCookies) };
         if (_unclear.Contains("forwarding"))
             kept = kept with { WantsL2 = present[0].Forwarding == "l2" || !hasNodePorts };
         return kept is { ProxyProtocol: true, WantsL2: true } ? kept with { WantsL2 = null } : kept;
@@ -148,7 +153,10 @@ internal sealed record ServiceAnnotations
             case ("proxy-protocol", ("true" or "false") and var word):
                 ProxyProtocol = word == "true";
                 return null;
-            case ("proxy-protocol", _):
+            case ("syn-cookies", ("true" or "false") and var word):
+                SynCookies = word == "true";
+                return null;
+            case ("proxy-protocol" or "syn-cookies", _):
                 return "\"true\" or \"false\"";
             default:
                 return KnownNames;

@@ -133,7 +133,8 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         if (_settled is not { } last)
             return null;
         bool hasSameStates = ReferenceEquals(last.Cluster, cluster) && ReferenceEquals(last.View, view);
-        bool hasSameFacts = last.Facts.Segment.SequenceEqual(segment) && last.Facts.Unsettled.SetEquals(unsettled);
+        bool hasSameFacts = last.Facts.Segment.SequenceEqual(segment) && last.Facts.Unsettled.SetEquals(unsettled)
+            && last.Facts.StateVersion == StateVersion;
         return hasSameStates && hasSameFacts ? last.Plan : null;
     }
 

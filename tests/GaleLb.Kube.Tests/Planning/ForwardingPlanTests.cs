@@ -141,6 +141,35 @@ public sealed class ForwardingPlanTests
         _cluster.Plan("web").Services.Select(service => service.ProxyProtocol).Should().Equal(true, false);
     }
 
+    [Theory]
+    [InlineData("syn-cookies=false", 11, false)]
+    [InlineData("syn-cookies=true", 11, true)]
+    [InlineData("forwarding=l4", 11, null)]
+    [InlineData("syn-cookies=false", 10, null)]
+    public void Plan_SynCookies_IsOnlyForTcpFromItsStateVersionOn(string annotation, uint version, bool? expected)
+    {
+        _cluster.Add("web", spec => spec.Ports = [Port(443), Port(443, "UDP")], annotation);
+        PlanFacts facts = new(_cluster.Segment, new HashSet<string>(), _cluster.Unsettled, Rejections.None, KeptState.None);
+
+        GroupPlan plan = GroupPlan.Of(
+            _cluster.Options, _cluster.Snapshot, _cluster.Admitted, new([.. _cluster.Claims.Select(_cluster.Answer)]),
+            facts with { StateVersion = version });
+
+        plan.Services[0].Services.Select(service => service.SynCookies).Should().Equal(expected, null);
+    }
+
+    [Theory]
+    [InlineData("syn-cookies=off")]
+    [InlineData("syn-cokies=false")]
+    public void Keeping_WrongSynCookies_HasThePresentValue(string annotation)
+    {
+        _cluster.Add("web", null, annotation);
+        ServiceAnnotations wrong = new(_cluster.Snapshot.Services.Values.Single(), [System.Net.Sockets.AddressFamily.InterNetwork]);
+
+        wrong.Keeping([new() { SynCookies = null }, new() { SynCookies = false }], new("", "", "", ""), hasNodePorts: true)
+            .SynCookies.Should().BeFalse();
+    }
+
     [Fact]
     public void Plan_Sctp_ServesTheOtherPortsAndSaysSo()
     {
