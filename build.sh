@@ -90,7 +90,7 @@ usage: ./build.sh VERB [arguments]
                                 sets of failed links, such as 12+1N, with which clients must be served and health must be right;
                                 docs/internals/partitions.md has the names; --lanes: so many clusters at a time; --watch: each set
                                 at least so long; --programs: those of that directory, without building any; needs root
-  soak [MINUTES] [SEED] [--events all|N,...] [--release COMMIT]
+  soak [MINUTES] [SEED] [--events all|N|KIND,...] [--release COMMIT]
                                 random set-ups under random events, as clients see them; --events: only these of one seed;
                                 --release: with the programs of that commit; needs root
   upgrade [COMMIT]              rolling upgrades under load from the last release, or from COMMIT, which it builds; needs root

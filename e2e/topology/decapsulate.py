@@ -9,9 +9,13 @@ It receives IPv4 in IPv4, and delivers the inner packets for ADDRESS to this hos
 import socket
 import sys
 
+SO_RCVBUFFORCE = 33
+
 
 def serve(address):
     outer = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_IPIP)
+    # A flood must not displace the packets of clients here.
+    outer.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 16 << 20)
     inner = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)
     print("ready", flush=True)
     while True:

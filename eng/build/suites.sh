@@ -51,12 +51,12 @@ verb_partitions() { # [VARIANT...] [SET...] [--lanes N] [--watch SECONDS] [--pro
 	totals
 }
 
-verb_soak() { # [MINUTES [SEED]] [--events all|N,...] [--release COMMIT]
+verb_soak() { # [MINUTES [SEED]] [--events all|N|KIND,...] [--release COMMIT]
 	local numbers=() events="" release="" commit tree=""
 	while (($#)); do
 		case $1 in
 		--events)
-			[[ ${2:-} =~ ^(all|[1-9][0-9]*(,[1-9][0-9]*)*)$ ]] || die 2 "soak: --events needs all, or numbers of events such as 2,7"
+			[[ ${2:-} =~ ^[A-Za-z0-9]+(,[A-Za-z0-9]+)*$ ]] || die 2 "soak: --events needs all, or numbers or kinds of events such as 2,7,Flood"
 			events=$2
 			shift
 			;;

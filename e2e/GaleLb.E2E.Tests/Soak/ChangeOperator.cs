@@ -71,7 +71,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
                 (each, name) => (each.HasWriter || each.Keys["flow_grace"] == "0s") && name == node.Name),
             ChangeKind.RenameNode => EditAsync(step, Present.With(node with { Version = _version })),
             ChangeKind.RenameService => EditAsync(step, Present.With(service with { Version = _version })),
-            ChangeKind.TuneService => EditAsync(step, Present.With(service.Tune(new Random(step.Value)))),
+            ChangeKind.TuneService => EditAsync(step, Present.With(Tune(service, new Random(step.Value)))),
             ChangeKind.WeightInFile or ChangeKind.WeightByCommand => WeighAsync(step, node),
             ChangeKind.DrainNode => DrainAsync(step.Replica, node with { IsDrained = true }),
             ChangeKind.UndrainNode => DrainAsync(step.Replica, node with { IsDrained = false }),
@@ -101,6 +101,9 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
     private static string Text(JsonElement element, string name) => element.GetProperty(name).GetString()!;
 
     private DefinedService ServiceOf(Step step) => Present.Services[step.Service % Present.Services.Length];
+
+    private DefinedService Tune(DefinedService service, Random random) =>
+        site.IsPinned ? service.Tune(random).WithoutNewKeys() : service.Tune(random);
 
     private byte[] FileOf(Definitions definitions) => Encoding.UTF8.GetBytes(site.FileOf(1, definitions));
 
@@ -162,7 +165,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
         await site.ReloadAllAsync();
         for (var round = 0; round < 20; round++)
         {
-            var service = random.Pick([.. Present.Services]).Tune(random);
+            var service = Tune(random.Pick([.. Present.Services]), random);
             site.Present = Present.With(service);
             await site.WriteFilesAsync();
             await site.ReloadAllAsync();

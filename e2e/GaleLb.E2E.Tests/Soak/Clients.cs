@@ -66,6 +66,14 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
 
     public Task AskEachAsync() => Task.WhenAll(site.Present.Targets.Select(AskOnceAsync));
 
+    /// <summary>Opens connections during an event, and keeps them for the next ones.</summary>
+    public Task HoldAsync(DefinedService service)
+    {
+        var batch = Enumerable.Range(0, 8).Select(_ => Create(service)).ToList();
+        _held.AddRange(batch);
+        return Task.WhenAll(batch.Select(connection => connection.AskAsync(Patience)));
+    }
+
     /// <summary>Lets the clients of a drained server finish.</summary>
     public async Task LeaveAsync(int server)
     {

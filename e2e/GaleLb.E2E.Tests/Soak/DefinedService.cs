@@ -51,6 +51,10 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
 
     public bool IsPerDatagram => Keys["per_datagram"] is not null;
 
+    /// <summary>Whether it has a defence against floods. L2 and L3 must store handshakes whose node does not follow from a hash.</summary>
+    public bool DefendsItself => !IsUdp && (Keys["syn_cookies"] is { } given ? given == "true" : Keys["allow"] is null)
+        && !(IsDirect && (IsPersistent || Keys["scheduler"] == "round_robin"));
+
     /// <summary>Whether the client must stay with one server until an event moves it.</summary>
     public bool KeepsServer => HasWriter || IsPersistent || IsFloating;
 
@@ -126,6 +130,13 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
 
     public DefinedService With(string key, string value) => this with { Keys = Keys.With(key, value) };
 
+    /// <summary>Leaves out the keys that the last release and its state version lack.</summary>
+    public DefinedService WithoutNewKeys() => this with
+    {
+        Keys = new(Keys.Values.RemoveRange(
+            State.Keys.ServiceKeys.All.Keys.Where(key => key.Since == State.ClusterState.StateVersionMax).Select(key => key.Name))),
+    };
+
     /// <summary>Draws the keys whose change must cost no connection.</summary>
     public DefinedService Tune(Random random)
     {
@@ -133,7 +144,8 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
             .Draw(random, "allow", "['10.98.0.0/16', 'fd98::/16']")
             .Draw(random, "idle_timeout", [IsDirect ? null : "'1h'"])
             .Draw(random, "probes", null, null, "false")
-            .Draw(random, "log_connections", null, "true");
+            .Draw(random, "log_connections", null, "true")
+            .Draw(random, "syn_cookies", IsUdp ? null : "true", "false");
         if (!HasWriter)
         {
             var hasHash = Keys["hash"] is not null;

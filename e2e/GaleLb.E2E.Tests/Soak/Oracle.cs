@@ -10,6 +10,7 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
     private readonly TimeSpan _longStall = TimeSpan.FromSeconds(isPatient ? 2.5 : 0.8);
 
     private readonly List<(int Service, DateTime From, DateTime To)> _outages = [];
+    private readonly List<(int Service, DateTime From, DateTime To)> _interruptions = [];
     private readonly HashSet<(int Service, int Server)> _ending = [];
     private readonly HashSet<(int Service, int Server)> _alsoInUse = [];
     private readonly List<(int Service, DateTime From, DateTime To)> _steady = [];
@@ -50,6 +51,10 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
     public void AllowOutage(DefinedService service, DateTime from, double seconds) =>
         _outages.Add((service.Number, from, isPatient ? DateTime.MaxValue : DateTime.UtcNow.AddSeconds(seconds)));
 
+    /// <summary>The same, but only for connections whose SYN was answered.</summary>
+    public void AllowInterruptedHandshakes(DefinedService service, DateTime from, double seconds) =>
+        _interruptions.Add((service.Number, from, DateTime.UtcNow.AddSeconds(seconds)));
+
     public void AllowEnd(DefinedService service, params IEnumerable<int> servers) =>
         _ending.UnionWith(servers.Select(server => (service.Number, server)));
 
@@ -67,6 +72,7 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
     public void EndOutages()
     {
         _outages.Clear();
+        _interruptions.Clear();
         _ending.Clear();
     }
 
@@ -93,8 +99,7 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
             { Failure: null } => "a server out of use got a connection",
             _ when (connection.HadHandshake || service.IsUdp) && MayEnd(connection) && !isSteady => null,
             { Server: > 0 } => "an open connection ended",
-            _ when _outages.Exists(o => o.Service == service.Number && o.From <= connection.FailedAt && connection.OpenedAt <= o.To)
-                => null,
+            _ when _outages.Exists(Covers) || (connection.HadHandshake && _interruptions.Exists(Covers)) => null,
             _ => "a new connection failed",
         };
         if (broken is null || connection.IsCorrupt || !_stalls.Any(stall => Explains(stall, connection)))
@@ -104,6 +109,9 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
 
         ExcusedByStalls++;
         return null;
+
+        bool Covers((int Service, DateTime From, DateTime To) time) =>
+            time.Service == service.Number && time.From <= connection.FailedAt && connection.OpenedAt <= time.To;
     }
 
     /// <summary>A short stall can cost a lease, which only copied connections survive. A long one can take servers out.</summary>

@@ -75,12 +75,18 @@ internal enum ServerFault
     AgentCrashes,
 }
 
+internal enum Attack
+{
+    Flood,
+}
+
 /// <summary>A change, or a fault with its healing. Each kind uses only the values that concern it.</summary>
-/// <param name="Kind">A <see cref="ChangeKind"/>, <see cref="Rollout"/>, <see cref="ClusterFault"/> or <see cref="ServerFault"/>.</param>
+/// <param name="Kind">One of <see cref="Kinds"/>.</param>
 /// <param name="Replica">Gets the requests or the fault; 0 for the leader. The count wraps around at the last member.</param>
 /// <param name="Value">A weight, or the seed of new keys or of the order of replicas.</param>
 /// <param name="Variant">
-/// An edited file is reloaded instead of applied, new replicas have join_only, and a restored majority reaches the others late.
+/// An edited file is reloaded instead of applied, new replicas have join_only, a restored majority reaches the others late, and a replica
+/// stops during a flood.
 /// </param>
 /// <param name="Also">Hits the server during a fault of the cluster.</param>
 internal sealed record Step(
@@ -90,6 +96,7 @@ internal sealed record Step(
     public static ImmutableArray<Enum> Kinds { get; } =
     [
         .. Enum.GetValues<ChangeKind>(), .. Enum.GetValues<Rollout>(), .. Enum.GetValues<ClusterFault>(), .. Enum.GetValues<ServerFault>(),
+        .. Enum.GetValues<Attack>(),
     ];
 
     /// <summary>Whether many clients read the REST API during a change.</summary>
@@ -97,10 +104,13 @@ internal sealed record Step(
 
     public static Step Draw(Random random)
     {
-        // Growth is seldom valid, and restarts are the most common event of a real cluster.
-        var kind = random.Pick([.. Kinds.Remove(Rollout.UpgradeReplicas), ChangeKind.Grow, ChangeKind.Grow, ClusterFault.Restart]);
+        // Growth is seldom valid, and restarts are the most common event of a real cluster. A flood hits only one service.
+        var kind = random.Pick(
+            [.. Kinds.Remove(Rollout.UpgradeReplicas), ChangeKind.Grow, ChangeKind.Grow, ClusterFault.Restart, Attack.Flood, Attack.Flood]);
         // The longest time outlasts flow_grace, and the lifetimes of routes and of the flows of a lost address.
-        var seconds = kind is ClusterFault.SwitchOff or ChangeKind.Grow ? 10 : random.Pick(1, 1, 4, 4, 4, 10, 10, 10, 10, 15, 15, 50);
+        var seconds = kind is ClusterFault.SwitchOff or ChangeKind.Grow or Attack.Flood
+            ? 10
+            : random.Pick(1, 1, 4, 4, 4, 10, 10, 10, 10, 15, 15, 50);
         return new(
             kind, random.Pick([.. SetUp.Servers]), random.Next(DefinedService.Count), random.OneIn(3) ? 0 : random.Next(1, 16),
             random.Next(40, 200), random.OneIn(2), seconds,
@@ -148,6 +158,7 @@ internal sealed record Plan(string Title, Definitions Definitions, ImmutableArra
             drawn.Insert(random.Next(steps / 2), new(Rollout.FinishUpgrade));
             // Earlier events would only find the faults of the last release again.
             drawn.Insert(0, new(Rollout.UpgradeReplicas, Value: random.Next(40, 200)));
+            definitions = definitions with { Catalog = [.. definitions.Catalog.Select(service => service.WithoutNewKeys())] };
         }
 
         return new($"seed-{seed}", definitions, [.. drawn, .. drawn.Select(step => step.Reverse()).OfType<Step>()]);

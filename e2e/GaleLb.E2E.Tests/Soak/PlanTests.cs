@@ -61,6 +61,15 @@ public sealed class PlanTests
     }
 
     [Fact]
+    public void Draw_SeedsThatBeginWithTheLastRelease_HaveNoNewKey()
+    {
+        var files = Plans.ToLookup(plan => plan.StartsReleased, plan => plan.Definitions.Toml);
+
+        files[true].Should().NotBeEmpty().And.NotContainMatch("*syn_cookies*");
+        files[false].Should().ContainMatch("*syn_cookies*");
+    }
+
+    [Fact]
     public async Task Files_OfSeeds_AreValid()
     {
         var directory = Repository.Scratch(Path.Combine(Lane.Directory, "plans"));

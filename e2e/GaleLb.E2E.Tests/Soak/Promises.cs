@@ -54,6 +54,15 @@ internal sealed class Promises(Site site, Oracle oracle)
         }
     }
 
+    /// <summary>Only the replica that has sent a cookie accepts it, so a handshake can fail if its client reaches another one.</summary>
+    public void AddressesMovedInFlood(DefinedService flooded, DateTime began)
+    {
+        if (SetUp.Failover != Failover.None && !flooded.IsDirect)
+        {
+            oracle.AllowInterruptedHandshakes(flooded, began, oracle.Takeover);
+        }
+    }
+
     /// <summary>A replica gives up its floating addresses, or may get them by its preference.</summary>
     public void HolderChanges(int replica)
     {

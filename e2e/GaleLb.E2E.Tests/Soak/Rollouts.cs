@@ -5,8 +5,6 @@ namespace GaleLb.E2E.Tests.Soak;
 /// <summary>Takes the steps of upgrade.md, security.md and maintenance.md, on one machine after the other.</summary>
 internal sealed class Rollouts(Plan plan, Site site, Faults faults, Promises promises, Clients clients)
 {
-    private bool _isPinned;
-
     private Cluster Cluster => site.Cluster;
 
     private Secrets Secrets => site.Secrets;
@@ -18,7 +16,7 @@ internal sealed class Rollouts(Plan plan, Site site, Faults faults, Promises pro
     {
         Rollout.UpgradeReplicas => !plan.IsReleased,
         Rollout.UpgradeNodes => !plan.IsReleased && site.HasReleasedAgents && SetUp.Servers.Any(site.SetUp.IsRegistered),
-        Rollout.FinishUpgrade => _isPinned,
+        Rollout.FinishUpgrade => site.IsPinned,
         Rollout.NewKey => site.SetUp.Protection != Protection.Certificates && !Secrets.IsChanging,
         Rollout.FinishKey => Secrets.IsChanging,
         Rollout.Deploy => !plan.IsReleased && Deployable.Any(),
@@ -55,8 +53,8 @@ internal sealed class Rollouts(Plan plan, Site site, Faults faults, Promises pro
         foreach (var replica in OrderOf(step))
         {
             await RestartAsync(replica);
-            await (_isPinned ? Task.CompletedTask : site.GalectlAsync(replica, "cluster", "hold"));
-            _isPinned = true;
+            await (site.IsPinned ? Task.CompletedTask : site.GalectlAsync(replica, "cluster", "hold"));
+            site.IsPinned = true;
         }
 
         await site.SettleAsync();
@@ -72,7 +70,7 @@ internal sealed class Rollouts(Plan plan, Site site, Faults faults, Promises pro
     private async Task FinishUpgradeAsync()
     {
         await site.GalectlAsync(1, "cluster", "release");
-        _isPinned = false;
+        site.IsPinned = false;
         await Eventually.HoldsAsync(
             "the cluster has the newest state version", async () => await StateVersionAsync() == State.ClusterState.StateVersionMax);
     }

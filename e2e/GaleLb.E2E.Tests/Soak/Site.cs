@@ -23,6 +23,9 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
 
     public bool HasReleasedAgents { get; set; } = cluster.Shape.StartsReleased;
 
+    /// <summary>Whether an upgrade keeps the state version of the last release.</summary>
+    public bool IsPinned { get; set; }
+
     public Definitions Present { get; set; } = plan.Definitions;
 
     public ImmutableArray<int> Members { get; set; } = [.. Enumerable.Range(1, plan.SetUp.Replicas)];
@@ -98,6 +101,14 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
             await File.WriteAllTextAsync(path, Present.AgentKeys(node).Toml + await Secrets.InstallForAsync(node));
             _agents[server] = Start(SetUp.MachineOf(server), $"node-{server}", binary, "--config", path);
         }
+    }
+
+    /// <summary>Starts a process with the priority of the replicas, so that it passes their checks on a busy machine.</summary>
+    public Daemon Start(NetworkNamespace machine, string log, params string[] command)
+    {
+        var daemon = Daemon.Start(machine, Path.Combine(cluster.Directory, $"{log}.log"), "nice", ["-n", "-10", .. command]);
+        _running.Add(daemon);
+        return daemon;
     }
 
     public string FileOf(int replica, Definitions definitions) =>
@@ -247,13 +258,5 @@ internal sealed class Site(Plan plan, Cluster cluster) : IAsyncDisposable
                 await BgpSite.IpAsync(client, $"route replace {service.Address} via {entry}");
             }
         }
-    }
-
-    /// <summary>Starts a process with the priority of the replicas, so that it passes their checks on a busy machine.</summary>
-    private Daemon Start(NetworkNamespace machine, string log, params string[] command)
-    {
-        var daemon = Daemon.Start(machine, Path.Combine(cluster.Directory, $"{log}.log"), "nice", ["-n", "-10", .. command]);
-        _running.Add(daemon);
-        return daemon;
     }
 }

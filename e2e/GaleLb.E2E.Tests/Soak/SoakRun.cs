@@ -16,6 +16,7 @@ internal sealed class SoakRun : IDisposable
     private readonly ChangeOperator _operator;
     private readonly Faults _faults;
     private readonly Rollouts _rollouts;
+    private readonly Floods _floods;
     private readonly Stalls _stalls;
     private readonly ConcurrentQueue<string> _broken = [];
     private readonly Lock _writing = new();
@@ -28,6 +29,7 @@ internal sealed class SoakRun : IDisposable
         _operator = new(site, _oracle, promises, _clients, _broken.Enqueue);
         _faults = new(site, _oracle, promises, line => Tell($"    {line}"));
         _rollouts = new(plan, site, _faults, promises, _clients);
+        _floods = new(plan, site, _faults, promises, _clients);
         _stalls = new(TimeSpan.FromSeconds(Math.Min(plan.SetUp.FailoverTime / 3, 0.5)), (from, to) =>
         {
             _oracle.Stalled(from, to);
@@ -99,6 +101,7 @@ internal sealed class SoakRun : IDisposable
     {
         ChangeKind => _operator.Allows(step),
         Rollout => _rollouts.Allows(step),
+        Attack => _floods.Allows(),
         _ => _faults.Allows(step),
     };
 
@@ -171,6 +174,7 @@ internal sealed class SoakRun : IDisposable
         {
             ChangeKind => _operator.CarryOutAsync(step),
             Rollout => _rollouts.CarryOutAsync(step),
+            Attack => _floods.SufferAsync(step),
             _ => _faults.SufferAsync(step),
         });
         await _site.SettleAsync();

@@ -17,6 +17,8 @@ public sealed class SoakTests
     {
         var (without, events) = (Words("GALE_SOAK_WITHOUT"), Words("GALE_SOAK_EVENTS"));
         without.Should().BeSubsetOf(Step.Kinds.Select(kind => $"{kind}"), "GALE_SOAK_WITHOUT lists kinds of events");
+        events.Where(word => !word.All(char.IsAsciiDigit)).Should()
+            .BeSubsetOf(Step.Kinds.Select(kind => $"{kind}").Append("all"), "--events lists numbers or kinds of events");
         var first = (int)Campaign.Setting("GALE_SOAK_SEED", 1);
         var end = DateTime.UtcNow.AddMinutes(Campaign.Setting("GALE_SOAK_MINUTES", 10));
         var directory = Repository.Scratch("soak");
@@ -31,7 +33,7 @@ public sealed class SoakTests
                 {
                     IsReleased = Words("GALE_SOAK_RELEASE") is not [],
                     Includes = (number, step) => !without.Contains($"{step.Kind}")
-                        && (events is [] ? DateTime.UtcNow < end : events is ["all"] || events.Contains($"{number}")),
+                        && (events is [] ? DateTime.UtcNow < end : events.Intersect(["all", $"{number}", $"{step.Kind}"]).Any()),
                 });
             }
             while (events is [] && DateTime.UtcNow < end);
