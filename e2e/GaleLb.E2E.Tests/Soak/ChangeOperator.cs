@@ -36,7 +36,8 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
             ChangeKind.DrainReplica => site.SetUp.Failover != Failover.None && site.Members.Length > 1 && site.DrainedReplica == 0,
             ChangeKind.UndrainReplica => site.DrainedReplica != 0,
             ChangeKind.NewServicePort => !service.IsDirect,
-            ChangeKind.WrongPort => !service.IsDirect && service.Keys["check.port"] is null,
+            ChangeKind.WrongPort => service is { IsDirect: false, IsUnchecked: false } && service.Keys["check.port"] is null,
+            ChangeKind.SwitchNodes => !site.IsPinned && Switched().Length > 0,
             ChangeKind.WrongPath => service.Keys["check.type"] == "http",
             ChangeKind.Grow => site.Members.Length < site.SetUp.Machines,
             ChangeKind.Shrink => site.Members.Length > 1 && site.DrainedReplica == 0
@@ -88,6 +89,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
             ChangeKind.AddService => EditAsync(step, Present.With(Present.Catalog.First(each => each.IsAbsent) with { IsAbsent = false })),
             ChangeKind.RemoveService => RemoveServiceAsync(step, service),
             ChangeKind.ManyReloads => ReloadOftenAsync(new Random(step.Value)),
+            ChangeKind.SwitchNodes => SwitchAsync(step),
             ChangeKind.Grow => GrowAsync(step),
             ChangeKind.Shrink => ShrinkAsync(),
             _ => throw new ArgumentOutOfRangeException(nameof(step)),
@@ -268,6 +270,25 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
         await site.WaitForKernelsAsync();
         await clients.AskEachAsync();
         await EditAsync(step, right);
+    }
+
+    /// <summary>Returns the services whose clients may use any node, each with the servers that it does not list.</summary>
+    private DefinedService[] Switched() =>
+    [
+        .. Present.Services.Where(each => each is { IsDirect: false, IsUdp: false, KeepsServer: false, HasBackup: false })
+            .Select(each => each with { Servers = SetUp.Servers.RemoveRange(each.Servers) })
+            .Where(each => !Present.Serving(each).IsEmpty),
+    ];
+
+    /// <summary>Gives a service other servers with one edit, and takes that back. Its open connections must outlast both.</summary>
+    private async Task SwitchAsync(Step step)
+    {
+        var (blue, green) = (Present, Switched()[step.Service % Switched().Length]);
+        oracle.AllowServers(green, green.Servers);
+        await EditAsync(step, blue.With(green));
+        await site.SettleAsync();
+        await clients.WaitForServicesAsync();
+        await EditAsync(step, blue);
     }
 
     /// <summary>Starts two replicas together, and adds them some time later: by a command, or with auto_join by a reload.</summary>

@@ -41,6 +41,8 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
 
     public bool IsUdp => Keys["protocol"] == "udp";
 
+    public bool IsUnchecked => IsUdp && Keys["check.type"] is null;
+
     public bool HasWriter => Keys["scheduler"] == "first";
 
     public bool FailsBack => HasWriter && Keys["failback"] is null;
@@ -154,6 +156,9 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
                 .Draw(random, "slow_start", null, "'5s'");
         }
 
+        var mayKeep = !HasWriter && (Keys["backup_use"] ?? keys["check.send"] ?? keys["check.steps"]) is null;
+        keys = keys.Draw(random, "if_all_fail", null, mayKeep ? "'keep'" : null)
+            .Draw(random, "independent", [IsUdp && keys["check.type"] is null ? "true" : null]);
         if (!IsDirect && !IsUdp && random.OneIn(3))
         {
             keys = keys.With("client_limits.connections", "500").Draw(random, "client_limits.per_second", "2000")
@@ -187,7 +192,8 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
             .Draw(random, "check.method", "'HEAD'")
             .Draw(random, "check.status", "'200-299'")
             .Draw(random, "check.headers", "{ X-Check = 'deep' }");
-        return !IsUdp && random.OneIn(3) ? Keys.None : (IsUdp ? dialogue.With("check.type", "'udp'") : random.Pick(dialogue, http))
+        var mayOmit = !IsUdp || !(KeepsServer || HasBackup);
+        return mayOmit && random.OneIn(3) ? Keys.None : (IsUdp ? dialogue.With("check.type", "'udp'") : random.Pick(dialogue, http))
             .Draw(random, "check.port", null, $"{Definitions.SecondPort}")
             .Draw(random, "check.interval", "'1s'")
             .Draw(random, "check.timeout", "'2s'")

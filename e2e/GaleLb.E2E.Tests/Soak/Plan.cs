@@ -28,6 +28,7 @@ internal enum ChangeKind
     AddService,
     RemoveService,
     ManyReloads,
+    SwitchNodes,
 }
 
 /// <summary>The parts of an upgrade or of a change of the key are separate events, so that others happen between them.</summary>

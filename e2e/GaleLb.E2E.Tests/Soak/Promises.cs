@@ -239,7 +239,7 @@ internal sealed class Promises(Site site, Oracle oracle)
         var losesWriter = service.HasWriter && damage.Unnoticed.Contains(oracle.ServerOf(service));
         var losesAny = losesWriter || serving.Any(damage.Servers.ContainsKey) || serving.Count(damage.Unnoticed.Contains) >= 2;
         losesAny |= keeping.Any(server => damage.Servers.ContainsKey(server) || damage.Unnoticed.Contains(server));
-        return !losesAny || (serving.Length > 1 && damage.Servers.Count == 1 && !hasOldTable);
+        return !losesAny || (!service.IsUnchecked && serving.Length > 1 && damage.Servers.Count == 1 && !hasOldTable);
     }
 
     /// <summary>Whether the server is back before flow_grace ends its connections. Nobody waits for a drained or removed one.</summary>
