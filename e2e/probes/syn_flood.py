@@ -3,11 +3,10 @@
 
     syn_flood.py COUNT RATE ADDRESS PORT SOURCE...
 
-It stays on one processor, because each processor of a replica counts the SYNs by itself. It prints how many SYNs found no route.
+It prints how many SYNs found no route.
 """
 
 import errno
-import os
 import random
 import socket
 import struct
@@ -57,5 +56,4 @@ def flood(count: int, rate: int, address: str, port: int, sources: list[str]) ->
 if __name__ == "__main__":
     if len(sys.argv) < 6:
         sys.exit(__doc__)
-    os.sched_setaffinity(0, [random.choice(sorted(os.sched_getaffinity(0)))])
     print(flood(int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], int(sys.argv[4]), sys.argv[5:]))

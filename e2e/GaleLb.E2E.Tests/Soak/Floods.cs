@@ -8,7 +8,7 @@ namespace GaleLb.E2E.Tests.Soak;
 /// <summary>Floods a service with SYNs, and opens connections meanwhile that later events must keep.</summary>
 internal sealed class Floods(Plan plan, Site site, Faults faults, Promises promises, Clients clients)
 {
-    /// <summary>SYNs a second: twice the rate at which a replica begins to defend a service.</summary>
+    /// <summary>SYNs a second. Cookies begin if they replace all handshakes of a small flow table within 2 s.</summary>
     private const int Rate = 8_000;
 
     /// <summary>The generator ends by itself after this time.</summary>
@@ -29,7 +29,7 @@ internal sealed class Floods(Plan plan, Site site, Faults faults, Promises promi
         .. Enumerable.Range(FirstSource, Sources).Select(host => $"{Topology.Address(network, host, target.AddressFamily)}"),
     ];
 
-    public bool Allows() => !plan.IsReleased && !site.IsPinned && !Defended.IsEmpty;
+    public bool Allows() => site.SetUp.HasSmallTable && !plan.IsReleased && !site.IsPinned && !Defended.IsEmpty;
 
     public async Task SufferAsync(Step step)
     {

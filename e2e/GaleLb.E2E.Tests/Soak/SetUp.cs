@@ -39,6 +39,9 @@ internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfa
     public const int PublicNetwork = 1, PrivateNetwork = 2, RoutedNetwork = 9;
     public static readonly ImmutableArray<int> Servers = [1, 2, 3, 4];
 
+    /// <summary>A flow table of about 8,000 slots, which a light flood fills.</summary>
+    private static readonly Keys SmallTable = Keys.Of("data_plane.established_flows = 4096", "data_plane.half_open_flows = 1024");
+
     public bool HasWitness { get; init; }
 
     public bool HasSourceAddresses { get; init; }
@@ -58,6 +61,8 @@ internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfa
     public double FailoverTime => Keys.Number("load_balancer_quorum.failover_time", 0.55);
 
     public bool HasAutoJoin => Keys["load_balancer_quorum.auto_join"] is not null;
+
+    public bool HasSmallTable => SmallTable.Values.All(Keys.Values.Contains);
 
     public bool KeepsAddresses => Keys["public_interface.without_quorum"] == "keep";
 
@@ -142,6 +147,7 @@ internal sealed record SetUp(int Replicas, Failover Failover, Interfaces Interfa
         .Draw(random, "node_health.flow_grace", "'2s'")
         .Draw(random, "data_plane.established_flows", "32768")
         .Draw(random, "data_plane.half_open_flows", "8192")
+        .With(random.OneIn(3) ? SmallTable : Keys.None)
         .Draw(random, "data_plane.on_node_failure", null, "'drop'")
         .Draw(random, "data_plane.on_no_nodes", "'drop'")
         .Draw(random, "data_plane.on_exit", "'keep'")
