@@ -27,6 +27,7 @@ namespace GaleLb.Decisions.Health;
 /// <item>Blacklisted: heartbeats only update the record. The end of the blacklisting is proposed when its time is over.</item>
 /// </list>
 /// This class never changes a phase itself. Each <see cref="NodeDecision"/> names the version of the record on which it is based.
+/// docs/internals/node-transitions.md has a worked example and all transitions, and docs/internals/terms.md the terms.
 /// </remarks>
 public sealed partial class NodeHealthEvaluator
 {

@@ -8,6 +8,7 @@ namespace GaleLb.LoadBalancer.Paths;
 
 /// <summary>
 /// What follows from the table of paths: findings, votes on bypasses, and the reach that <see cref="ReplicaFitness"/> compares. Pure.
+/// docs/internals/findings.md has a worked example and the transitions, under "From probes to a bypass".
 /// </summary>
 internal static class PathPolicy
 {
