@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
-/* Headers of packets that the programs themselves originate: from the packet's destination to its source. */
+/* Headers of packets that the programs themselves originate. A reply goes from a packet's destination to its source. */
 #ifndef GALELB_REPLY_H
 #define GALELB_REPLY_H
 
@@ -37,7 +37,8 @@ static __always_inline void packet_turn_macs(const struct packet *packet, void *
 		mac_swap(data);
 }
 
-static __always_inline void reply_write_ipv4(const struct packet *packet, struct iphdr *ip, __u16 length, __u8 protocol)
+static __always_inline void write_ipv4(struct iphdr *ip, const struct gale_address *from, const struct gale_address *to, __u16 length,
+				       __u8 protocol)
 {
 	__builtin_memset(ip, 0, sizeof(*ip));
 	*(__u8 *)ip = 0x45;
@@ -45,20 +46,31 @@ static __always_inline void reply_write_ipv4(const struct packet *packet, struct
 	ip->frag_off = bpf_htons(IPV4_DONT_FRAGMENT);
 	ip->ttl = REPLY_TTL;
 	ip->protocol = protocol;
-	ip->saddr = packet->key.destination.word[3];
-	ip->daddr = packet->key.source.word[3];
+	ip->saddr = from->word[3];
+	ip->daddr = to->word[3];
 	ip->check = ~csum_fold(bpf_csum_diff(NULL, 0, (__be32 *)ip, sizeof(*ip), 0));
 }
 
-static __always_inline void reply_write_ipv6(const struct packet *packet, struct ipv6hdr *ip, __u16 payload_length, __u8 protocol)
+static __always_inline void write_ipv6(struct ipv6hdr *ip, const struct gale_address *from, const struct gale_address *to,
+				       __u16 payload_length, __u8 protocol)
 {
 	__builtin_memset(ip, 0, sizeof(*ip));
 	*(__u8 *)ip = 0x60;
 	ip->payload_len = bpf_htons(payload_length);
 	ip->nexthdr = protocol;
 	ip->hop_limit = REPLY_TTL;
-	__builtin_memcpy(&ip->saddr, &packet->key.destination, 16);
-	__builtin_memcpy(&ip->daddr, &packet->key.source, 16);
+	__builtin_memcpy(&ip->saddr, from, 16);
+	__builtin_memcpy(&ip->daddr, to, 16);
+}
+
+static __always_inline void reply_write_ipv4(const struct packet *packet, struct iphdr *ip, __u16 length, __u8 protocol)
+{
+	write_ipv4(ip, &packet->key.destination, &packet->key.source, length, protocol);
+}
+
+static __always_inline void reply_write_ipv6(const struct packet *packet, struct ipv6hdr *ip, __u16 payload_length, __u8 protocol)
+{
+	write_ipv6(ip, &packet->key.destination, &packet->key.source, payload_length, protocol);
 }
 
 #endif
