@@ -49,9 +49,12 @@ class Conversation:
         return padded(frame(MAC_PUBLIC, MAC_CLIENT, self.f.reply_ip(self.f.vip, self.client),
                             TCP(sport=self.vip_port, dport=self.port, window=0, **fields)))
 
-    def reset_to_node(self, **fields):
+    def own_to_node(self, **fields):
         return frame(MAC_PRIVATE, MAC_NODE[self.node], self.f.reply_ip(self.source, self.f.nodes[self.node]),
-                     TCP(sport=self.source_port, dport=self.node_port, window=0, **fields))
+                     TCP(sport=self.source_port, dport=self.node_port, **fields))
+
+    def reset_to_node(self, **fields):
+        return self.own_to_node(window=0, **fields)
 
 
 SYN = dict(flags="S", seq=ISN_CLIENT, options=SYN_OPTIONS)
@@ -192,6 +195,17 @@ def tcp_cases(f):
     case.step(PRIVATE, talk.from_node(RESPONSE, **challenge), "ok", None, {"PASS_NOT_OURS": 1}, half_open=[])
     opened(case, again)
     case.step(PRIVATE, talk.from_node(RESPONSE, **challenge), "ok", None, {"PASS_NOT_OURS": 1})
+    yield case
+
+    case = opened(Case("tcp node has the port in TIME_WAIT: it gets a reset and the SYN again", world(f, ports=(20000, 20000))), talk)
+    heir = Conversation(f, client=f.other_client)
+    later_syn = dict(SYN, seq=ISN_CLIENT + 500)
+    case.step(PRIVATE, talk.from_node(**FIN_NODE), "redirect", talk.to_client(**FIN_NODE), RETURNED)
+    case.step(PUBLIC, talk.from_client(**FIN_CLIENT), "redirect", talk.to_node(**FIN_CLIENT), FORWARDED, flows=both("TIME_WAIT"))
+    case.step(PUBLIC, heir.from_client(**later_syn), "redirect", heir.to_node(**later_syn), FORWARDED, later=3100)
+    case.step(PRIVATE, talk.from_node(**challenge), "redirect", heir.own_to_node(**later_syn), {"ANSWERED_TIME_WAIT": 1},
+              half_open=both("SYN_SENT"))
+    case.step(PRIVATE, heir.from_node(**SYN_ACK), "redirect", heir.to_client(**SYN_ACK), RETURNED, half_open=both("SYN_RECEIVED"))
     yield case
 
     case = Case("source_nat off: a node has the client's port in TIME_WAIT: the client's reset clears it", world(f, flags=1))

@@ -254,6 +254,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 
 	if (!settings || !args)
 		return GALE_DROP_NO_NODES;
+	args->search.was_closed = 0; /* an earlier packet has taken this flow's port */
 	now_ms = clock_ms();
 	if (!flow_has_port(args) || ms_since(flow->last_seen_ms, now_ms) >= flow_timeout_ms(settings, flow))
 		return -1;
@@ -377,7 +378,7 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
  * The body of flow_open.
  * Reads opening->packet, service, half_open, flow, node_index and moves, and args->key, slot, version and port_index as flow_find has left
  * them. Writes the result to opening->flow, and its position to args->slot, version and port_index. Overwrites opening->node_index, moves
- * and is_kept, and what source_choose writes.
+ * and is_kept, args->search, and what source_choose writes.
  */
 __attribute__((noinline)) int flow_open_global(void)
 {

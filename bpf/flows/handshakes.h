@@ -7,26 +7,12 @@
 #define GALELB_HANDSHAKES_H
 
 #include "flows/flow_change.h"
+#include "flows/stored_syns.h"
 
 enum {
 	CROWDED_MS = 8,		 /* after a search for a port has failed, SYNs are dropped without one for so long */
 	CROWD_MEMORY_MS = 16000, /* and for so long, repeated SYNs are told from first ones */
-	DROPPED_SYN_SETS = 1 << 15,
-	DROPPED_SYN_MARKS = 32,
 };
-
-/* 16 bits of the hash of each SYN that was dropped, until another one replaces them. Only the programs use this map. */
-struct dropped_syn_set {
-	__u16 mark[DROPPED_SYN_MARKS];
-};
-
-struct {
-	__uint(type, BPF_MAP_TYPE_ARRAY);
-	__uint(max_entries, DROPPED_SYN_SETS);
-	__uint(map_flags, BPF_F_MMAPABLE);
-	__type(key, __u32);
-	__type(value, struct dropped_syn_set);
-} dropped_syns SEC(".maps");
 
 static __always_inline struct gale_node_ports *node_ports_lookup(__u32 node_index)
 {
@@ -42,12 +28,11 @@ static __always_inline int_bool crowd_is_recent(const struct gale_node_ports *po
 	return ms_since_event(ports->overrun_ms, now_ms) < CROWD_MEMORY_MS;
 }
 
-/* Returns the place of a SYN in dropped_syns, and the mark that it has there once it was dropped. */
+/* Returns the place of a SYN in stored_syns, and the mark that it has there once it was dropped. */
 static __always_inline __u16 *dropped_syn_place(const struct gale_config *settings, const struct gale_flow_key *key, __u16 *mark)
 {
 	__u64 hash = flow_hash(key, ~settings->flow_seed, ((const __u64 *)key)[4]);
-	__u32 number = (hash >> 32) % DROPPED_SYN_SETS;
-	struct dropped_syn_set *set = bpf_map_lookup_elem(&dropped_syns, &number);
+	struct dropped_syn_set *set = dropped_syn_set(hash >> 32);
 
 	*mark = hash | 1;
 	return set ? mark_at(set->mark, hash >> 16) : NULL;

@@ -229,6 +229,7 @@ struct gale_node_ports {
 	__u32 overrun_ms;	/* the same for a repeated SYN */
 	__be16 crowded_port;	/* the node's port of that SYN */
 	__u16 is_scarce;	/* not 0: the last SYN has taken the port of another flow */
+	__u32 obeyed_reset_ms;	/* when the node last accepted a SYN after a reset of its port */
 };
 
 /* source_cursors: ARRAY of __u32 by node index, programs' own: where the search for a source port goes on. */
@@ -243,6 +244,6 @@ GALE_ASSERT_SIZE(gale_proxy_check, 8);
 GALE_ASSERT_SIZE(gale_proxy_checks, 256);
 GALE_ASSERT_SIZE(gale_end_request, 24);
 GALE_ASSERT_SIZE(gale_sweep, 48);
-GALE_ASSERT_SIZE(gale_node_ports, 16);
+GALE_ASSERT_SIZE(gale_node_ports, 20);
 
 #endif

@@ -61,7 +61,9 @@ enum gale_reason {
 	/* dropped */
 	GALE_DROP_LOOP = 40,	 /* L2 and L3: this replica or another one has balanced the packet before */
 	GALE_DROP_NO_ROUTE = 41, /* L4: this machine has no route to the client */
-	GALE_REASONS = 42,
+	/* answered here */
+	GALE_ANSWERED_TIME_WAIT = 42, /* a node's ACK for a port that it has in TIME_WAIT: it gets a reset, and the client's SYN again */
+	GALE_REASONS = 43,
 };
 
 /* Value of reason_stats (PERCPU_ARRAY by enum gale_reason), and in block_pages (by the index in blocks). */

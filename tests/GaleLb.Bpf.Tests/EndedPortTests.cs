@@ -103,6 +103,35 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
     public void TimeWait_NodeIgnoresResets_ClientsGetAnotherPortAndLaterOnesAtOnce()
     {
         FillWithTimeWait();
+        ParsedFrame first = Cleared(10);
+        rig.Age(RepeatMs);
+        _talk.FromNode(_talk.Begin(10), Ack)!.Destination.Should().Be(Dialogue.Client(10));
+
+        _talk.Establish(10).Source.Should().NotBe(first.Source);
+
+        ParsedFrame second = Challenged(11);
+        _talk.Establish(11).Source.Should().NotBe(second.Source);
+    }
+
+    [RootFact]
+    public void TimeWait_OneResetIsLostAmongOthers_OnlyItsClientGetsAnotherPort()
+    {
+        FillWithTimeWait();
+        ParsedFrame first = Cleared(10);
+        rig.Age(RepeatMs / 2);
+        _talk.Finish(11, Cleared(11));
+        rig.Age(RepeatMs / 2);
+        _talk.FromNode(_talk.Begin(10), Ack);
+
+        _talk.Establish(10).Source.Should().NotBe(first.Source);
+
+        _talk.Finish(12, Cleared(12));
+    }
+
+    [RootFact]
+    public void ResetFlow_NodeIgnoresTheClientsReset_ClientsGetAnotherPortAndLaterOnesAtOnce()
+    {
+        FillWithResets();
         ParsedFrame first = Challenged(10);
         _talk.Begin(10).Source.Should().Be(first.Source, "most nodes have forgotten the port by now");
         rig.Age(RepeatMs);
@@ -116,9 +145,9 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
 
     /// <summary>A firewall in front of the client may drop the node's answer.</summary>
     [RootFact]
-    public void TimeWait_ClientSendsNoReset_OnlyItGetsAnotherPort()
+    public void ResetFlow_ClientSendsNoReset_OnlyItGetsAnotherPort()
     {
-        FillWithTimeWait();
+        FillWithResets();
         ParsedFrame first = _talk.Begin(10);
         _talk.FromNode(first, Ack);
         rig.Age(RepeatMs);
@@ -137,6 +166,27 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
         _talk.FromNode(atNode, Ack)!.Destination.Should().Be(Dialogue.Client(client));
         _talk.FromClient(client, Rst)!.Source.Should().Be(atNode.Source);
         return atNode;
+    }
+
+    /// <summary>The node answers a SYN with an ACK, and the replica that with a reset and the SYN.</summary>
+    private ParsedFrame Cleared(int client)
+    {
+        ParsedFrame atNode = _talk.Begin(client);
+        ParsedFrame again = _talk.FromNode(atNode, Ack)!;
+        (again.Source, again.Destination, again.TcpFlags).Should().Be((atNode.Source, atNode.Destination, Syn));
+        return atNode;
+    }
+
+    private void FillWithResets()
+    {
+        SetUp(Ports);
+        for (int client = 0; client < Ports; client++)
+        {
+            _talk.Establish(client);
+            _talk.FromClient(client, Rst);
+        }
+
+        rig.Age(LastWordsMs);
     }
 
     private void FillWithTimeWait()

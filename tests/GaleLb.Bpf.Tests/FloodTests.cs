@@ -177,10 +177,10 @@ public sealed class FloodTests(PacketRig shared) : IClassFixture<PacketRig>
     }
 
     /// <summary>
-    /// The node may still have the port in TIME_WAIT and answer the SYN with an ACK. The client's reset then ends that state on the node.
+    /// The node may still have the port in TIME_WAIT and answer the SYN with an ACK. The replica answers only the first one itself.
     /// </summary>
     [RootFact]
-    public void PortOfAnEndedConnection_NodeHasNotForgottenIt_ItsAnswerReachesTheClient()
+    public void PortOfAnEndedConnection_NodeHasNotForgottenIt_ItsFurtherAnswersReachTheClient()
     {
         PacketRig rig = shared;
         World.SetUp(rig, 1, _ => 0, ports: 1);
@@ -193,6 +193,7 @@ public sealed class FloodTests(PacketRig shared) : IClassFixture<PacketRig>
 
         Forward(rig, next, PacketBuilder.Syn).Source.Should().Be(atNode.Source);
 
+        Answer(rig, atNode, PacketBuilder.Tcp, PacketBuilder.Ack).Destination.Should().Be(atNode.Destination);
         for (int times = 0; times < 2; times++)
             Answer(rig, atNode, PacketBuilder.Tcp, PacketBuilder.Ack).Destination.Should().Be(next);
         Finish(rig, next, atNode);

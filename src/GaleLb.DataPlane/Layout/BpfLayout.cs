@@ -401,7 +401,7 @@ public partial record struct GaleNodeLimit
 }
 
 /// <summary>Value of node_ports (ARRAY by node index): what the programs have learned about the source ports towards a node.</summary>
-[StructLayout(LayoutKind.Explicit, Size = 16)]
+[StructLayout(LayoutKind.Explicit, Size = 20)]
 public partial record struct GaleNodePorts
 {
     /// <summary>when the node last kept a connection in TIME_WAIT in spite of a reset; 0: never</summary>
@@ -414,6 +414,8 @@ public partial record struct GaleNodePorts
     [FieldOffset(12)] public Be16 CrowdedPort;
     /// <summary>not 0: the last SYN has taken the port of another flow</summary>
     [FieldOffset(14)] public ushort IsScarce;
+    /// <summary>when the node last accepted a SYN after a reset of its port</summary>
+    [FieldOffset(16)] public uint ObeyedResetMs;
 }
 
 /// <summary>Section .rodata.options: set once, after opening and before loading.</summary>
@@ -1104,6 +1106,8 @@ public enum GaleReason : byte
     DropLoop = 40,
     /// <summary>L4: this machine has no route to the client</summary>
     DropNoRoute = 41,
+    /// <summary>a node's ACK for a port that it has in TIME_WAIT: it gets a reset, and the client's SYN again</summary>
+    AnsweredTimeWait = 42,
 }
 
 public static class GaleRouteLimit

@@ -37,7 +37,7 @@ public partial class PacketRig : IDisposable
     private readonly BpfMappedArray? _datagramMemory;
     private readonly BpfMappedArray? _silenceMemory;
     private readonly BpfMappedArray? _nodePorts;
-    private readonly BpfMappedArray? _droppedSyns;
+    private readonly BpfMappedArray? _storedSyns;
     private readonly BpfMappedArray? _closings;
     private readonly FlowTable? _table;
     private readonly SmallTables? _small;
@@ -79,7 +79,7 @@ public partial class PacketRig : IDisposable
         _datagramMemory = _maps["datagram_nodes"].MapMemory();
         _silenceMemory = _maps["node_silence"].MapMemory();
         _nodePorts = _maps["node_ports"].MapMemory();
-        _droppedSyns = _maps["dropped_syns"].MapMemory();
+        _storedSyns = _maps["stored_syns"].MapMemory();
         _closings = _maps["closings"].MapMemory();
         _small = new SmallTables(loading);
         _table = new FlowTable(name => _maps[name].MapMemory(), FlowSeed);
@@ -140,7 +140,7 @@ public partial class PacketRig : IDisposable
         _datagramMemory!.Bytes.Clear();
         _silenceMemory!.Bytes.Clear();
         _nodePorts!.Bytes.Clear();
-        _droppedSyns!.Bytes.Clear();
+        _storedSyns!.Bytes.Clear();
         _closings!.Bytes.Clear();
         Small.Value = default;
         _maps["cpu_memories"].UpdateBytes(new byte[sizeof(uint)], new byte[_maps["cpu_memories"].UserValueSize]);
@@ -186,6 +186,7 @@ public partial class PacketRig : IDisposable
         {
             if (ports.IgnoredResetMs != 0)
                 ports.IgnoredResetMs -= milliseconds; // 0: never
+            ports.ObeyedResetMs -= milliseconds;
             ports.CrowdedMs -= milliseconds;
             ports.OverrunMs -= milliseconds;
         }
@@ -362,7 +363,7 @@ public partial class PacketRig : IDisposable
         _datagramMemory?.Dispose();
         _silenceMemory?.Dispose();
         _nodePorts?.Dispose();
-        _droppedSyns?.Dispose();
+        _storedSyns?.Dispose();
         _closings?.Dispose();
         foreach (BpfProgram program in _programs.Values)
             program.Dispose();
