@@ -21,12 +21,13 @@ public static class PacketBuilder
 
     public static byte[] Build(
         IPEndPoint source, IPEndPoint destination, byte protocol, byte tcpFlags = 0, byte[]? payload = null, byte ttl = 64,
-        uint sequence = 1, uint acknowledged = 0)
+        uint sequence = 1, uint acknowledged = 0, byte[]? options = null)
     {
         payload ??= [];
+        options ??= [];
         bool ipv4 = source.AddressFamily == AddressFamily.InterNetwork;
         int ipHeader = ipv4 ? 20 : 40;
-        int transport = protocol == Tcp ? 20 : 8;
+        int transport = protocol == Tcp ? 20 + options.Length : 8;
         byte[] frame = new byte[14 + ipHeader + transport + payload.Length];
         Macs.CopyTo(frame, 0);
         BinaryPrimitives.WriteUInt16BigEndian(frame.AsSpan(12), (ushort)(ipv4 ? 0x0800 : 0x86dd));
@@ -60,7 +61,8 @@ public static class PacketBuilder
         {
             BinaryPrimitives.WriteUInt32BigEndian(l4[4..], sequence);
             BinaryPrimitives.WriteUInt32BigEndian(l4[8..], acknowledged);
-            l4[12] = 0x50;
+            options.CopyTo(l4[20..]);
+            l4[12] = (byte)(transport / 4 << 4);
             l4[13] = tcpFlags;
             BinaryPrimitives.WriteUInt16BigEndian(l4[14..], 0xffff);
         }
