@@ -20,6 +20,7 @@ public abstract class FuzzTests(PacketRig rig)
 
         failure.Should().BeNull(string.Join('\n', failure ?? []));
         runner.Packets.Should().Be(Packets);
+        runner.Summary.Should().MatchRegex("[1-9][0-9]+ SYNs repeated");
     }
 
     [RootTheory]

@@ -58,6 +58,18 @@ internal static class ExpectedFrame
         return [.. frame, .. new byte[length - frame.Length]];
     }
 
+    /// <summary>Returns a SYN for the sender of a segment, with the header of one that it has got before.</summary>
+    public static byte[] RepeatedSyn(ReadOnlySpan<byte> about, in FrameView view, ReadOnlySpan<byte> header)
+    {
+        byte[] frame = Reply(about, view, header.Length, PacketBuilder.Tcp);
+        Span<byte> tcp = frame.AsSpan(view.L3 + view.IpHeader);
+        header.CopyTo(tcp);
+        tcp[8..12].Clear(); // the acknowledgment number
+        tcp[18..20].Clear(); // the urgent pointer
+        FrameSums.MakeRight(frame);
+        return frame;
+    }
+
     /// <summary>
     /// Returns an ICMP error for the sender of a packet. It quotes as much of the packet as fits into 576 bytes with IPv4 or 1280 bytes
     /// with IPv6.

@@ -13,6 +13,7 @@ internal enum FuzzOutcome
     ReturnedIcmp,
     AnsweredEcho,
     AnsweredTooBig,
+    AnsweredTimeWait,
     ResetSent,
     UnreachableSent,
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Native;
 using static GaleLb.Bpf.Tests.Fuzz.InvariantException;
 
 namespace GaleLb.Bpf.Tests.Fuzz;
@@ -47,10 +48,29 @@ internal sealed class FuzzRun
         }
 
         long sentMs = Checker.NowMs;
-        (uint verdict, After) = _rig.Run(input.Program, input.Frame, context: input.SegmentSize == 0 ? default : Merged(input));
+        (uint verdict, After) = input.Takes is { } former ? RunAt(former, input) : Run(input);
         FuzzOutcome outcome = Checker.CheckFrame(input.Program, verdict, input.Frame, After, input.Must, input.SegmentSize, sentMs);
         Outcomes[(int)outcome]++;
         return outcome;
+    }
+
+    private (uint Verdict, byte[] Frame) Run(FuzzInput input) =>
+        _rig.Run(input.Program, input.Frame, context: input.SegmentSize == 0 ? default : Merged(input));
+
+    /// <summary>A session uses few of the ports. So the cursor of a node goes back for one packet.</summary>
+    private (uint Verdict, byte[] Frame) RunAt(Translation former, FuzzInput input)
+    {
+        uint node = (uint)World.NodeOf(former.Node);
+        BpfMap cursors = _rig.Map("source_cursors"), ports = _rig.Map("node_ports");
+        cursors.TryLookUp(node, out uint cursor);
+        ports.TryLookUp(node, out GaleNodePorts known);
+        cursors.Update(node, World.CursorBefore(former.SourcePort));
+        ports.Update(node, known with { IsScarce = 1 });
+        (uint Verdict, byte[] Frame) result = Run(input);
+        cursors.TryLookUp(node, out uint moved);
+        cursors.Update(node, Math.Max(cursor, moved));
+        ports.Update(node, known);
+        return result;
     }
 
     /// <summary>Returns a <c>struct __sk_buff</c> (linux/bpf.h) that contains the number and size of the merged segments.</summary>
@@ -81,6 +101,7 @@ internal sealed class FuzzRun
         Same(FuzzOutcome.ReturnedIcmp, r => r == GaleReason.ReturnedIcmp);
         Same(FuzzOutcome.AnsweredEcho, r => r == GaleReason.AnsweredEcho);
         Same(FuzzOutcome.AnsweredTooBig, r => r == GaleReason.AnsweredTooBig);
+        Same(FuzzOutcome.AnsweredTimeWait, r => r == GaleReason.AnsweredTimeWait);
         Same(FuzzOutcome.ResetSent, r => r == GaleReason.ResetSent);
         Same(FuzzOutcome.UnreachableSent, r => r == GaleReason.UnreachableSent);
 

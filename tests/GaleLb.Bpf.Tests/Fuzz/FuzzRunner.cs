@@ -75,6 +75,7 @@ internal sealed class FuzzRunner(PacketRig rig, FuzzOptions options)
         FuzzOutcome.ReturnedIcmp => "errors to clients",
         FuzzOutcome.AnsweredEcho => "pings answered",
         FuzzOutcome.AnsweredTooBig => "too big",
+        FuzzOutcome.AnsweredTimeWait => "SYNs repeated",
         FuzzOutcome.LeftToTc => "left to TC",
         FuzzOutcome.ResetSent => "reset",
         _ => "unreachable",

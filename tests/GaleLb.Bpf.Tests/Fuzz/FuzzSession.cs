@@ -21,6 +21,8 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
     private const int LaterOneIn = 100;
     private const uint LaterMs = 1_100; // after which clients repeat what was not answered
     private const int MergedOneIn = 4;
+    private const int InheritingPackets = 64; // the last ones of a session
+    private const uint PortReuseMs = 3_100;
 
     private static readonly FuzzInput[] Tables =
         [.. PacketCase.All.SelectMany(c => c.Steps).Select(s => new FuzzInput(s.Program, s.PacketBytes)).DistinctBy(i => i.ToString())];
@@ -48,7 +50,13 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         try
         {
             while (_remaining > 0)
-                Step(_factory, _mutator);
+            {
+                if (_remaining <= InheritingPackets && _run.World.SourceNat && _random.Next(2) == 0)
+                    Inherit(_factory);
+                else
+                    Step(_factory, _mutator);
+            }
+
             _run.CheckCounters();
             return null;
         }
@@ -169,6 +177,42 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
             Feed(GaleObject.TcPrivate, make.Segment(Answer(client), flags, sequence, acknowledged, hasData: false));
     }
 
+    /// <summary>Ends a connection in some way, and gives its port to another client. The node answers as if it still had it.</summary>
+    private void Inherit(FrameFactory make)
+    {
+        const byte Ack = PacketBuilder.Ack, Syn = PacketBuilder.Syn, Fin = PacketBuilder.Fin, Rst = PacketBuilder.Rst;
+        bool ipv4 = _random.Next(2) == 0;
+        ushort port = _run.World.PortOf(ForwardingMode.L4, FuzzWorld.Vips[ipv4 ? 0 : 1]);
+        FiveTuple former = make.NewTuple(ipv4, PacketBuilder.Tcp, port);
+        FuzzService service = _run.World.Service(former.Destination, port, former.Protocol)!;
+        Feed(GaleObject.XdpPublic, make.Opening(former, Syn));
+        if (_run.Checker.Find(former) is not { } translation)
+            return;
+        FiveTuple answer = Answer(former), heir;
+        Feed(GaleObject.TcPrivate, make.Opening(answer, Syn | Ack));
+        Feed(GaleObject.XdpPublic, make.Opening(former, Ack));
+        Feed(GaleObject.TcPrivate, make.Opening(answer, Ending()));
+        Feed(GaleObject.XdpPublic, make.Opening(former, Ending()));
+        Happen(new FuzzInput("", [], LaterMs: PortReuseMs));
+        do
+        {
+            heir = make.NewTuple(ipv4, PacketBuilder.Tcp, port);
+        }
+        while (FuzzWorld.Choose(service, heir) != _run.World.NodeOf(translation.Node));
+        uint start = (uint)_random.NextInt64();
+        Feed(GaleObject.XdpPublic, make.Segment(heir, Syn, start, 0, hasData: false), takes: translation);
+        if (_random.Next(2) == 0)
+            Damaged(GaleObject.XdpPublic, make.Opening(heir, Syn));
+        for (int n = 0; n < 2; n++)
+        {
+            uint acknowledged = _random.Next(8) == 0 ? start + 1 : (uint)_random.NextInt64();
+            byte[] segment = make.Segment(answer, Ack, 0, acknowledged, hasData: _random.Next(8) == 0);
+            Feed(GaleObject.TcPrivate, _random.Next(3) == 0 ? _mutator!.Mutate(segment) : segment);
+        }
+
+        byte Ending() => _random.Next(5) == 0 ? Rst : (byte)(Fin | Ack);
+    }
+
     /// <summary>Runs a step that does not send a packet.</summary>
     private void Happen(FuzzInput input)
     {
@@ -260,12 +304,13 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
 
     private void Must(string program, byte[] frame) => Feed(program, frame, must: true);
 
-    private void Feed(string program, byte[] frame, bool must = false)
+    private void Feed(string program, byte[] frame, bool must = false, Translation? takes = null)
     {
         if (_remaining-- <= 0)
             return;
-        FuzzInput input = new(
-            program, Acceptable(program, frame), must, SegmentSize: rig.IsInTc(program) ? SegmentSize(program, frame, must) : (ushort)0);
+        // A SYN that takes a port must not be too big, or the checker would not see that.
+        ushort segmentSize = rig.IsInTc(program) && takes is null ? SegmentSize(program, frame, must) : (ushort)0;
+        FuzzInput input = new(program, Acceptable(program, frame), must, SegmentSize: segmentSize, Takes: takes);
         _fed.Add(input);
         FuzzOutcome outcome = _run.Feed(input);
         if (outcome is not (FuzzOutcome.ForwardedL4 or FuzzOutcome.ReturnedL4))

@@ -108,6 +108,9 @@ internal sealed class FuzzWorld
         Sources.Contains(address)
         && (_areSourcesExclusive ? port >= GaleLimit.PortLowest : port is >= PortFirst and <= PortLast && port % ListenerEvery != 0);
 
+    /// <summary>Returns the value of source_cursors with which this source port is next.</summary>
+    public uint CursorBefore(ushort port) => (uint)(port - (_areSourcesExclusive ? GaleLimit.PortLowest : PortFirst) - 1);
+
     public FuzzService? Service(UInt128 address, ushort port, byte protocol) => _services.GetValueOrDefault((address, port, protocol));
 
     /// <summary>Returns the port of an address that uses the given forwarding mode.</summary>

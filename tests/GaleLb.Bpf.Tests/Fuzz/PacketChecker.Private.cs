@@ -63,6 +63,8 @@ internal sealed partial class PacketChecker
             answers = TryLearn(view.Tuple, after, out client);
         Check(answers, "only a flow's packets return", $"{view.Tuple}");
         int leaving = Leaving(view);
+        if (IsTurned(before, after) && IsSyn(after))
+            return CheckRepeatedSyn(client, before, view, after);
         if (IsTurned(before, after))
             return CheckPrivateRefusal(before, view, after, leaving);
 

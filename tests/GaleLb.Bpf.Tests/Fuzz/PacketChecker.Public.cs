@@ -137,6 +137,8 @@ internal sealed partial class PacketChecker
 
         if (view.Fragment != FragmentKind.None)
             CheckFragmentId(view, FragmentIdOf(after[now.L3..], view));
+        if (opens && view.Fragment != FragmentKind.Later && _keptSyns.ContainsKey(view.Tuple))
+            _keptSyns[view.Tuple] = after.Slice(now.L4, now.TcpHeader).ToArray();
         return FuzzOutcome.ForwardedL4;
     }
 
@@ -201,8 +203,8 @@ internal sealed partial class PacketChecker
             Check(
                 world.IsNatSource(translation.Source, translation.SourcePort), "the source is of the range",
                 $"{FiveTuple.Address(translation.Source)}:{translation.SourcePort}");
-            Check(
-                !_clientOf.TryGetValue(turned, out FiveTuple owner) || owner == client, "a source is one flow's alone", $"it is {owner}'s");
+            if (_clientOf.TryGetValue(turned, out FiveTuple owner) && owner != client)
+                CheckInherited(client, owner);
         }
         else
         {

@@ -95,6 +95,8 @@ internal sealed partial class PacketChecker(FuzzWorld world)
     private void FollowConnection(in FiveTuple client, byte flags, bool isAnswer, bool arrives)
     {
         bool synchronizes = (flags & SynFlag) != 0, acknowledges = (flags & PacketBuilder.Ack) != 0;
+        if ((flags & FinFlag) != 0)
+            _finished.Add((client, isAnswer));
         if ((flags & (FinFlag | RstFlag)) != 0 || (synchronizes && !isAnswer))
         {
             _answered.Remove(client);
