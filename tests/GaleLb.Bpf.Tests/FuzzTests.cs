@@ -26,6 +26,7 @@ public abstract class FuzzTests(PacketRig rig)
     [RootTheory]
     [InlineData(119)] // two equal datagrams to an L2 service
     [InlineData(753)] // without source NAT, one port of a client at two services
+    [InlineData(20261138)] // with a PROXY protocol header, a second handshake at the same ports whose segments are both refused
     public void Fuzzer_RareSession_BreaksNoRule(int seed) =>
         new FuzzRunner(rig, new FuzzOptions { Packets = FuzzSession.PacketsMax, Seed = seed }).Run().Should().BeNull();
 

@@ -66,7 +66,12 @@ internal sealed partial class PacketChecker
         if (IsTurned(before, after) && IsSyn(after))
             return CheckRepeatedSyn(client, before, view, after);
         if (IsTurned(before, after))
+        {
+            // Neither the SYN nor its answer has passed, so nothing is known of the header of the flow that they may have opened.
+            if ((view.TcpFlags & SynFlag) != 0 && _openedUnseen.Contains(client))
+                _proxied.Remove(client);
             return CheckPrivateRefusal(before, view, after, leaving);
+        }
 
         Check(view.Ttl > 1, "TTL", "returned on its last hop");
         Check(leaving <= world.Config.PublicMtu, "MTU", "larger than the clients' network takes");
