@@ -51,6 +51,12 @@ internal sealed record ImportedService(SourceLine At, ServiceDefinition Definiti
     /// <summary>Whether a note that must be resolved says why servers are missing.</summary>
     public bool HasLostServers { get; init; }
 
+    /// <summary>Whether the file has a check of the writer's role that the operator must convert.</summary>
+    public bool HasLostWriterCheck { get; init; }
+
+    /// <summary>Whether a scheduler has nothing to choose from. A host name can stand for several addresses.</summary>
+    public bool HasOneAddress => Servers is [var only] && IPAddress.TryParse(only.Host, out _);
+
     /// <summary>Returns a TCP service that has neither address nor port yet.</summary>
     public static ServiceDefinition Named(string name) => new(name, [], 0, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 0);
 

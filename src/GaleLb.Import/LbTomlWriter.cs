@@ -36,6 +36,7 @@ internal static class LbTomlWriter
         BalancerMachines.ReplaceLoopback(setup);
         ServiceConversion.RemoveRepeatedBackups(setup);
         ServiceConversion.AssignMovingAddresses(setup);
+        WriterChecks.ChooseFirst(setup);
         BalancerMachines.KeepOwnAddresses(setup);
         KeepalivedFloating floating = new(setup.Keepalived, setup);
         floating.Collect();

@@ -93,11 +93,10 @@ internal static class ServiceConversion
             definition = definition with { Scheduler = Scheduler.Maglev, Hash = HashPolicy.Source };
         }
 
-        bool hasOneServer = service.Servers is [var only] && IPAddress.TryParse(only.Host, out _);
         return definition with
         {
             PerDatagram = spreads,
-            Scheduler = hasOneServer && definition.Scheduler == Scheduler.RoundRobin ? Scheduler.Maglev : definition.Scheduler,
+            Scheduler = service.HasOneAddress && definition.Scheduler == Scheduler.RoundRobin ? Scheduler.Maglev : definition.Scheduler,
             Persistence = definition.Scheduler == Scheduler.First ? Persistence.None : definition.Persistence,
         };
     }

@@ -149,8 +149,15 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
             definition = definition with { Hash = HashPolicy.Source, Scheduler = Scheduler.Maglev };
         else if (upstream?.Find("hash") is { } hash)
             setup.Note(hash.At, "hash: GaleLB does not have this key, so each connection of a client can reach another server");
-        return new ImportedService(
-            server.At, definition, [.. (upstream?.All("server") ?? [pass]).Select(line => Of(line, upstream, server))]);
+        ImportedServer[] servers = [.. (upstream?.All("server") ?? [pass]).Select(line => Of(line, upstream, server))];
+        return new ImportedService(server.At, definition, servers) { HasLostWriterCheck = ChecksWriter(server) };
+    }
+
+    private bool ChecksWriter(Statement server)
+    {
+        HashSet<string> options = [.. server.All("health_check").SelectMany(check => check.Words)];
+        IEnumerable<Statement> matches = _inherited.All("match").Where(match => options.Contains($"match={match.Words[^1]}"));
+        return matches.SelectMany(match => match.All("expect")).Any(expect => WriterChecks.IsAnswerOfWriter(expect.Words[^1]));
     }
 
     private bool Logs(Statement server)
