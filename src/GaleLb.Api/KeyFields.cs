@@ -214,8 +214,8 @@ public sealed partial record CheckFields
 {
     /// <summary>
     /// Kind of check. "tcp" connects, "tls" also shakes hands, and "udp" sends a datagram; all three can have a dialogue. "http" and
-    /// "https" send a request, "dns" a query, and "mysql" and "postgresql" log in. One of tcp, http, https, tls, udp, dns, mysql,
-    /// postgresql. Default: "tcp".
+    /// "https" send a request, "dns" a query, and "mysql" and "postgresql" log in. "grpc" asks the health service of gRPC. One of tcp,
+    /// http, https, tls, udp, dns, mysql, postgresql, grpc. Default: "tcp".
     /// </summary>
     [KeyField("type")]
     public string? Type { get; set; }
@@ -358,7 +358,7 @@ public sealed partial record CheckFields
     [KeyField("database"), JsonPropertyOrder(27), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Database { get; set; }
 
-    /// <summary>Whether the connection must use TLS, for postgresql. Default: false.</summary>
+    /// <summary>Whether the connection must use TLS, for postgresql and grpc. Default: false.</summary>
     [KeyField("tls"), JsonPropertyOrder(28), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? Tls { get; set; }
 
@@ -367,6 +367,10 @@ public sealed partial record CheckFields
     /// </summary>
     [KeyField("login"), JsonPropertyOrder(29), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? Login { get; set; }
+
+    /// <summary>Name of the service whose health is asked for, such as "shop.Orders", for grpc. Default: the whole server.</summary>
+    [KeyField("service"), JsonPropertyOrder(30), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Service { get; set; }
 }
 
 public sealed partial record ClientLimitsFields

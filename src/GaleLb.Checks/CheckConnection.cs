@@ -51,6 +51,14 @@ internal sealed class CheckConnection(Socket socket, CancellationToken timeout) 
         await secure.AuthenticateAsClientAsync(options, timeout);
     }
 
+    /// <summary>Gives the stream to a library that speaks the protocol. The caller disposes of it, which leaves the socket open.</summary>
+    public Stream HandOver()
+    {
+        Stream used = _stream!;
+        _stream = new NetworkStream(socket);
+        return used;
+    }
+
     public async Task SendAsync(ReadOnlyMemory<byte> bytes)
     {
         if (Destination is not null)

@@ -111,6 +111,7 @@ public sealed class CheckRunner(CheckSecrets secrets, TimeProvider time)
             {
                 CheckType.Http or CheckType.Https => HttpCheck.RunAsync(target, credentials, connection),
                 CheckType.Dns => DnsCheck.RunAsync(target, connection),
+                CheckType.Grpc => GrpcCheck.RunAsync(target, connection),
                 CheckType.MySql => new MySqlCheck(target, credentials, connection, login!).RunAsync(),
                 CheckType.PostgreSql => postgreSql!.RunAsync(),
                 _ => DialogueCheck.RunAsync(target, credentials, connection),

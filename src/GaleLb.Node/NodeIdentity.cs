@@ -33,6 +33,7 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
             Detail = beat.Report.Text,
             ChecksIndex = beat.Report.ChecksIndex,
             ChecksPostgresql = true,
+            ChecksGrpc = true,
             Faults = faults,
             Trials = trials,
             SecondAddress = second?.Address.ToString() ?? "",

@@ -179,6 +179,8 @@ public static class StateVersions
     /// <summary>A source address keeps its holder when it passes from a removed replica to a new one.</summary>
     public const uint InheritedSources = 10;
 
+    public const uint GrpcChecks = 11;
+
     /// <summary>The keys persistence_during_drain and persistence_shared.</summary>
     public const uint PersistentSessions = 11;
 
@@ -244,6 +246,7 @@ public static class StateVersions
         (UnreachableSuspects, "suspect nodes that leave if no replica reaches them"),
         (InheritedSources, "source addresses that stay in use while their replica is replaced"),
         (QuickReleases, "wait_after_failure = false of floating addresses"),
+        (GrpcChecks, "checks of type grpc"),
         (PersistentSessions, "persistence_during_drain and persistence_shared"),
         (SynCookies, "SYN cookies during floods, and syn_cookies of services"),
         (CurrentReasons, "nodes that show a failed check after a stop"),

@@ -107,6 +107,11 @@ public sealed class SettingsWriterTests
         check = { type = "postgresql", user = "probe", database = "shop", tls = true, login = false, timeout = "5s" }
 
         [[services]]
+        name = "orders"
+        port = 7004
+        check = { type = "grpc", service = "shop.Orders", tls = true }
+
+        [[services]]
         name = "media"
         addresses = ["203.0.113.11"]
         port = "10000-10999"

@@ -55,6 +55,7 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
             Status = ServingStatus.Serving,
             ChecksIndex = 0,
             ChecksPostgresql = true,
+            ChecksGrpc = true,
         });
     }
 

@@ -30,6 +30,7 @@ public sealed class PlanTests
             + "services.check.login services.check.password_file services.check.ca_file services.check.cert_file services.check.key_file "
             + "services.check.type=https services.check.type=tls services.check.type=dns services.check.type=mysql "
             + "services.check.type=postgresql",
+        ["the servers do not speak HTTP/2"] = "services.check.type=grpc services.check.service",
         ["they are for the root process; FloatingTests and the guide for keepalived have it"] = "floating.unit floating.process "
             + "floating.exec floating.on_hold floating.on_release floating.programs floating.program_timeout floating.start_time "
             + "floating.wait_after_failure",

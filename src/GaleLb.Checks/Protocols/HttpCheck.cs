@@ -83,17 +83,23 @@ internal static class HttpCheck
         }
     }
 
-    private static string Request(CheckTarget target, Credentials credentials, AnswerText answers)
+    /// <summary>An address of IPv6 has brackets, and the default port is omitted (RFC 9110).</summary>
+    public static string AuthorityOf(CheckTarget target)
     {
         (ServiceCheck check, IPEndPoint server) = target;
-        // An address of IPv6 has brackets, and the default port is omitted (RFC 9110).
         string host = check.Host;
         if (host.Length == 0)
             host = server.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{server.Address}]" : server.Address.ToString();
         int defaultPort = check.UsesTls ? 443 : 80;
+        return server.Port == defaultPort ? host : $"{host}:{server.Port}";
+    }
+
+    private static string Request(CheckTarget target, Credentials credentials, AnswerText answers)
+    {
+        ServiceCheck check = target.Check;
         OrderedDictionary<string, string> headers = new(StringComparer.OrdinalIgnoreCase)
         {
-            ["Host"] = server.Port == defaultPort ? host : $"{host}:{server.Port}",
+            ["Host"] = AuthorityOf(target),
             ["User-Agent"] = "GaleLB",
             ["Accept"] = "*/*",
             ["Connection"] = "close",

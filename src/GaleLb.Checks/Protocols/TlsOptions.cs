@@ -16,6 +16,7 @@ internal static class TlsOptions
         return new SslClientAuthenticationOptions
         {
             TargetHost = host,
+            ApplicationProtocols = check.Type == CheckType.Grpc ? [SslApplicationProtocol.Http2] : null,
             ClientCertificateContext = credentials.Identity,
             // A resumed session shows no certificate, in either direction.
             AllowTlsResume = !check.Verify && credentials.Identity is null,

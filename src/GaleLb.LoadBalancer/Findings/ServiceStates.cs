@@ -85,8 +85,8 @@ internal sealed class ServiceStates(Func<NodeRecord, string, FailedCheck> lastFa
     private static bool HasPrimary(ServiceRecord service) =>
         service is { Definition.Scheduler: Scheduler.First, Chosen: not null } && ReadsAnswer(service);
 
-    private static bool ReadsAnswer(ServiceRecord service) =>
-        service.Definition.HealthCheck is { IsHttp: true } or { Expect.Length: > 0 } or { Steps.IsEmpty: false };
+    private static bool ReadsAnswer(ServiceRecord service) => service.Definition.HealthCheck
+        is { IsHttp: true } or { Type: CheckType.Grpc } or { Expect.Length: > 0 } or { Steps.IsEmpty: false };
 
     private static int CheckedPort(ServiceRecord service) =>
         service.Definition.HealthCheck is { Port: > 0 } check ? check.Port : service.Definition.TargetPort;

@@ -36,6 +36,7 @@ internal static class CheckConfigReader
         QueryType = check.QueryType > 0 ? (ushort)check.QueryType : ServiceCheck.Default.QueryType,
         User = check.User,
         Database = check.Database,
+        Service = check.Service,
         Tls = check.Tls,
         Login = !check.SkipsLogin,
         PasswordFile = check.PasswordFile,

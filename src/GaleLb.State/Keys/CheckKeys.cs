@@ -14,7 +14,8 @@ public static class CheckKeys
         c => (long)c.Type, (c, v) => c with { Type = (CheckType)v })
     {
         Help = "Kind of check. \"tcp\" connects, \"tls\" also shakes hands, and \"udp\" sends a datagram; all three can have a dialogue. "
-            + "\"http\" and \"https\" send a request, \"dns\" a query, and \"mysql\" and \"postgresql\" log in.",
+            + "\"http\" and \"https\" send a request, \"dns\" a query, and \"mysql\" and \"postgresql\" log in. "
+            + "\"grpc\" asks the health service of gRPC.",
         InDigest = InDigest.Always,
     });
 
@@ -37,7 +38,7 @@ public static class CheckKeys
     {
         Help = "Host name in the request and in the certificate. The connection goes to the node's address in any case.",
         WhenOmitted = "the node's address",
-        AppliesTo = c => c.IsHttp || c.UsesTls,
+        AppliesTo = c => c.IsHttp || c.UsesTls || c.Type == CheckType.Grpc,
     });
 
     public static readonly Key<ServiceCheck> Verify = All.Add<bool>(new(
@@ -96,7 +97,7 @@ public static class CheckKeys
             + "of query.",
         ValueSince = c => c.IsHttp ? StateVersions.ExtendedChecks : 1,
         WhenOmitted = "none",
-        AppliesTo = c => c.Type != CheckType.Dns,
+        AppliesTo = c => c.Type is not (CheckType.Dns or CheckType.Grpc),
     });
 
     public static readonly Key<ServiceCheck> Steps = All.Add<ImmutableArray<CheckStep>>(new(
@@ -143,12 +144,21 @@ public static class CheckKeys
         AppliesTo = c => c.Type == CheckType.PostgreSql,
     });
 
+    public static readonly Key<ServiceCheck> Service = All.Add<string>(new(
+        tag: 30, "service", KeyKinds.Text, c => c.Service, (c, v) => c with { Service = v })
+    {
+        Help = "Name of the service whose health is asked for, such as \"shop.Orders\", for grpc.",
+        Since = StateVersions.GrpcChecks,
+        WhenOmitted = "the whole server",
+        AppliesTo = c => c.Type == CheckType.Grpc,
+    });
+
     public static readonly Key<ServiceCheck> Tls = All.Add<bool>(new(
         tag: 28, "tls", KeyKinds.Flag, c => c.Tls, (c, v) => c with { Tls = v })
     {
-        Help = "Whether the connection must use TLS, for postgresql.",
+        Help = "Whether the connection must use TLS, for postgresql and grpc.",
         Since = StateVersions.PostgreSqlChecks,
-        AppliesTo = c => c.Type == CheckType.PostgreSql,
+        AppliesTo = c => c.Type is CheckType.PostgreSql or CheckType.Grpc,
     });
 
     public static readonly Key<ServiceCheck> Login = All.Add<bool>(new(
@@ -165,7 +175,7 @@ public static class CheckKeys
         Help = "File with the password of user. It also replaces `{password}` in texts to send and in headers.",
         Since = StateVersions.ExtendedChecks,
         WhenOmitted = "none",
-        AppliesTo = c => c.Type != CheckType.Dns,
+        AppliesTo = c => c.Type is not (CheckType.Dns or CheckType.Grpc),
     });
 
     public static readonly Key<ServiceCheck> CaFile = All.Add<string>(new(
@@ -253,6 +263,7 @@ public static class CheckKeys
     {
         <= CheckType.Https => StateVersions.Checks,
         <= CheckType.MySql => StateVersions.ExtendedChecks,
-        _ => StateVersions.PostgreSqlChecks,
+        CheckType.PostgreSql => StateVersions.PostgreSqlChecks,
+        _ => StateVersions.GrpcChecks,
     };
 }

@@ -58,6 +58,8 @@ internal static class CheckValidation
             return ("status", $"a status from 100 to 599, or a range such as \"200-399\", expected; not {check.StatusText}");
         if (CheckKeys.DrainStatus.Check(check) is { } drainStatus)
             return drainStatus;
+        if (check.Service.Any(char.IsControl))
+            return ("service", "a name without control characters expected");
         return check.User.Any(char.IsControl) ? ("user", "a name without control characters expected") : null;
     }
 
@@ -72,7 +74,7 @@ internal static class CheckValidation
     {
         if (CheckKeys.All.Keys.FirstOrDefault(key => key.IsSetIn(check) && !key.Applies(check)) is not { } wrong)
             return null;
-        if (check.Type == CheckType.PostgreSql && wrong.Applies(check with { Tls = true }))
+        if (CheckKeys.Tls.Applies(check) && wrong.Applies(check with { Tls = true }))
             return (wrong.Name, "it needs tls = true");
         string[] names =
             [.. ServiceCheck.Types.Where(type => wrong.Applies(check with { Type = type.Value })).Select(type => $"\"{type.Name}\"")];

@@ -26,6 +26,9 @@ public enum CheckType : byte
 
     /// <summary>A login at PostgreSQL or PgBouncer succeeds.</summary>
     PostgreSql = 7,
+
+    /// <summary>The health service of gRPC answers SERVING.</summary>
+    Grpc = 8,
 }
 
 /// <summary>
@@ -67,7 +70,7 @@ public sealed record ServiceCheck
     /// <summary>Whether it logs in at a database, may do so by a dialogue, or needs a password or certificate for TCP.</summary>
     public bool MayLogIn => !SpeaksUdp && (IsSql || Send.Length + Steps.Length + PasswordFile.Length + CaFile.Length + CertFile.Length > 0);
 
-    public bool BeginsWithTls => Type is CheckType.Https or CheckType.Tls;
+    public bool BeginsWithTls => Type is CheckType.Https or CheckType.Tls || (Type == CheckType.Grpc && Tls);
 
     public bool UsesTls => BeginsWithTls || Tls;
 
@@ -129,7 +132,10 @@ public sealed record ServiceCheck
     /// <summary>The database of PostgreSQL; empty for the one with the user's name.</summary>
     public string Database { get; init; } = "";
 
-    /// <summary>Whether the check demands TLS of PostgreSQL.</summary>
+    /// <summary>The service about which a gRPC server is asked; empty for the whole server.</summary>
+    public string Service { get; init; } = "";
+
+    /// <summary>Whether the check demands TLS of PostgreSQL or of a gRPC server.</summary>
     public bool Tls { get; init; }
 
     /// <summary>False if it is enough that PostgreSQL begins the login.</summary>

@@ -24,7 +24,7 @@ internal static class ReferenceRules
         ["GaleLb.DataPlane"] = Basic,
         ["GaleLb.Rpc"] = Basic,
         ["GaleLb.Configuration"] = Basic,
-        ["GaleLb.Checks"] = Basic,
+        ["GaleLb.Checks"] = [.. Basic, "GaleLb.Rpc"],
         ["GaleLb.LoadBalancer"] = [.. Libraries, "GaleLb.Consensus", "GaleLb.Decisions", "GaleLb.OpenApi"],
         ["GaleLb.Node"] = Libraries,
         ["GaleLb.Kube"] = ["GaleLb.Api", "GaleLb.Configuration"],

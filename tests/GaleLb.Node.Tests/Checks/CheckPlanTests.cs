@@ -167,6 +167,16 @@ public sealed class CheckPlanTests
     }
 
     [Fact]
+    public void Ports_GrpcCheck_HasItsServiceAndTls()
+    {
+        ServiceConfig service = new(Services[0]) { ExtendedCheck = new CheckConfig { Type = "grpc", Service = "shop", Tls = true } };
+
+        ServiceCheck check = CheckPlan.Ports(TestOptions.Create(), [service], NodeOne).Single().Check;
+
+        (check.Type, check.Service, check.BeginsWithTls).Should().Be((CheckType.Grpc, "shop", true));
+    }
+
+    [Fact]
     public void Ports_UdpAlone_AreNone() => CheckPlan.Ports(TestOptions.Create(services: ["dns"]), Services, NodeOne).Should().BeEmpty();
 
     [Fact]

@@ -82,7 +82,8 @@ public sealed class KeyTableTests
         new(26, "port_optional", "false"),
         new(27, "database", ""),
         new(28, "tls", "false"),
-        new(29, "login", "true"));
+        new(29, "login", "true"),
+        new(30, "service", ""));
 
     [Fact]
     public void ClientLimits_EachKey_IsPinnedStoredAndCompared() => Verify(

@@ -40,7 +40,21 @@ public sealed class CheckValidationTests
         Refuses(check with { Login = false, PasswordFile = "p" }, "password_file: *login = false*");
         Refuses(check with { Database = "a\0options" }, "database: *");
         Refuses(check with { Query = "a\0" }, "query: *zero byte*");
-        Refuses(MySql with { Tls = true }, "type: tls is for the type \"postgresql\", not for \"mysql\"");
+        Refuses(MySql with { Tls = true }, "type: tls is for the types \"postgresql\" and \"grpc\", not for \"mysql\"");
+    }
+
+    [Fact]
+    public void Check_Grpc_RefusesKeysWithoutEffect()
+    {
+        ServiceCheck check = new() { Type = CheckType.Grpc };
+        check.StateVersionMin.Should().Be(StateVersions.GrpcChecks);
+        Accepts(check with { Service = "shop.Orders", Host = "api" });
+        Accepts(check with { Tls = true, CaFile = "ca", CertFile = "c", KeyFile = "k" });
+        Refuses(check with { CaFile = "ca" }, "ca_file: it needs tls = true");
+        Refuses(check with { Expect = "SERVING" }, "type: expect is for *");
+        Refuses(check with { PasswordFile = "p" }, "type: password_file is for *");
+        Refuses(check with { Service = "a\n" }, "service: *");
+        Refuses(MySql with { Service = "a" }, "type: service is for the type \"grpc\", not for \"mysql\"");
     }
 
     [Theory]

@@ -56,6 +56,7 @@ internal static class CheckMessages
         (config.PasswordFile, config.CaFile) = (check.PasswordFile, check.CaFile);
         (config.CertFile, config.KeyFile) = (check.CertFile, check.KeyFile);
         (config.Database, config.Tls, config.SkipsLogin) = (check.Database, check.Tls, !check.Login);
+        config.Service = check.Service;
         return config;
     }
 }

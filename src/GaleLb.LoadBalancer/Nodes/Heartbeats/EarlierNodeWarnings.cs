@@ -20,11 +20,12 @@ internal sealed class EarlierNodeWarnings
     /// <summary>Begins a stream. Disposing the result removes its warning.</summary>
     public Reporter Open() => new(this);
 
-    /// <summary>Nodes that send checks_index know all extended checks but postgresql.</summary>
+    /// <summary>Nodes that send checks_index know all extended checks but postgresql and grpc.</summary>
     private static bool IsUnknown(CheckConfig? check, HeartbeatRequest heartbeat) => check switch
     {
         null => false,
         { Type: "postgresql" } => !heartbeat.ChecksPostgresql,
+        { Type: "grpc" } => !heartbeat.ChecksGrpc,
         _ => !heartbeat.HasChecksIndex,
     };
 

@@ -31,6 +31,8 @@ public sealed class NodeConfigTests
     [InlineData(CheckType.Http, 0, "tcp", true, "http:0")]
     [InlineData(CheckType.Tls, 81, "udp", true, "tcp:81")]
     [InlineData(CheckType.Tls, 0, "tcp", true, null)]
+    [InlineData(CheckType.Grpc, 0, "tcp", true, null)]
+    [InlineData(CheckType.Grpc, 81, "tcp", true, "tcp:81")]
     [InlineData(CheckType.Udp, 81, "udp", true, null)]
     [InlineData(CheckType.Dns, 53, "udp", true, null)]
     [InlineData(CheckType.Dns, 53, "tcp", true, "tcp:53")]
@@ -46,16 +48,19 @@ public sealed class NodeConfigTests
     }
 
     [Theory]
-    [InlineData("postgresql", false, 1)]
-    [InlineData("postgresql", true, 0)]
-    [InlineData("mysql", false, 0)]
-    public void Warnings_NodeThatKnowsExtendedChecks_ConcernOnlyPostgreSql(string type, bool checksPostgreSql, int warnings)
+    [InlineData("postgresql", false, false, 1)]
+    [InlineData("postgresql", true, false, 0)]
+    [InlineData("grpc", true, false, 1)]
+    [InlineData("grpc", true, true, 0)]
+    [InlineData("mysql", false, false, 0)]
+    public void Warnings_NodeThatKnowsExtendedChecks_ConcernOnlyLaterTypes(
+        string type, bool checksPostgreSql, bool checksGrpc, int warnings)
     {
         EarlierNodeWarnings earlier = new();
         using EarlierNodeWarnings.Reporter stream = earlier.Open();
         GetConfigResponse config = new() { Services = { new ServiceConfig { Name = "db", ExtendedCheck = new() { Type = type } } } };
 
-        stream.Take(new() { Node = "n1", ChecksIndex = 1, ChecksPostgresql = checksPostgreSql }, config);
+        stream.Take(new() { Node = "n1", ChecksIndex = 1, ChecksPostgresql = checksPostgreSql, ChecksGrpc = checksGrpc }, config);
 
         earlier.Findings.Texts().Should().HaveCount(warnings);
     }

@@ -53,13 +53,14 @@ public sealed class CheckApiTests : IAsyncLifetime
     [InlineData("""{"timeout":"3s"}""")]
     [InlineData("""{"interval":"500ms"}""")]
     [InlineData("""{"type":"postgresql","user":"u","database":"d","tls":true,"login":false}""")]
-    public async Task Check_UnknownToReleasedReplicas_WaitsForTheStateVersion(string check)
+    [InlineData("""{"type":"grpc","service":"shop.Orders","tls":true}""", StateVersions.GrpcChecks)]
+    public async Task Check_UnknownToReleasedReplicas_WaitsForTheStateVersion(string check, uint version = StateVersions.PostgreSqlChecks)
     {
         string service = $$"""{"name":"db","port":5432,"check":{{check}}}""";
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks)).IsOk.Should().BeTrue();
+        _api.Replica.Apply(new RaiseStateVersion(version - 1)).IsOk.Should().BeTrue();
         (await _api.SendAsync("POST", "services", service))["field"].Should().Be("check");
 
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.PostgreSqlChecks)).IsOk.Should().BeTrue();
+        _api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
         (await _api.SendAsync("POST", "services", service)).Being(200);
     }
 
