@@ -41,4 +41,11 @@ public interface IFlowAccess
     /// </summary>
     /// <exception cref="DataPlaneException">The kernel cannot run the program for it.</exception>
     long EndFlows(FlowFilter filter);
+
+    /// <summary>
+    /// Ends the oldest matching flows of each node, among those that <see cref="CountFlows"/> counts as open. Their copies at other
+    /// replicas follow. Returns how many have ended for each quota.
+    /// </summary>
+    /// <exception cref="DataPlaneException">The kernel cannot run the program for it.</exception>
+    ImmutableArray<long> EndOldestFlows(FlowFilter filter, IReadOnlyList<FlowQuota> quotas);
 }

@@ -188,6 +188,8 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public long EndFlows(FlowFilter filter) => 0;
 
+    public ImmutableArray<long> EndOldestFlows(FlowFilter filter, IReadOnlyList<FlowQuota> quotas) => [.. quotas.Select(_ => 0L)];
+
     public IConnectionRecords? ConnectionRecords => null;
 
     public IIdleFlows? Idle => null;

@@ -22,15 +22,8 @@ public sealed record FlowCensus(
     public static FlowCensus Empty { get; } = new(ImmutableDictionary<FlowTarget, FlowCount>.Empty, [], 0);
 
     /// <param name="clientsMax">The number of clients to return.</param>
-    /// <param name="held">The source addresses that this replica holds. Copies with one of them have become its own flows.</param>
-    /// <param name="moving">
-    /// The source addresses of all replicas. Their flows belong to the holder, also while the client's packets pass another replica.
-    /// </param>
-    internal static FlowCensus Take(
-        FlowTable table, FlowFilter filter, int clientsMax, IEnumerable<IPAddress> held, IEnumerable<GaleAddress> moving)
+    internal static FlowCensus Take(FlowTable table, FlowFilter filter, int clientsMax, OwnFlows own)
     {
-        HashSet<GaleAddress> own = [.. held.Select(GaleAddress.From)];
-        HashSet<GaleAddress> foreign = [.. moving.Except(own)];
         Dictionary<FlowTarget, FlowCount> targets = [];
         Dictionary<GaleAddress, long> clients = [];
         long copies = 0;
@@ -47,8 +40,7 @@ public sealed record FlowCensus(
                 }
 
                 int open = filter.State is not null || flow.IsOpen ? 1 : 0;
-                bool isUnusedCopy = table.CopiedIn(set, slot) > 0 && !own.Contains(flow.Source);
-                if (isUnusedCopy || foreign.Contains(flow.Source))
+                if (!own.Contains(table, set, slot, flow))
                 {
                     copies += open;
                     continue;

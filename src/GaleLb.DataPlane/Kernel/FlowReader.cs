@@ -33,8 +33,17 @@ internal sealed class FlowReader(KernelSetup setup, DataPlaneState state, Leased
     public FlowCensus CountFlows(FlowFilter filter, int clientsMax)
     {
         using FlowTable flows = OpenFlows();
-        return FlowCensus.Take(flows, filter, clientsMax, leased.Held, copier?.AllSources ?? []);
+        return FlowCensus.Take(flows, filter, clientsMax, ReadOwn());
     }
+
+    /// <inheritdoc cref="OldestFlows.Find"/>
+    public GaleEndRequest[][] FindOldest(FlowFilter filter, IReadOnlyList<FlowQuota> quotas)
+    {
+        using FlowTable flows = OpenFlows();
+        return OldestFlows.Find(flows, filter, quotas, ReadOwn(), MonotonicClock.Milliseconds(setup.Time));
+    }
+
+    private OwnFlows ReadOwn() => new(leased.Held, copier?.AllSources ?? []);
 
     public FlowRow? FindFlow(Protocol protocol, IPEndPoint client, IPEndPoint service)
     {

@@ -174,12 +174,17 @@ public sealed partial class KernelDataPlane : IDataPlane
 
     public int CountSourcePorts(NodeIndex node) => _ports.CountSourcePorts(node);
 
-    public long EndFlows(FlowFilter filter)
+    public long EndFlows(FlowFilter filter) => Disconnect(() => _ender.End(filter));
+
+    public ImmutableArray<long> EndOldestFlows(FlowFilter filter, IReadOnlyList<FlowQuota> quotas) => Disconnect<ImmutableArray<long>>(
+        () => quotas.Count == 0 ? [] : [.. _flows.FindOldest(filter, quotas).Select(found => found.LongCount(one => _ender.TryEnd(one)))]);
+
+    private T Disconnect<T>(Func<T> end)
     {
         try
         {
             _records.NoteDisconnect();
-            return _ender.End(filter);
+            return end();
         }
         catch (BpfException e)
         {

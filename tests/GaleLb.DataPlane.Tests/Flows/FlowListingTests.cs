@@ -65,8 +65,9 @@ public sealed class FlowListingTests
 
         IPAddress held = IPAddress.Parse("fd00::2");
         GaleAddress[] moving = [GaleAddress.From(held), GaleAddress.From(IPAddress.Parse("10.98.2.3"))];
+        OwnFlows own = new([held], moving);
 
-        FlowCensus census = FlowCensus.Take(table, FlowFilter.Everything, clientsMax: 2, [held], moving);
+        FlowCensus census = FlowCensus.Take(table, FlowFilter.Everything, clientsMax: 2, own);
 
         census.Targets.Should().Equal(new Dictionary<FlowTarget, FlowCount>
         {
@@ -74,8 +75,10 @@ public sealed class FlowListingTests
         });
         census.Clients.Should().Equal((IPNetwork.Parse("203.0.113.9/32"), 3), (IPNetwork.Parse("2001:db8::/64"), 2));
         census.Copies.Should().Be(2);
-        FlowCensus.Take(table, FlowFilter.Everything with { State = "syn_sent" }, 2, [], [])
+        FlowCensus.Take(table, FlowFilter.Everything with { State = "syn_sent" }, 2, new OwnFlows([], []))
             .Clients.Should().ContainSingle(c => c.Open == 1);
+        FlowQuota[] quotas = [new([new NodeIndex(6)], 99), new([new NodeIndex(8), new NodeIndex(7)], 99)];
+        OldestFlows.Find(table, FlowFilter.Everything, quotas, own, nowMs: 0).Select(found => found.Length).Should().Equal(0, 6);
 
         void Put(string client, GaleFlowState state, string? source = null)
         {

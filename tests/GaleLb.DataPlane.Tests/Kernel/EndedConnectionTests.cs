@@ -52,6 +52,28 @@ public sealed class EndedConnectionTests : IDisposable
         plane.Status.Warnings.Texts().Should().NotContainMatch("*ended*");
     }
 
+    [RootFact]
+    public void EndOldestFlows_QuotaOfOne_EndsOnlyTheOldestOfTheService()
+    {
+        _lab.StartServers();
+        using KernelDataPlane plane = _lab.StartDataPlane();
+        ForwardingTable table = Table();
+        ApplyAndResolve(plane, table);
+        using TcpClient ofOtherService = _lab.Client.Do(() => new TcpClient($"{Lab.VipOne}", OtherPort));
+        ofOtherService.ReceiveTimeout = 60_000;
+        ofOtherService.GetStream().ReadExactly(new byte["node1\n".Length]);
+        using TcpClient oldest = _lab.Open();
+        Wait.Until(() => plane.ListFlows(FlowFilter.Everything, 9).All(flow => flow.Age > TimeSpan.FromMilliseconds(20)), "it is older");
+        using TcpClient second = _lab.Open(), third = _lab.Open();
+
+        plane.EndOldestFlows(FlowFilter.Everything with { Services = [table.Services[0].Id] }, [new([table.Nodes[0].Index], 1)])
+            .Should().Equal(1);
+
+        ShouldBeReset(oldest, "it is the oldest");
+        Wait.Until(() => OpenAtNode() == 3, "the node is told");
+        Array.ForEach([ofOtherService, second, third], connection => Lab.Exchange(connection));
+    }
+
     /// <summary>The firewall drops the first notice, which is outside the window.</summary>
     [RootFact]
     public void Departure_DuringARestartAndWithAFirewallAtTheClient_EndsOnlyTheConnectionsOfThatService()

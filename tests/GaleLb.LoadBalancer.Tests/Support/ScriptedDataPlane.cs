@@ -127,6 +127,16 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
         return 3;
     }
 
+    /// <summary>The quotas of the requests to end the oldest flows. All of them are met.</summary>
+    public List<FlowQuota> EndedOldest { get; } = [];
+
+    public ImmutableArray<long> EndOldestFlows(FlowFilter filter, IReadOnlyList<FlowQuota> quotas)
+    {
+        AskedFor = filter;
+        EndedOldest.AddRange(quotas);
+        return [.. quotas.Select(quota => quota.Count)];
+    }
+
     public int CountSourcePorts(NodeIndex node) => 1000;
 
     public FlowRow? FindFlow(Protocol protocol, IPEndPoint client, IPEndPoint service) =>
