@@ -255,9 +255,11 @@ public static class ApiEndpoints
             NameOf("service", "Name of a service."),
             NameOf("node", "Name of a node."),
             Value("protocol", "tcp or udp."),
+            Switch("surplus", "end only the connections that each node of the service has above its share. It allows no other filter."),
+            Value("over", "With surplus: the time over which they end, up to 1h; by default 1m. The response comes afterwards."),
             WriteTerms.Single(term => term.Name == "dry_run"),
         ],
-        OtherProblems = [400],
+        OtherProblems = [400, 409],
     };
 
     public static ApiEndpoint MoveAddress { get; } = Write(

@@ -29,8 +29,29 @@ public sealed record EndedConnectionsDocument
     /// <summary>A replica that is missing may still have its connections.</summary>
     public IReadOnlyList<ReplicaConnectionsDocument> Replicas { get; set; } = [];
 
-    /// <summary>The services whose connections cannot be ended, and why; null if there are none.</summary>
+    /// <summary>The services whose connections cannot be ended, or what limits the effect of surplus; null if there is nothing.</summary>
     public string? Note { get; set; }
+
+    /// <summary>With surplus: the nodes that get new connections. Otherwise absent.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<NodeSurplusDocument>? Nodes { get; set; }
+
+    /// <summary>With surplus: why the rest of it was not ended. Otherwise absent.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Stopped { get; set; }
+}
+
+/// <summary>A node's connections in a service when the request began.</summary>
+public sealed record NodeSurplusDocument
+{
+    public string Name { get; set; } = "";
+    public long Open { get; set; }
+
+    /// <summary>Its part of the connections of all these nodes, by its weight and within its max_connections.</summary>
+    public long Share { get; set; }
+
+    /// <summary>Its connections that were ended, or would be.</summary>
+    public long Ended { get; set; }
 }
 
 public sealed record ConnectionCountDocument

@@ -59,7 +59,32 @@ public sealed class ConnectionCommandTests
     }
 
     [Theory]
+    [InlineData("--dry-run", "", 0, "would end 6 connections")]
+    [InlineData("", "", 0, "ending the surplus over 5m; Ctrl-C stops that", "ended 2 connections")]
+    [InlineData("", ",\"stopped\":\"b is down\"", 1, "ending the surplus over 5m; Ctrl-C stops that", "ended 2 connections")]
+    public async Task Disconnect_Surplus_ShowsTheSharesFirst(string option, string stopped, int exitCode, params string[] lines)
+    {
+        const string request = "DELETE /api/v1/connections?service=web&surplus=true&over=5m";
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer(request, $$"""{"connections":2{{stopped}}}""")
+            .Answer(
+                $"{request}&dry_run=true",
+                """{"dry_run":true,"connections":6,"nodes":[{"name":"a","open":12,"share":6,"ended":6},{"name":"b","share":6}]}""");
+
+        GalectlRun run = await GalectlRun.OfAsync(
+            ["--api", replica.Url, .. $"disconnect --service web --surplus --over 5m {option}".TrimEnd().Split(' ')]);
+
+        run.Lines.Should().Equal(["NODE OPEN SHARE SURPLUS", "a 12 6 6", "b 0 6 0", .. lines]);
+        (run.ExitCode, run.Error.Trim()).Should().Be((exitCode, exitCode == 0 ? "" : "galectl: stopped early, because b is down"));
+        replica.Received.Should().HaveCount(lines.Length);
+    }
+
+    [Theory]
     [InlineData("disconnect")]
+    [InlineData("disconnect --surplus")]
+    [InlineData("disconnect --surplus --service web --node a")]
+    [InlineData("disconnect --surplus --service web --over 2h")]
+    [InlineData("disconnect --service web --over 1m")]
     [InlineData("conntrack --top --each")]
     [InlineData("conntrack --top --source-port 20417")]
     public async Task WrongUsage_SendsNothing(string command)

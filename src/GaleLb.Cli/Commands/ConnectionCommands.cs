@@ -2,6 +2,7 @@ using System.CommandLine;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
+using GaleLb.Configuration;
 
 namespace GaleLb.Cli.Commands;
 
@@ -13,15 +14,38 @@ internal static class ConnectionCommands
         Option<string?> client = new("--client") { Description = "Connections of this client or network", HelpName = "IP|CIDR" };
         Option<string?> service = new("--service") { Description = "Connections of this service", HelpName = "NAME" };
         Option<string?> node = new("--node") { Description = "Connections to this node", HelpName = "NAME" };
+        Option<bool> surplus = new("--surplus") { Description = "Only those that each node of the service has above its share" };
+        Option<string?> over = new("--over")
+        {
+            Description = $"With --surplus: the time over which they end. Default: {DurationText.Format(SurplusTimes.Default)}",
+            HelpName = "DURATION",
+        };
         Option<bool> dryRun = new("--dry-run") { Description = "Only count them" };
         service.CompletionSources.Add(completions.ServiceNames);
         node.CompletionSources.Add(completions.NodeNames);
         Command command = new("disconnect", "End the connections that match all given options, on all replicas")
         {
-            client, service, node, dryRun,
+            client, service, node, surplus, over, dryRun,
         };
         return globals.Handle(command, async (call, parsed, cancellation) =>
         {
+            if (parsed.GetValue(surplus))
+            {
+                if (parsed.GetValue(service) is not { } name || (parsed.GetValue(client) ?? parsed.GetValue(node)) is not null)
+                {
+                    throw new UsageException("--surplus: expected --service with it, and neither --client nor --node");
+                }
+
+                await EndSurplusAsync(
+                    call, globals.Environment.Output, name, ReadOver(parsed.GetValue(over)), parsed.GetValue(dryRun), cancellation);
+                return;
+            }
+
+            if (parsed.GetValue(over) is not null)
+            {
+                throw new UsageException("--over: expected --surplus with it; all other connections end at once");
+            }
+
             if ((parsed.GetValue(client) ?? parsed.GetValue(service) ?? parsed.GetValue(node)) is null)
             {
                 throw new UsageException("expected --client, --service or --node, to say whose connections end");
@@ -36,7 +60,48 @@ internal static class ConnectionCommands
         });
     }
 
-    /// <exception cref="ApiException">A replica is missing in the answer.</exception>
+    private static TimeSpan ReadOver(string? text) => text switch
+    {
+        null => SurplusTimes.Default,
+        _ when DurationText.TryParse(text, out TimeSpan over) && over <= SurplusTimes.Max => over,
+        _ => throw new UsageException($"--over: expected a duration of at most {DurationText.Format(SurplusTimes.Max)}, not \"{text}\""),
+    };
+
+    private static async Task EndSurplusAsync(
+        ApiCall call, TextWriter output, string service, TimeSpan over, bool isDryRun, CancellationToken cancellation)
+    {
+        string path = $"connections{QueryText.Of(("service", service), ("surplus", "true"), ("over", DurationText.Format(over)))}";
+        ApiRequest trial = new(HttpMethod.Delete, $"{path}&dry_run=true") { ExtraTime = TimeSpan.FromSeconds(5) };
+        byte[] answer = await call.Api.SendAsync(trial, cancellation);
+        EndedConnectionsDocument plan = ApiClient.Parse(answer, CliJson.Default.EndedConnectionsDocument);
+        if (!call.IsJson)
+        {
+            TextTable table = new("NODE", "#OPEN", "#SHARE", "#SURPLUS");
+            foreach (NodeSurplusDocument node in plan.Nodes ?? [])
+            {
+                table.Add(node.Name, $"{node.Open}", $"{node.Share}", $"{node.Ended}");
+            }
+
+            table.Write(call.Output);
+        }
+
+        if (!isDryRun)
+        {
+            if (!call.IsJson && plan.Connections > 0)
+            {
+                call.Output.WriteLine($"ending the surplus over {DurationText.Format(over)}; Ctrl-C stops that");
+                await output.FlushAsync(cancellation);
+            }
+
+            // Steps take longer than planned if replicas are slow.
+            ApiRequest request = new(HttpMethod.Delete, path) { ExtraTime = (2 * over) + TimeSpan.FromSeconds(10) };
+            answer = await call.Api.SendAsync(request, cancellation);
+        }
+
+        WriteEnded(answer, call);
+    }
+
+    /// <exception cref="ApiException">A replica is missing in the answer, or the request has stopped early.</exception>
     private static void WriteEnded(byte[] answer, ApiCall call)
     {
         EndedConnectionsDocument ended = ApiClient.Parse(answer, CliJson.Default.EndedConnectionsDocument);
@@ -52,6 +117,11 @@ internal static class ConnectionCommands
             {
                 call.Output.WriteLine(note, Tone.Attention);
             }
+        }
+
+        if (ended.Stopped is { } reason)
+        {
+            throw new ApiException($"stopped early, because {reason}");
         }
 
         if (ended.Replicas.Where(r => r.Missing is not null).ToArray() is [_, ..] missing)

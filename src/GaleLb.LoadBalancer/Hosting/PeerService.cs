@@ -166,6 +166,12 @@ internal sealed class PeerService(
     public override Task<ConnectionCounts> EndConnections(ConnectionQuery request, ServerCallContext context) => AnswerAsync(
         Connections.EndAsync(request, $"replica {network.Directory.Find(Caller(context))?.Address}", context.CancellationToken));
 
+    public override Task<ConnectionCounts> EndOldestConnections(ConnectionQuotas request, ServerCallContext context)
+    {
+        Caller(context);
+        return AnswerAsync(Connections.EndOldestAsync(request, context.CancellationToken));
+    }
+
     public override Task<RecordList> FindRecords(RecordQuery request, ServerCallContext context)
     {
         Caller(context);

@@ -53,6 +53,7 @@ internal sealed class RestModule : IAsyncDisposable
         };
         ChangeReport endings = new(parts, SettingsInEffect.Of);
         Runner = new CommandRunner(cluster.Proposer, replica, states, cluster.Applied, Pending, endings, time);
+        SurplusEnder surplus = new(() => store.State, cluster.Connections, time, context.Log<SurplusEnder>());
 
         // Checking definitions against this machine.
         SelfPorts selfPorts = new(nodes.Machines, () => plane.DataPlane.SelfAddresses);
@@ -82,7 +83,7 @@ internal sealed class RestModule : IAsyncDisposable
             new ServiceApi(services, selfPorts, nodes.LocalNodes, plane.DataPlane, states, Runner, facts.Findings).Map,
             new ServiceNodeApi(states, cluster.Connections, open, nodes.Checks, nodes.Heartbeats, facts.Findings, cluster.Controllers).Map,
             new ServiceStateApi(states, findings.Services, nodes.Heartbeats, facts.Findings).Map,
-            new ClusterConnectionApi(states, cluster.Connections).Map,
+            new ClusterConnectionApi(states, cluster.Connections, new SurplusRequests(states, surplus)).Map,
             new ConnectionLogApi(states, cluster.Survey, plane.Records.Search, slow).Map,
             new AddressApi(context.Identity, replica, context.Network, plane.DataPlane, states, Runner, facts.Fitness)
             {

@@ -27,21 +27,28 @@ internal sealed class PeerSurvey(IReplica replica, PeerNetwork network, TimeProv
     /// <param name="here">Returns the answer of this replica.</param>
     public Task<ReplicaAnswer<T>[]> AskAsync<T>(Func<Task<T>> here, PeerCall<T> there, TimeSpan timeout, CancellationToken cancellation)
         where T : class =>
-        AskAllAsync(async self => new ReplicaAnswer<T>(self, await here(), null), there, timeout, cancellation);
+        AskAllAsync(async self => new ReplicaAnswer<T>(self, await here(), null), _ => there, timeout, cancellation);
 
     /// <summary>Treats this replica like the others: it is missing if it fails or takes too long.</summary>
     /// <param name="here">Returns the answer of this replica. Its token is cancelled when nobody waits for it any more.</param>
     public Task<ReplicaAnswer<T>[]> AskAlikeAsync<T>(
         Func<CancellationToken, Task<T>> here, PeerCall<T> there, TimeSpan timeout, CancellationToken cancellation)
         where T : class =>
-        AskAllAsync(self => AskSelfAsync(self, here, timeout, cancellation), there, timeout, cancellation);
+        AskEachAsync(_ => here, _ => there, timeout, cancellation);
+
+    /// <summary>As <see cref="AskAlikeAsync"/>, with another request for each member.</summary>
+    public Task<ReplicaAnswer<T>[]> AskEachAsync<T>(
+        Func<Member, Func<CancellationToken, Task<T>>> here, Func<Member, PeerCall<T>> there, TimeSpan timeout,
+        CancellationToken cancellation)
+        where T : class =>
+        AskAllAsync(self => AskSelfAsync(self, here(self), timeout, cancellation), there, timeout, cancellation);
 
     private Task<ReplicaAnswer<T>[]> AskAllAsync<T>(
-        Func<Member, Task<ReplicaAnswer<T>>> here, PeerCall<T> there, TimeSpan timeout, CancellationToken cancellation)
+        Func<Member, Task<ReplicaAnswer<T>>> here, Func<Member, PeerCall<T>> there, TimeSpan timeout, CancellationToken cancellation)
         where T : class =>
         Task.WhenAll(replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member => member.Id == replica.Self
             ? here(member)
-            : AskAsync(member, there, timeout, cancellation)));
+            : AskAsync(member, there(member), timeout, cancellation)));
 
     private async Task<ReplicaAnswer<T>> AskSelfAsync<T>(
         Member self, Func<CancellationToken, Task<T>> here, TimeSpan timeout, CancellationToken cancellation)

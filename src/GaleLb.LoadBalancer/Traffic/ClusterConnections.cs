@@ -1,6 +1,7 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Traffic;
 
@@ -29,6 +30,12 @@ internal sealed class ClusterConnections(PeerSurvey survey, LocalConnections loc
         return [.. ended.Select(one => one.Answer is null ? one
             : open.FirstOrDefault(count => count.Replica.Id == one.Replica.Id && count.Answer is not null) ?? one)];
     }
+
+    /// <summary>Ends the oldest connections that each replica counts as its own, and returns how many have ended.</summary>
+    public Task<ReplicaAnswer<ConnectionCounts>[]> EndOldestAsync(Func<MemberId, ConnectionQuotas> quotasOf) =>
+        survey.AskEachAsync<ConnectionCounts>(
+            self => ended => local.EndOldestAsync(quotasOf(self.Id), ended),
+            member => (peer, options) => peer.EndOldestConnectionsAsync(quotasOf(member.Id), options), Timeout, CancellationToken.None);
 
     public static ReplicaConnectionsDocument Describe(ReplicaAnswer<ConnectionCounts> answer) => new()
     {

@@ -28,6 +28,26 @@ internal sealed class LocalConnections(IFlowAccess dataPlane, ITableSource table
     public Task<ConnectionCounts> EndAsync(ConnectionQuery query, string origin, CancellationToken cancellation) =>
         RunAsync(() => End(query, origin), cancellation);
 
+    /// <exception cref="DataPlaneException">The kernel cannot end them.</exception>
+    public Task<ConnectionCounts> EndOldestAsync(ConnectionQuotas quotas, CancellationToken cancellation) =>
+        RunAsync(() => EndOldest(quotas), cancellation);
+
+    private ConnectionCounts EndOldest(ConnectionQuotas request)
+    {
+        ForwardingTable table = tables.View.Table;
+        ConnectionCounts counts = new();
+        if (request.Service.Length == 0 || Filters(new ConnectionQuery { Service = request.Service }, table).ToArray() is not [var filter])
+            return counts;
+        ILookup<string, NodeIndex> places = table.Nodes.ToLookup(row => row.Name, row => row.Index, StringComparer.Ordinal);
+        FlowQuota[] quotas = [.. request.Nodes.Select(node => new FlowQuota([.. places[node.Key]], (long)node.Value))];
+        foreach ((string node, long ended) in request.Nodes.Keys.Zip(dataPlane.EndOldestFlows(filter, quotas)))
+        {
+            counts.Total += (ulong)ended;
+            Add(counts.Nodes, node, ended);
+        }
+        return counts;
+    }
+
     private ConnectionCounts End(ConnectionQuery query, string origin)
     {
         (string Kind, string Name)[] names = [("client", query.Client), ("service", query.Service), ("node", query.Node)];

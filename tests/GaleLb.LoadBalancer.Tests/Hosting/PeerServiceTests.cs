@@ -90,6 +90,7 @@ public sealed class PeerServiceTests : IAsyncDisposable
         await IsDeniedAsync(() => _peers.LeaseAddresses(new AddressLeaseRequest(), From("10.98.2.3", Second)), times: 15);
         await IsDeniedAsync(() => _peers.ResolveHost(new HostQuery(), From("10.98.2.3", Second)), times: 16);
         await IsDeniedAsync(() => _peers.FindRecords(new RecordQuery(), From("10.98.2.3", Second)), times: 17);
+        await IsDeniedAsync(() => _peers.EndOldestConnections(new ConnectionQuotas(), From("10.98.2.3", Second)), times: 18);
     }
 
     [Fact]

@@ -149,5 +149,8 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     public override Task<ConnectionCounts> EndConnections(ConnectionQuery request, ServerCallContext context) =>
         Task.FromResult((ConnectionCounts)Called(request));
 
+    public override Task<ConnectionCounts> EndOldestConnections(ConnectionQuotas request, ServerCallContext context) =>
+        Task.FromResult((ConnectionCounts)Called(request));
+
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 }

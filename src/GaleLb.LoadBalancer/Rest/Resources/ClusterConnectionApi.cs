@@ -15,7 +15,7 @@ using Microsoft.Extensions.Primitives;
 namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>The connections through all replicas. Each replica is asked directly, so these requests need no leader.</summary>
-internal sealed class ClusterConnectionApi(StateReader states, ClusterConnections connections)
+internal sealed class ClusterConnectionApi(StateReader states, ClusterConnections connections, SurplusRequests surplus)
 {
     private const int TopDefault = 10;
 
@@ -62,14 +62,18 @@ internal sealed class ClusterConnectionApi(StateReader states, ClusterConnection
 
         ForwardingTable table = states.TableOf(states.State);
         ConnectionQuery query = Query(request, table);
+        bool isDryRun = TableQuery.Flag(request, "dry_run");
+        string origin = $"rest {CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress)}";
+        if (TableQuery.Flag(request, "surplus"))
+            return Results.Json(await surplus.AnswerAsync(request, query, isDryRun, origin), RestJson.Answers.EndedConnectionsDocument);
+        if (request.Query.ContainsKey("over"))
+            return Problem.Invalid("over", "it needs surplus=true; all other connections end at once");
         if (query is { Client: "", Service: "", Node: "" })
             return Problem.Invalid("client", "client, service or node expected, to say whose connections end");
-        bool isDryRun = TableQuery.Flag(request, "dry_run");
         ReplicaAnswer<ConnectionCounts>[] answers;
         try
         {
             CancellationToken aborted = request.HttpContext.RequestAborted;
-            string origin = $"rest {CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress)}";
             answers = await (isDryRun ? connections.CountAsync(query, aborted) : connections.EndAsync(query, origin, aborted));
         }
         catch (DataPlaneException error)
