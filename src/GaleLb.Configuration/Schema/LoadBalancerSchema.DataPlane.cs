@@ -114,7 +114,8 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<TimeSpan> TcpTimeWait = Section.Key("tcp_time_wait", Duration, "\"1m\"",
             (o, v) => o with { TimeWait = v },
-            "After both sides have closed the connection. If source ports run out, new connections can use the port earlier.");
+            "After both sides have closed the connection. The replica adds an eighth, because a node's TIME_WAIT may end late. If source "
+            + "ports run out, new connections can use the port earlier.");
 
         public static readonly ConfigurationKey<TimeSpan> TcpReset = Section.Key("tcp_reset", Duration, "\"10s\"",
             (o, v) => o with { Closed = v },

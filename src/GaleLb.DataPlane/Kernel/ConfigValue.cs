@@ -10,6 +10,12 @@ namespace GaleLb.DataPlane.Kernel;
 /// <summary>Creates the value of the map config and the control ports from the options. Pure.</summary>
 public static class ConfigValue
 {
+    /// <summary>
+    /// A closed flow must outlast its node's TIME_WAIT, or the next client at its port may wait for a second. Linux ends those 60 s up to
+    /// 5.12 s late, and the time stamp of a flow is up to 1 s early.
+    /// </summary>
+    private const double TimeWaitMargin = 1.125;
+
     /// <param name="publicLinks">The interfaces of the clients.</param>
     /// <param name="privateLink">The interface of the nodes; may be one of them.</param>
     /// <param name="sources">NAT source addresses, of either family.</param>
@@ -38,7 +44,7 @@ public static class ConfigValue
                      (GaleFlowState.SynReceived, timeouts.SynReceived),
                      (GaleFlowState.Established, timeouts.Established),
                      (GaleFlowState.Fin, timeouts.Fin),
-                     (GaleFlowState.TimeWait, timeouts.TimeWait),
+                     (GaleFlowState.TimeWait, timeouts.TimeWait * TimeWaitMargin),
                      (GaleFlowState.Closed, timeouts.Closed),
                      (GaleFlowState.UdpOneWay, timeouts.UdpOneWay),
                      (GaleFlowState.Udp, timeouts.Udp),

@@ -28,6 +28,21 @@ public sealed class ConfigValueTests
         config.SourceV4[0].Should().Be(GaleAddress.From(IPAddress.Parse("10.0.0.1")), "NAT has to be answered");
     }
 
+    /// <summary>Linux rounds a timer of 60 s up to 512 ticks, or to 4,096 with 1,000 ticks a second.</summary>
+    [Theory]
+    [InlineData(100, 512)]
+    [InlineData(250, 512)]
+    [InlineData(1_000, 4_096)]
+    public void Build_DefaultTimeouts_ClosedFlowOutlastsTheTimeWaitOfLinux(uint ticksPerSecond, uint roundingTicks)
+    {
+        const uint TimeWaitMs = 60_000, LastSeenGrainMs = 1_000;
+
+        GaleConfig config = Build([]);
+
+        config.TimeoutMs[(int)GaleFlowState.TimeWait]
+            .Should().BeGreaterThan(LastSeenGrainMs + TimeWaitMs + (roundingTicks * 1_000 / ticksPerSecond));
+    }
+
     private static GaleConfig Build(IPNetwork[] tunnelSources) => ConfigValue.Build(
         new DataPlaneOptions { MemberId = "one", PublicInterface = "pub0", PrivateInterface = "pub0", TunnelSources = [.. tunnelSources] },
         [Public], Public, [IPAddress.Parse("10.0.0.1"), IPAddress.Parse("fd00::1")], new PortRange(1024, 2048));
