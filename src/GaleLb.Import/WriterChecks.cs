@@ -47,8 +47,13 @@ internal static class WriterChecks
     public static bool IsAnswerOfWriter(string expected)
     {
         string bare = string.Concat(expected.Where(c => c is not (' ' or '"')));
-        return Answers.Any(answer => bare.Contains(answer, StringComparison.Ordinal));
+        // "role:master-eligible" is another role.
+        return Answers.Any(answer => bare.Split(answer) is [_, not ['-' or '_', ..], ..]);
     }
+
+    /// <summary>The same for a regular expression. Each alternative must name the writer, and nothing may be negated.</summary>
+    public static bool IsPatternOfWriter(string pattern) =>
+        !pattern.Contains("(?!", StringComparison.Ordinal) && pattern.Split('|').All(IsAnswerOfWriter);
 
     private static bool HasChoice(ImportedService service) =>
         service.Definition is { Protocol: Protocol.Tcp, Scheduler: not Scheduler.First } && !service.HasOneAddress;

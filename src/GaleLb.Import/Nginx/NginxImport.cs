@@ -157,7 +157,7 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
     {
         HashSet<string> options = [.. server.All("health_check").SelectMany(check => check.Words)];
         IEnumerable<Statement> matches = _inherited.All("match").Where(match => options.Contains($"match={match.Words[^1]}"));
-        return matches.SelectMany(match => match.All("expect")).Any(expect => WriterChecks.IsAnswerOfWriter(expect.Words[^1]));
+        return matches.SelectMany(match => match.All("expect")).Any(expect => WriterChecks.IsPatternOfWriter(expect.Words[^1]));
     }
 
     private bool Logs(Statement server)

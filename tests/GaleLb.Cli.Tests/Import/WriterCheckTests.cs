@@ -24,6 +24,7 @@ public sealed class WriterCheckTests
     [InlineData(true, "option httpchk|http-check expect status 200|default-server port 8008")]
     [InlineData(true, "option httpchk GET /patroni|http-check expect string '\"role\": \"primary\"'")]
     [InlineData(false, "option redis-check")]
+    [InlineData(false, "option httpchk GET /health|http-check expect string role:master-eligible")]
     [InlineData(false, @"option tcp-check|tcp-check send info\ replication\r\n|tcp-check expect string role:slave")]
     [InlineData(false, @"option tcp-check|tcp-check send ROLE\r\n|tcp-check expect string slave")]
     [InlineData(false, @"option tcp-check|tcp-check send SENTINEL\ masters\r\n|tcp-check expect string master")]
@@ -90,6 +91,20 @@ public sealed class WriterCheckTests
 
         ServiceOf(files).Scheduler.Should().Be(expected);
         files.Run.Error.Should().Contain("must be resolved: health_check");
+    }
+
+    [Theory]
+    [InlineData("role:master|role:primary", Scheduler.First)]
+    [InlineData("role:master|role:slave", Scheduler.RoundRobin)]
+    [InlineData("(?s)^(?!.*role:master)", Scheduler.RoundRobin)]
+    public async Task Nginx_Expression_GetsFirstOnlyIfNoStandbyMatches(string expression, Scheduler expected)
+    {
+        ImportedFiles files = await ImportedFiles.OfAsync((
+            "imported.conf",
+            $"stream {{\nupstream db {{ server 10.0.0.1:6379; server 10.0.0.2:6379; }}\nmatch role {{ expect ~ \"{expression}\"; }}\n"
+            + "server { listen 6379; proxy_pass db; health_check match=role; }\n}"));
+
+        ServiceOf(files).Scheduler.Should().Be(expected);
     }
 
     private static Task<ImportedFiles> ImportAsync(string lines) => ImportedFiles.OfAsync(("imported.conf", lines.Replace('|', '\n')));
