@@ -1,3 +1,7 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
 namespace GaleLb.Cli.Tests;
 
 /// <summary>The commands that show or end the connections through all replicas.</summary>
@@ -77,6 +81,40 @@ public sealed class ConnectionCommandTests
         run.Lines.Should().Equal(["NODE OPEN SHARE SURPLUS", "a 12 6 6", "b 0 6 0", .. lines]);
         (run.ExitCode, run.Error.Trim()).Should().Be((exitCode, exitCode == 0 ? "" : "galectl: stopped early, because b is down"));
         replica.Received.Should().HaveCount(lines.Length);
+    }
+
+    [Fact]
+    public async Task Disconnect_SurplusWhoseConnectionCloses_IsNotSentAgain()
+    {
+        using TcpListener closing = new(IPAddress.Loopback, 0);
+        closing.Start();
+        await using ReplicaDouble other = await ReplicaDouble.StartAsync();
+
+        Task<GalectlRun> running = GalectlRun.OfAsync(
+            "--api", $"http://{closing.LocalEndpoint}", "--api", other.Url, "disconnect", "--service", "web", "--surplus");
+        using (TcpClient connection = await closing.AcceptTcpClientAsync())
+        {
+            using StreamReader requests = new(connection.GetStream());
+            await SkipRequestAsync(requests);
+            await connection.GetStream().WriteAsync(Encoding.ASCII.GetBytes("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"));
+            await SkipRequestAsync(requests);
+        }
+
+        (await Task.WhenAny(running, closing.AcceptTcpClientAsync())).Should().BeSameAs(running, "the request is not repeated");
+        GalectlRun run = await running;
+        other.Received.Should().BeEmpty();
+        run.ExitCode.Should().Be(1);
+        run.Error.Should().Contain("Some connections may have ended");
+
+        static async Task SkipRequestAsync(StreamReader requests)
+        {
+            string? line;
+            do
+            {
+                line = await requests.ReadLineAsync();
+            }
+            while (line is { Length: > 0 });
+        }
     }
 
     [Theory]

@@ -72,6 +72,9 @@ internal sealed class ApiClient : IDisposable
     /// <summary>The directory of <see cref="LocalToken"/>; null if the user has given another token.</summary>
     public string? LocalTokens { get; init; }
 
+    /// <summary>The replica that gave the last successful answer; null before the first one.</summary>
+    public Uri? LastAnswered { get; private set; }
+
     /// <summary>Requests a document and returns its bytes.</summary>
     /// <exception cref="ApiException">The request was rejected, or no replica answered.</exception>
     public Task<byte[]> GetAsync(string path, CancellationToken cancellation) =>
@@ -93,6 +96,7 @@ internal sealed class ApiClient : IDisposable
                 byte[] body = await response.Content.ReadAsByteArrayAsync(deadline.Token);
                 if (response.IsSuccessStatusCode)
                 {
+                    LastAnswered = address;
                     return body;
                 }
 

@@ -93,12 +93,32 @@ internal static class ConnectionCommands
                 await output.FlushAsync(cancellation);
             }
 
-            // Steps take longer than planned if replicas are slow.
-            ApiRequest request = new(HttpMethod.Delete, path) { ExtraTime = (2 * over) + TimeSpan.FromSeconds(10) };
-            answer = await call.Api.SendAsync(request, cancellation);
+            answer = await SendOnceAsync(call.Api, path, over, cancellation);
         }
 
         WriteEnded(answer, call);
+    }
+
+    /// <summary>Asks only the replica of the dry run. A repeated request would count anew, and end more than the table shows.</summary>
+    private static async Task<byte[]> SendOnceAsync(ApiClient api, string path, TimeSpan over, CancellationToken cancellation)
+    {
+        ApiRequest request = new(HttpMethod.Delete, path)
+        {
+            Address = api.LastAnswered,
+            // .NET repeats a request without a body if the server closes the connection.
+            Body = ReadOnlyMemory<byte>.Empty,
+            // Steps take longer than planned if replicas are slow.
+            ExtraTime = (2 * over) + TimeSpan.FromSeconds(10),
+        };
+        try
+        {
+            return await api.SendAsync(request, cancellation);
+        }
+        catch (ApiException error) when (error.Problem is null)
+        {
+            throw new ApiException($"{ApiClient.Name(request.Address!)} has not finished the request: {error.Message}\n"
+                + "Some connections may have ended. To see the remaining surplus, add --dry-run.");
+        }
     }
 
     /// <exception cref="ApiException">A replica is missing in the answer, or the request has stopped early.</exception>
