@@ -33,8 +33,8 @@ public sealed class LoadBalancerHostTests : IDisposable
                 "StateDigester", "DivergenceMonitor", "ClusterTraffic",
                 "SourceFollower", "NodeChecker", "LeaderLoop", "ObservationForwarder",
                 "ServingMonitor", "WithdrawalLeader",
-                "UnansweredNodeMonitor", "FailedNodeMonitor", "FailedNodeMonitor", "ReplicaStatusMonitor", "NodeChangeLog",
-                "LeadershipHandover",
+                "UnansweredNodeMonitor", "FailedNodeMonitor", "FailedNodeMonitor", "ClosedPortMonitor", "ReplicaStatusMonitor",
+                "NodeChangeLog", "LeadershipHandover",
                 "FileReloader",
                 "FindingBoard", "FindingLeader", "IdleCollector");
             (await host.RunAsync(Task.FromResult("SIGTERM"))).Should().Be(0);
@@ -44,7 +44,7 @@ public sealed class LoadBalancerHostTests : IDisposable
         log.Take().Should().Equal(
             "TrafficMeter", "ConnectionLog", "IdleCollector", "LeaderLoop",
             "FileReloader",
-            "LeadershipHandover", "NodeChangeLog", "ReplicaStatusMonitor", "FailedNodeMonitor", "FailedNodeMonitor",
+            "LeadershipHandover", "NodeChangeLog", "ReplicaStatusMonitor", "ClosedPortMonitor", "FailedNodeMonitor", "FailedNodeMonitor",
             "0 ports",
             "WithdrawalLeader", "ServingMonitor",
             "UnansweredNodeMonitor",
