@@ -169,7 +169,7 @@ public sealed partial class NodeHealthEvaluator
                 : new NodeReturned(record.Name, record.LastChange);
         }
 
-        bool failsCheck = !silent && process.Last is { Status: ServingStatus.NotServing };
+        bool failsCheck = !silent && process.Last is { Status: ServingStatus.NotServing, Silent.IsEmpty: true };
         if (failsCheck && record.IsDownForAbsence && _state.StateVersion >= StateVersions.CurrentReasons)
             return new NodeFailureConfirmed(record.Name, record.LastChange);
         bool isFinishing = record.DownReason == DownReason.Drained && !silent && process.Last is null or { Silent.IsEmpty: true };

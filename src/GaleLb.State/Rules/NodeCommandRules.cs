@@ -71,7 +71,8 @@ internal static class NodeCommandRules
         bool leaves = (command.Weight ?? node.Weight) == 0;
         if (leaves && CommandGuard.Refuse(t, node, command.Force) is { } refusal)
             return refusal;
-        t.PutNode(node, node with { WeightOverride = command.Weight });
+        NodeRecord after = node with { WeightOverride = command.Weight };
+        t.PutNode(node, node is { Phase: NodePhase.Down, EffectiveWeight: 0 } ? HealthRules.AfterDrain(t, after) : after);
         t.Record(EventKind.NodeChanged, node.Name,
             command.Weight is { } weight
                 ? new(TextCode.WeightOrdered, node.EffectiveWeight, weight) : new(TextCode.WeightOwn, node.Weight));

@@ -149,6 +149,7 @@ internal static class RegistrationRules
 
         // The old endpoint passed the checks. The new one must pass them, too.
         bool needsProbing = node.Phase == NodePhase.Down || (elsewhere && node.Phase == NodePhase.Routable);
+        bool hasRestarted = !node.IsStatic && node.Instance != after.Instance;
         if (command.Serving && needsProbing)
         {
             after = after with
@@ -160,9 +161,9 @@ internal static class RegistrationRules
                 FlowsRefused = false,
             };
         }
-        else if (node is { IsStatic: false, Phase: NodePhase.Down } && node.Instance != after.Instance)
+        else if (node.Phase == NodePhase.Down && (node.EffectiveWeight == 0 || hasRestarted))
         {
-            // Only the former process has asked for the drain.
+            // The weight may end the drain, or only the former process has asked for it.
             after = HealthRules.AfterDrain(t, after);
         }
 

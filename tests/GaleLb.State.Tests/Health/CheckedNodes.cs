@@ -14,6 +14,7 @@ internal enum Finding
     Refused,
     WrongAnswer,
     NoAnswer,
+    AsksForDrain,
 
     /// <summary>The last check got no answer, but fewer than <c>fall</c> have failed.</summary>
     FirstSilence,
@@ -78,6 +79,7 @@ internal sealed class CheckedNodes
         return new Heartbeat(node.Name, node.Definition!.Describe(node.Instance), ServingStatus.Serving, failing, $"{Verb} by {replica}")
         {
             IsCheck = true,
+            Draining = [.. failing.Where(s => Finds(replica, node.Name, s) == Finding.AsksForDrain)],
             MayBeOtherRole = failing.IsEmpty ? null : failing.Any(s => Finds(replica, node.Name, s) == Finding.WrongAnswer),
             Logins = Logins(node.Name),
             Second = node.SecondPlace is { } second ? new(second.Address, Fails(atSecond) ? ["web"] : []) : null,
@@ -90,7 +92,7 @@ internal sealed class CheckedNodes
         };
     }
 
-    private static bool Fails(Finding found) => found is Finding.Refused or Finding.WrongAnswer or Finding.NoAnswer;
+    private static bool Fails(Finding found) => found is Finding.Refused or Finding.WrongAnswer or Finding.NoAnswer or Finding.AsksForDrain;
 
     private static bool IsSilent(Finding found) => found is Finding.NoAnswer or Finding.FirstSilence;
 }

@@ -59,6 +59,35 @@ public sealed class DownReasonTests
     }
 
     [Fact]
+    public void SetWeight_EndsTheWeight0BeforeTheServerHasStarted_TheNodeFailsItsCheck()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
+        simulation.Apply(new SetNodeWeight("n1", 0, Force: false)).IsOk.Should().BeTrue();
+        simulation["n1"].Status = ServingStatus.NotServing;
+        simulation.Run(5).Record("n1").DownReason.Should().Be(DownReason.Drained);
+
+        simulation.Apply(new SetNodeWeight("n1", Weight: null, Force: false)).IsOk.Should().BeTrue();
+
+        simulation.Run(5).Record("n1").DownReason.Should().Be(DownReason.NotServing);
+    }
+
+    [Fact]
+    public void DefinedNode_HasAskedForADrainAndIsSwitchedOff_HasStoppedUntilItsMachineAnswers()
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 3);
+        nodes.Finds = (_, node, _) => node == "n1" ? Finding.AsksForDrain : Finding.Passes;
+        nodes.Run(3);
+
+        nodes.Finds = (_, node, _) => node == "n1" ? Finding.NoAnswer : Finding.Passes;
+        nodes.Run(10);
+
+        nodes.Simulation.Record("n1").DownReason.Should().Be(DownReason.Leaving);
+        nodes.Finds = (_, node, _) => node == "n1" ? Finding.Refused : Finding.Passes;
+        nodes.Run(3);
+        nodes.Simulation.Record("n1").DownReason.Should().Be(DownReason.NotServing);
+    }
+
+    [Fact]
     public void Node_HasAskedForADrainAndRestartsWithoutItsServer_FailsItsCheck()
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
