@@ -170,6 +170,7 @@ public sealed partial class NodeHealthEvaluator
                 isServed |= node.InRing;
                 // The node may be the only one that passes the changed check. It must be back before the others leave.
                 isComplete &= service.Pending!.IsNew || node.Phase is not (NodePhase.Down or NodePhase.Probing);
+                isComplete &= !service.SwitchesOnlyNodes || !node.SecondNotServing.Contains(service.Name);
             }
 
             if (!isComplete && !isLate)

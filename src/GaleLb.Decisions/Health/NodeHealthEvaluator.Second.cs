@@ -51,7 +51,8 @@ public sealed partial class NodeHealthEvaluator
     /// </summary>
     private static bool CountsForSecond(Heartbeat last, ServiceRecord service)
     {
-        bool isChanging = service is { Pending.IsNew: false, IsHeld: false } || last.ChecksIndex < service.CheckChange.Value;
+        bool isChanging = service is { Pending.IsNew: false, IsHeld: false, SwitchesOnlyNodes: false }
+            || last.ChecksIndex < service.CheckChange.Value;
         return !isChanging && (!last.NotServing.Contains(service.Name) || last.Draining.Contains(service.Name));
     }
 }

@@ -83,6 +83,11 @@ public static class ChangeOutcome
         }
         foreach (ServiceRecord service in t.State.Services.Values.Where(s => s.AwaitsFirstChoice && s.CheckChange == entry))
             t.PutService((service with { Pending = null }).Count(t.State.Nodes.Values));
+        foreach (ServiceRecord service in t.State.Services.Values.Where(s => s.IsSwitching && s.CheckChange == entry))
+        {
+            t.PutService((service with { Pending = service.Pending! with { FormerNodes = null } }).Count(t.State.Nodes.Values));
+            DepartureRules.Follow(t, service.Name, service);
+        }
         foreach (NodeRecord node in t.State.Nodes.Values)
             ExpireLeft(t, node);
         t.AssignRings(after);

@@ -45,6 +45,11 @@ internal static class CommandGuard
         return t.Conflict($"{firstWords} set {name} to do it anyway", name);
     }
 
+    /// <summary>Whether second addresses have served clients of a service, who have no node afterwards.</summary>
+    public static bool LosesVersion(string service, ClusterState before, ClusterState after) =>
+        UsedSeconds(before.Services[service], before.Nodes.Values)
+            .Any(second => LacksVersion(after.Services[service], after.Nodes.Values, second));
+
     private static bool HasSuspectsToIgnore(ClusterState state) =>
         state is { Tally.Suspect: > 0, StateVersion: >= StateVersions.StricterCommandGuards };
 
@@ -127,8 +132,7 @@ internal static class CommandGuard
             if (losesAllNodes || losesRegularNodes)
                 return Conflict(t, $"service '{service.Name}' would lose its last routable node; add new nodes first, or");
 
-            IEnumerable<IPAddress> used = withSecond.Where(node => UsesSecond(former, node)).Select(node => node.SecondPlace!.Address);
-            foreach (IPAddress second in used.DistinctBy(address => address.AddressFamily == AddressFamily.InterNetwork))
+            foreach (IPAddress second in UsedSeconds(former, withSecond))
             {
                 if (RefuseLossOfVersion(t, service, state.Nodes.Values, second) is { } refusal)
                     return refusal;
@@ -141,10 +145,20 @@ internal static class CommandGuard
     /// <summary>Returns the refusal if none of the nodes takes over the clients that a second address has served.</summary>
     private static CommandAnswer? RefuseLossOfVersion(Transition t, ServiceRecord service, IEnumerable<NodeRecord> nodes, IPAddress second)
     {
-        if (!service.UsesSecond(second) || nodes.Any(Serves))
+        if (!LacksVersion(service, nodes, second))
             return null;
         string version = second.AddressFamily == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
         return Conflict(t, $"service '{service.Name}' would lose its last node for {version} clients;");
+    }
+
+    /// <summary>Returns one second address of each IP version that the service uses.</summary>
+    private static IEnumerable<IPAddress> UsedSeconds(ServiceRecord service, IEnumerable<NodeRecord> nodes) =>
+        nodes.Where(node => UsesSecond(service, node)).Select(node => node.SecondPlace!.Address)
+            .DistinctBy(address => address.AddressFamily == AddressFamily.InterNetwork);
+
+    private static bool LacksVersion(ServiceRecord service, IEnumerable<NodeRecord> nodes, IPAddress second)
+    {
+        return service.UsesSecond(second) && !nodes.Any(Serves);
 
         bool Serves(NodeRecord node) => node.Place is { } first && first.Address.AddressFamily == second.AddressFamily
             ? Uses(service, node)

@@ -40,23 +40,34 @@ internal static class HeldChangeRules
         if (!hasNewNodes || isKnown[true].Any((after with { Pending = null }).HasAsRegular))
             return after;
         ServiceRecord waiting = ServiceCheckRules.Restart(t, before, after);
-        return waiting.Pending is { Former: not null } held ? waiting with { Pending = held with { FormerNodes = former.Nodes } } : after;
+        if (waiting.Pending is not { Former: not null } held)
+            return after;
+        waiting = waiting with { Pending = held with { FormerNodes = former.Nodes } };
+        // A rename spells out the former list, which may then be too long for a snapshot.
+        return waiting.Forwarded.Check() is null ? waiting : after;
     }
 
     /// <summary>Whether the results of the new check must not take effect.</summary>
     /// <param name="after">The state with these results.</param>
     public static bool MustHold(ServiceRecord service, ClusterState before, ClusterState after, IEnumerable<NodeRecord> passed)
     {
-        if (service.Pending?.Former is not { } former || (!service.HasUsableNodes && former.Stage == ChangeStage.Checking))
+        bool isServing = service.HasUsableNodes || service.IsOnFailedNodes;
+        if (service.Pending?.Former is not { } former || (!isServing && former.Stage == ChangeStage.Checking))
             return false;
+        if (service.SwitchesOnlyNodes && CommandGuard.LosesVersion(service.Name, before, after))
+            return true;
         return !Deciding(service, before).IntersectBy(passed.Select(node => node.Name), node => node.Name)
             .Any(node => after.Services[service.Name].CanServe(after.Nodes[node.Name]));
     }
 
-    /// <summary>Returns the nodes of which one has to pass. If only ports of nodes change, the others prove nothing.</summary>
+    /// <summary>
+    /// Returns the nodes of which one has to pass. If only ports of nodes change, the others prove nothing. Backup nodes prove nothing
+    /// about a new list.
+    /// </summary>
     public static IEnumerable<NodeRecord> Deciding(ServiceRecord service, ClusterState state)
     {
-        IEnumerable<NodeRecord> nodes = state.Nodes.Values.Where(service.Definition.Includes);
+        IEnumerable<NodeRecord> nodes = state.Nodes.Values.Where(service.Definition.Includes)
+            .Where(node => !service.IsSwitching || service.Definition.BackupIndexOf(node.Name) < 0);
         IEnumerable<NodeRecord> moved = nodes.Where(node => node.FormerPort is not null);
         return service.Definition.HasTargetOf(service.Forwarded) && moved.Any(service.CanServe) ? moved : nodes;
     }

@@ -77,6 +77,11 @@ internal static class RenameRules
         ServiceRecord after = service;
         if (renames.Nodes.Any(names => Listing(service.Definition, names.Key) != Listing(service.Definition, names.Value)))
             after = after with { Definition = WithSameMembers(service.Definition, renames, before), LastChange = t.Index };
+        if (service.Pending?.FormerNodes is { } used && renames.Nodes.Any(names => used.IndexOf(names.Key) != used.IndexOf(names.Value)))
+        {
+            NodeList spelled = WithSameMembers(service.Forwarded, renames, before).Nodes;
+            after = after with { Pending = service.Pending with { FormerNodes = spelled.Check() is null ? spelled : used } };
+        }
         if (renames.Services.TryGetValue(service.Name, out string? name))
         {
             // Results that are under way name failures by the former name, so they must bring no node into the ring.

@@ -94,6 +94,9 @@ public sealed record ServiceRecord
     /// <summary>Whether the service still uses a former list of nodes, and checks those of both lists.</summary>
     public bool IsSwitching => Pending?.FormerNodes is not null;
 
+    /// <summary>Whether it does so with an unchanged check and port. Results at second addresses then hold for both lists.</summary>
+    internal bool SwitchesOnlyNodes => IsSwitching && Definition.HasTargetOf(Forwarded);
+
     /// <summary>The list of the nodes that can get connections.</summary>
     internal NodeList UsedNodes => Pending?.FormerNodes ?? Definition.Nodes;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Decisions.Health;
+using GaleLb.Decisions.Preview;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
@@ -32,8 +33,7 @@ public sealed class HeldListTests
     public void Switch_TheSameFileDefinesTheNewNodes_WaitsForThem()
     {
         CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 2, Blue);
-        NodeDefinition[] green =
-            [.. Enumerable.Range(3, 2).Select(n => new NodeDefinition($"n{n}", IPAddress.Parse($"10.0.0.{n}"), 0, 100, []))];
+        NodeDefinition[] green = [Defined("n3", 3), Defined("n4", 4)];
 
         Apply(nodes.Simulation, Green, Overrides.None, green).IsOk.Should().BeTrue();
 
@@ -121,6 +121,85 @@ public sealed class HeldListTests
 
         simulation.Record("n1").Departures.Should().ContainSingle(departure => departure.Since == simulation.State.LogTime);
     }
+
+    [Fact]
+    public void Switch_OnlyABackupNodePasses_KeepsTheFormerNodes()
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 5, Blue with { BackupNodes = ["n5"] });
+        nodes.Finds = (_, node, _) => node is "n3" or "n4" ? Finding.Refused : Finding.Passes;
+
+        Apply(nodes.Simulation, Green with { BackupNodes = ["n5"] }).IsOk.Should().BeTrue();
+
+        Rings(nodes, seconds: 20).Should().Equal("n1 n2");
+    }
+
+    [Fact]
+    public void Switch_TheFormerNodesServeAsALastResort_KeepsThem()
+    {
+        HealthSimulation simulation = WithHeartbeats(Blue with { KeepsFailedNodes = true });
+        Fail(simulation, "n1", "n2", "n3", "n4");
+
+        Apply(simulation.Run(3), Green with { KeepsFailedNodes = true }).IsOk.Should().BeTrue();
+
+        Rings(simulation, seconds: 20).Should().Equal("n1 n2");
+    }
+
+    [Theory]
+    [InlineData(true, "n3 n4")]
+    [InlineData(false, "n1 n2")]
+    public void Switch_WithSecondAddresses_ClientsOfBothVersionsAlwaysHaveANode(bool doNewOnesPass, string last)
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 4, Blue);
+        HealthSimulation simulation = nodes.Simulation;
+        foreach (NodeRecord node in simulation.State.Nodes.Values)
+            simulation.Apply(new DefineNode(node.Definition! with { SecondAddress = IPAddress.Parse($"fd00::{node.Name[1..]}") }));
+        nodes.Run(5);
+        int steps = 0;
+        nodes.FindsAtSecond = (_, node) => node is "n1" or "n2" || (doNewOnesPass && steps > 10) ? Finding.Passes : Finding.Refused;
+
+        Apply(simulation, Green).IsOk.Should().BeTrue();
+
+        for (; steps < 200; steps++)
+        {
+            nodes.Run(0.1);
+            simulation.Ring("web").Select(simulation.Record).Should().Contain(node => node.SecondNotServing.IsEmpty);
+        }
+
+        string.Join(' ', simulation.Ring("web")).Should().Be(last);
+    }
+
+    [Fact]
+    public void Switch_IsHeldAndAFormerNodeIsRenamed_TheNodeStays()
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 0, Blue);
+        NodeDefinition[] defined = [.. Enumerable.Range(1, 4).Select(n => Defined($"n{n}", n))];
+        Apply(nodes.Simulation, Blue, Overrides.None, defined).IsOk.Should().BeTrue();
+        nodes.Finds = (_, node, _) => node is "n3" or "n4" ? Finding.Refused : Finding.Passes;
+        nodes.Run(6);
+        Apply(nodes.Simulation, Green, Overrides.None, defined).IsOk.Should().BeTrue();
+        nodes.Run(10);
+
+        ClusterSettings file = new(new(), [Green]) { Nodes = [Defined("old", 1), .. defined[1..]] };
+        nodes.Simulation.Apply(new ApplySettings(file, [], Prune: true, Overrides.None)).IsOk.Should().BeTrue();
+
+        Rings(nodes, seconds: 10).Should().Equal("n2 old");
+    }
+
+    [Fact]
+    public void Switch_OfUdp_ThePreviewSaysThatFlowsOfTheFormerNodesEnd()
+    {
+        ServiceDefinition blue = Blue with { Protocol = Protocol.Udp, HealthCheck = new() { Type = CheckType.Udp } };
+        HealthSimulation simulation = WithHeartbeats(blue);
+        ClusterState before = simulation.State;
+
+        Apply(simulation, blue with { Nodes = Green.Nodes }).IsOk.Should().BeTrue();
+
+        new EndingConnections(before, simulation.State)
+            .Find(Protocol.Udp, IPAddress.Loopback, new(IPAddress.Loopback, blue.Port), before.Nodes["n1"].Place!.Index)
+            .Should().Be(("web", "n1"));
+    }
+
+    private static NodeDefinition Defined(string name, int number) => new(name, IPAddress.Parse($"10.0.0.{number}"), 0, 100, []);
 
     private static HealthSimulation WithHeartbeats(ServiceDefinition service)
     {
