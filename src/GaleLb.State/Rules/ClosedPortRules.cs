@@ -22,6 +22,15 @@ internal static class ClosedPortRules
         return t.Ok();
     }
 
+    /// <summary>Forgets the ports that nobody tries any more after services have changed, because nobody would see them open.</summary>
+    public static void Follow(Transition t)
+    {
+        if (!t.HasChangedServices)
+            return;
+        foreach (NodeRecord node in t.State.Nodes.Values.Where(node => After(t.State, node, node).Length != node.Closed.Length))
+            t.PutNode(node, node);
+    }
+
     /// <summary>Returns what holds after a change of a node. Nothing is known about a new address or port, or a later failure.</summary>
     public static ImmutableArray<string> After(ClusterState state, NodeRecord? before, NodeRecord after)
     {

@@ -24,6 +24,7 @@ public static class CommandRules
 
         CommandAnswer answer = CheckIfMatch(transition, envelope) ?? Run(transition, envelope.Command);
         HeldChangeRules.ReleasePorts(transition);
+        ClosedPortRules.Follow(transition);
         LastNodeRules.BlacklistOrSpare(transition, state);
         AddressRules.Release(transition, state);
         ServiceIdRules.Follow(transition);

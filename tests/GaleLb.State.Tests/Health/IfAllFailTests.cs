@@ -150,6 +150,28 @@ public sealed class IfAllFailTests
         Ring(simulation).Should().BeEmpty();
     }
 
+    [Fact]
+    public void FailedNodes_TheServiceGetsAPortThatNoNodePasses_KeepTheFormerOne()
+    {
+        HealthSimulation simulation = FailAll(Start(Web));
+
+        simulation.Apply(new ReplaceService(Web with { TargetPort = 9, TargetPortSet = true })).IsOk.Should().BeTrue();
+
+        simulation.Run(20).State.Services["web"].Forwarded.TargetPort.Should().Be(Web.TargetPort);
+    }
+
+    [Fact]
+    public void FailedNodes_HaveClosedPortsAndProbesAreTurnedOff_AreUsedAgain()
+    {
+        HealthSimulation simulation = FailAll(Start(Web));
+        simulation.ProbePorts("web");
+        simulation.ChangeLeader();
+
+        simulation.Apply(new ReplaceService(Web with { Probes = false })).IsOk.Should().BeTrue();
+
+        Ring(simulation.Run(20)).Should().Be("n1 n2 n3");
+    }
+
     [Theory]
     [InlineData("first", "the scheduler")]
     [InlineData("backup", "backup_use")]
