@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Preview;
 using GaleLb.State.Blocks;
@@ -98,6 +99,48 @@ public sealed class RandomHistoryTests
         Math.Min(renames, lingering).Should().BeGreaterThan(10);
     }
 
+    /// <summary>Most nodes are up, so that lists are held and failed nodes are kept.</summary>
+    [Theory]
+    [InlineData(31)]
+    [InlineData(32)]
+    [InlineData(33)]
+    public void Apply_HistoryWithSwitchesAndKeptNodes_AReplicaFromASnapshotAgrees(int seed)
+    {
+        Random random = new(seed);
+        Cluster cluster = Cluster.Bootstrapped(new() { BlackListAfterFails = 2 }, Cluster.Service("s1", 1), Cluster.Service("s2", 2));
+        ClusterState saved = cluster.State;
+        int held = 0, kept = 0, closed = 0;
+        for (int step = 0; step < 2500; step++)
+        {
+            ClusterState before = cluster.Wait(random.Next(2_000)).State;
+            saved = random.Next(30) == 0 ? before : saved;
+            Command command = random.Next(100) switch
+            {
+                0 => RestoreState.Of(saved, force: true),
+                < 5 => new ApplySettings(Edited(random, before), [], Prune: true, Overrides.None),
+                < 20 => Anything(random, before),
+                _ => SwitchOrFailure(random, before),
+            };
+            CommandAnswer answer = cluster.Apply(command);
+            try
+            {
+                Action<ClusterState, ClusterState> check = command is RestoreState ? StateInvariants.CheckRestored : StateInvariants.Check;
+                check(before, cluster.State);
+                CheckSnapshot(cluster.State with { Events = [] });
+            }
+            catch (Exception e)
+            {
+                throw new InvalidOperationException($"seed {seed}, step {step}: {command} was answered {answer}: {e.Message}", e);
+            }
+
+            held += cluster.State.Services.Values.Count(service => service is { IsSwitching: true, IsHeld: true });
+            kept += cluster.State.Services.Values.Count(service => service.IsOnFailedNodes);
+            closed += cluster.State.Nodes.Values.Count(node => !node.Closed.IsEmpty);
+        }
+
+        ((int[])[held, kept, closed]).Should().OnlyContain(steps => steps > 0);
+    }
+
     [Theory]
     [InlineData(11, 3)]
     [InlineData(12, 3)]
@@ -173,6 +216,9 @@ public sealed class RandomHistoryTests
         Assert.Equal(StateSize.OfOwner(state, ""), StateSize.OfOwner(decoded, ""));
         Assert.Equal(state.Rings, decoded.Rings);
         Assert.Equal(state.AddressHolders, decoded.AddressHolders);
+        Assert.Equal(state.Services.Values.Select(Derived), decoded.Services.Values.Select(Derived));
+
+        static object Derived(ServiceRecord s) => (s.Input, s.IsOnBackup, s.IsOnFailedNodes, s.Forwarded.Nodes);
     }
 
     /// <summary>
@@ -255,6 +301,49 @@ public sealed class RandomHistoryTests
                 service, state.FindService(service)?.CheckChange ?? seen,
                 [.. state.Nodes.Values.Where(node => node.Place is not null && random.Next(4) != 0).Select(node => node.Place!.Index)]),
             _ => random.Next(2) == 0 ? new BlockClients(prefix, 1_000, "") : new UnblockClients(prefix),
+        };
+    }
+
+    private static Command SwitchOrFailure(Random random, ClusterState state)
+    {
+        int number = random.Next(Names.Length);
+        string name = Names[number];
+        ServiceRecord[] services = [.. state.Services.Values];
+        if (services.Length == 0)
+            return new AddService(Cluster.Service("s1", 1));
+        ServiceRecord service = services[random.Next(services.Length)];
+        ImmutableArray<string> some = [.. state.Services.Keys.Where(_ => random.Next(2) == 0)];
+        return (state.FindNode(name), random.Next(12)) switch
+        {
+            (null or { Place: null }, _) => new DefineNode(new(name, IPAddress.Parse($"10.0.1.{number + 1}"), 0, 100, [])),
+            ({ Phase: NodePhase.Blacklisted }, _) => new UnbanNode(name),
+            ({ Phase: NodePhase.Down } node, _) => new NodeReturned(name, node.LastChange),
+            ({ Phase: NodePhase.Probing } node, _) => new NodeRoutable(name, node.LastChange),
+            ({ Draining: true }, _) => new UndrainNode(name),
+            ({ } node, < 3) => new NodeServiceHealth(name, node.LastChange, some),
+            ({ } node, < 5) => new NodeClosedPorts(name, node.LastChange, some),
+            (_, < 8) => new ReplaceService(Switched(random, Cluster.Service(service.Name, service.Definition.Port))),
+            _ when service.IsHeld => new RetryCheck(service.Name, service.CheckChange, Force: random.Next(4) == 0),
+            _ => new ServiceChecked(
+                service.Name, service.CheckChange,
+                [.. state.Nodes.Values.Where(node => node.Place is not null && random.Next(2) == 0).Select(node => node.Place!.Index)]),
+        };
+    }
+
+    private static ServiceDefinition Switched(Random random, ServiceDefinition service)
+    {
+        string[] names = [.. Names];
+        random.Shuffle(names);
+        bool hasCheck = random.Next(8) > 0;
+        return service with
+        {
+            Protocol = hasCheck ? Protocol.Tcp : Protocol.Udp,
+            IsIndependent = !hasCheck && random.Next(2) == 0,
+            KeepsFailedNodes = random.Next(3) > 0,
+            Probes = random.Next(5) > 0,
+            Nodes = new([.. names[..random.Next(3)].Select(name => new ListedNode(name, null))]),
+            BackupNodes = random.Next(4) == 0 ? [names[^1]] : [],
+            SlowStartMs = random.Next(4) == 0 ? 30_000 : 0,
         };
     }
 

@@ -18,6 +18,7 @@ internal static class StateInvariants
         CheckPlaces(before, after);
         CheckRings(before, after);
         CheckBlacklist(after);
+        CheckPending(after);
         if (after.StateVersion >= 4)
             CheckLastNodes(after);
     }
@@ -97,6 +98,13 @@ internal static class StateInvariants
             Assert.DoesNotContain(before.Rings, r => r.Value.Id == use.Id && r.Key != input);
     }
 
+    private static void CheckPending(ClusterState state)
+    {
+        foreach (NodeRecord node in state.Nodes.Values)
+            Assert.Empty(node.Closed.Except(ProbedServices.InUseDespiteFailure(state, node).Select(service => service.Name)));
+        Assert.All(state.Services.Values.Where(service => service.IsSwitching), service => Assert.Null(service.Forwarded.Check()));
+    }
+
     private static void CheckBlacklist(ClusterState state)
     {
         foreach (NodeRecord node in state.Nodes.Values)
@@ -142,6 +150,8 @@ internal static class StateInvariants
         NodeRecord[] regular = [.. serving.Where(n => !defined.BackupNodes.Contains(n.Name))];
         NodeRecord[] members = serving.Length == 0 ? [.. able.Where(n => n.Passes(service) || n.DrainRequests.Contains(service))]
             : regular.Length < defined.MinNodes ? serving : regular;
+        if (members.Length == 0 && defined.KeepsFailedNodes)
+            members = [.. able.Where(n => n.Offers(service) && !n.Closed.Contains(service) && !defined.BackupNodes.Contains(n.Name))];
         string? chosen = state.Services[service].Chosen;
         if (defined.Scheduler == Scheduler.First)
         {
@@ -165,7 +175,7 @@ internal static class StateInvariants
     /// <summary>Returns the nodes that a service admits. The histories have no patterns, and no weights but 0.</summary>
     private static NodeRecord[] Listed(ClusterState state, string service)
     {
-        ServiceDefinition defined = state.Services[service].Definition;
+        ServiceDefinition defined = state.Services[service].Forwarded;
         return [.. state.Nodes.Values.Where(
             n => defined.Nodes.IsEmpty || defined.Nodes.Items.Contains(new(n.Name)) || defined.BackupNodes.Contains(n.Name))];
     }
