@@ -30,11 +30,11 @@
         group: root
         mode: "0644"
 
-    # The cluster has withdrawn only the check or port.
+    # The cluster has withdrawn only the check, port or list of nodes.
     - name: Undo the other changes of the file
       ansible.builtin.command: /usr/bin/gale-lb --config {{ lb_config }} --reload
       register: lb_undone
-      when: "'the new check or port' in lb_reload_failure"
+      when: lb_reload_failure is search('the new (check or port|list of nodes)')
       changed_when: true
       failed_when: false
 
