@@ -312,9 +312,9 @@ public static class ApiEndpoints
 
     private static ApiParameter[] ApplyTerms =>
     [
-        Switch("require_checks", "withdraw a changed check or port that no node passes, and answer 409."),
+        Switch("require_checks", "withdraw a changed check, port or list that no node passes, and answer 409."),
         Switch("ignore_guards", "allow fewer nodes than min_routable, and the loss of a service's last one. force includes this."),
-        Switch("skip_checks", "use a changed check or port even if no node passes it. force includes this."),
+        Switch("skip_checks", "use a changed check, port or list even if no node passes it. force includes this."),
         Switch("end_connections", "end the connections of removed and moved nodes at once. force includes this."),
     ];
 

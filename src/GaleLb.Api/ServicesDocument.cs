@@ -48,7 +48,7 @@ public sealed partial record ServiceDocument : AnswerDocument
     /// </summary>
     public bool Checking { get; set; }
 
-    /// <summary>Whether no node passes its changed check or port. It keeps the former ones until one does.</summary>
+    /// <summary>Whether no node passes its changed check, port or list. It keeps the former ones until one does.</summary>
     public bool ChangeHeld { get; set; }
 
     /// <summary>Whether backup nodes get connections now.</summary>

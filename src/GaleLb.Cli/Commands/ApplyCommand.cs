@@ -20,7 +20,7 @@ internal static class ApplyCommand
     private static readonly (Overrides Part, string Help)[] PartsOfForce =
     [
         (Overrides.IgnoreGuards, "Allow fewer nodes than min_routable, and the loss of a service's last node"),
-        (Overrides.SkipChecks, "Use a changed check or port even if no node passes it"),
+        (Overrides.SkipChecks, "Use a changed check, port or list even if no node passes it"),
         (Overrides.EndConnections, "End the connections of nodes that this change removes or moves; later, use disconnect"),
         (Overrides.Unstage, "Withdraw a staged file"),
     ];
@@ -35,7 +35,8 @@ internal static class ApplyCommand
         Option<FileInfo?> named = new("--filename", "-f") { Description = "The same as FILE; - is the standard input", HelpName = "FILE" };
         Option<bool> prune = new("--prune") { Description = "Also remove the services and nodes that commands have added" };
         Option<string?> group = new("--group") { Description = "Replace the services and nodes of this group instead", HelpName = "NAME" };
-        Option<bool> require = new("--require-checks") { Description = "Fail and withdraw a changed check or port that no node passes" };
+        Option<bool> require =
+            new("--require-checks") { Description = "Fail and withdraw a changed check, port or list that no node passes" };
         Option<bool>[] parts = [.. PartsOfForce.Select(one => new Option<bool>(one.Part.Option()) { Description = one.Help })];
         Option<bool>[] flags = [prune, require, .. parts];
         Command command = new("apply", "Make the cluster's services, nodes, pools and health settings those of a file")

@@ -38,7 +38,7 @@ internal static class ServicesCommand
         foreach (ServiceDocument s in services.Services.Where(s => s.Checking))
         {
             string state = s.ChangeHeld
-                ? "no node passes the new check or port; the service keeps the former ones until one does"
+                ? "no node passes the new check, port or list of nodes; the service keeps the former ones until one does"
                 : "the service is new or changed, and waits for the checks of its nodes";
             call.Output.WriteLine($"{s.Name}: {state}", Tone.Attention);
         }

@@ -14,7 +14,7 @@ namespace GaleLb.Cli.Commands;
 internal sealed class WriteOptions
 {
     /// <summary>The help of --force for commands that can change a check or port.</summary>
-    public const string ForcesChecks = "Use a changed check or port even if no node passes it, and also change what a group owns";
+    public const string ForcesChecks = "Use a changed check, port or list even if no node passes it, and also change what a group owns";
 
     /// <summary>What a replica may need to read a large file.</summary>
     private static readonly TimeSpan TimePerMiB = TimeSpan.FromSeconds(5);
@@ -136,7 +136,7 @@ internal sealed class WriteOptions
             Write(answer, WriteSummary.Of(request), call.Output);
             string option = parsed.CommandResult.Command.Name == "apply" ? Overrides.SkipChecks.Option() : _force.Name;
             if (answer.Pending is [_, ..])
-                call.Output.WriteLine($"{option} would use the new check and port even if no node passes", Tone.Faint);
+                call.Output.WriteLine($"{option} would use the change even if no node passes", Tone.Faint);
         }
 
         if (wait is not null && answer.Missing is null)

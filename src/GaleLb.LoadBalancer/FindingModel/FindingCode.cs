@@ -20,8 +20,7 @@ internal static class FindingCode
     public static readonly string ServiceOnBackup = Define(
         "service_on_backup", Risk, Leader, "backup nodes are in use", "Repair the other nodes, or end a drain or a ban", seconds: 2);
     public static readonly string ServiceOnFailedNodes = Define(
-        "service_on_failed_nodes", Risk, Leader, "all nodes fail the check, and `if_all_fail` keeps them in use",
-        "Repair the check, or the servers", seconds: 2);
+        "service_on_failed_nodes", Risk, Leader, "all nodes fail the check, and `if_all_fail` keeps them in use", seconds: 2);
     public static readonly string NodeFailed = Define(
         "node_failed", Risk, Leader, "a node has failed; a note if it was stopped, drained or banned", seconds: 2);
     public static readonly string NodeRefused = Define(
@@ -74,7 +73,7 @@ internal static class FindingCode
 
     // Checks and sources of nodes.
     public static readonly string ChangePending = Define(
-        "change_pending", Risk, Leader, "no node passes a changed check or port", "Correct the change, or the nodes");
+        "change_pending", Risk, Leader, "no node passes a changed check, port or list", "Correct the change, or the nodes");
     public static readonly string CheckUnusable = Define(
         "check_unusable", Risk, Replica, "a replica cannot use a file of a check", "Repair that file");
     public static readonly string CheckDisagreement = Define(

@@ -118,6 +118,8 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         };
         string check = isDetailed && services.LastFailure(node, service.Name) is [_, ..] detail ? $" The check says: {detail}" : "";
         string followers = isDetailed ? Followers(state, node) : "";
+        if (check.Length > 0 && followers.Length > 0)
+            check += ".";
         return new(FindingCode.NodeFailed, $"It is {word} in service {service.Name}{reason?.Insert(0, ": ")}. {remedy}.{check}{followers}")
         {
             Node = node.Name,
