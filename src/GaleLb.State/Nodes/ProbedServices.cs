@@ -15,8 +15,8 @@ public static class ProbedServices
     {
         if (node is { IsSuspect: false, NotServing.IsEmpty: true })
             return [];
-        return state.ServicesOf(node)
-            .Where(service => service.Definition.Probes && (service.MayKeep(node) || (node.IsSuspect && service.CanServe(node))));
+        return state.ServicesOf(node).Where(service => service.Definition.Probes)
+            .Where(service => service.MayKeep(node) || (node.IsSuspect && service.CanServe(node)));
     }
 
     /// <summary>

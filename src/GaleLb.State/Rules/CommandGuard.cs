@@ -126,8 +126,8 @@ internal static class CommandGuard
         {
             if (state.FindService(renames.OfService(former.Name)) is not { } service || service.Pending is { IsNew: true })
                 continue;
-            bool losesAllNodes =
-                !service.HasUsableNodes && (former.HasUsableNodes || (former.IsOnFailedNodes && !service.IsOnFailedNodes));
+            bool losesFailedNodes = former.IsOnFailedNodes && !service.IsOnFailedNodes;
+            bool losesAllNodes = !service.HasUsableNodes && (former.HasUsableNodes || losesFailedNodes);
             bool losesRegularNodes = former.Regular.Nodes > 0 && service.Regular.Nodes == 0;
             if (losesAllNodes || losesRegularNodes)
                 return Conflict(t, $"service '{service.Name}' would lose its last routable node; add new nodes first, or");

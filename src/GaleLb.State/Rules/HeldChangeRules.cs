@@ -33,7 +33,8 @@ internal static class HeldChangeRules
         ServiceDefinition former = before.Forwarded, next = after.Definition;
         bool mayWait = AreInForce(t) && t.State.StateVersion >= StateVersions.HeldLists && next.Scheduler != Scheduler.First;
         bool isServing = before.Regular.Nodes > 0 || before.IsOnFailedNodes;
-        if (!mayWait || !isServing || next.EffectiveCheck is null || next.Nodes.Equals(former.Nodes))
+        bool hasListToCheck = next.EffectiveCheck is not null && !next.Nodes.Equals(former.Nodes);
+        if (!mayWait || !isServing || !hasListToCheck)
             return after;
         ILookup<bool, NodeRecord> isKnown = t.State.Nodes.Values.Where(next.Includes).ToLookup(former.Includes);
         bool hasNewNodes = isKnown[false].Any() || coming.Any(node => next.Includes(node) && t.State.FindNode(node.Name) is null);

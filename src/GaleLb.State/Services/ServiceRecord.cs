@@ -134,8 +134,11 @@ public sealed record ServiceRecord
     public bool UsesDespiteFailure(NodeRecord node) => IsOnFailedNodes && Keeps(node);
 
     /// <summary>Whether if_all_fail keeps a failed node, unless its port is closed.</summary>
-    public bool MayKeep(NodeRecord node) =>
-        Definition.KeepsFailedNodes && node.Offers(Name) && !Works(node) && Admits(node) && !IsBackup(node);
+    public bool MayKeep(NodeRecord node)
+    {
+        bool isWanted = Definition.KeepsFailedNodes && node.Offers(Name) && !IsBackup(node);
+        return isWanted && !Works(node) && Admits(node);
+    }
 
     /// <summary>Whether only a drain or a weight of 0 keeps a node out of the ring, and its persistent clients stay with it.</summary>
     internal bool KeepsClientsOn(NodeRecord node)
@@ -254,7 +257,9 @@ public sealed record ServiceRecord
     {
         if (Pending is { IsNew: true } || !node.InRing || !Definition.OwnersMatch(node.Group, node.Services))
             return false;
-        return UsedNodes.IsEmpty || ((UsedNodes.IndexOf(node.Name) >= 0 || IsBackup(node)) && ListedWeight(node) != 0);
+        if (UsedNodes.IsEmpty)
+            return true;
+        return (UsedNodes.IndexOf(node.Name) >= 0 || IsBackup(node)) && ListedWeight(node) != 0;
     }
 
     private bool Keeps(NodeRecord node) => MayKeep(node) && !node.Closed.Contains(Name);
