@@ -276,15 +276,17 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
     private DefinedService[] Switched() =>
     [
         .. Present.Services.Where(each => each is { IsDirect: false, IsUdp: false, KeepsServer: false, HasBackup: false })
-            .Select(each => each with { Servers = SetUp.Servers.RemoveRange(each.Servers) })
+            .Select(each => each with { Servers = SetUp.Servers.RemoveRange(each.Servers), Spares = each.Servers })
             .Where(each => !Present.Serving(each).IsEmpty),
     ];
 
     /// <summary>Gives a service other servers with one edit, and takes that back. Its open connections must outlast both.</summary>
     private async Task SwitchAsync(Step step)
     {
-        var (blue, green) = (Present, Switched()[step.Service % Switched().Length]);
+        var green = Switched()[step.Service % Switched().Length];
+        var blue = site.Present = Present.With(green with { Servers = green.Spares, Spares = green.Servers });
         oracle.AllowServers(green, green.Servers);
+        await clients.AskEachAsync();
         await EditAsync(step, blue.With(green));
         await site.SettleAsync();
         await clients.WaitForServicesAsync();

@@ -26,6 +26,9 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
     /// <summary>Whether its last server is a backup node.</summary>
     public bool HasBackup { get; init; }
 
+    /// <summary>The servers of its other list, which may answer too while it switches.</summary>
+    public ImmutableArray<int> Spares { get; init; } = [];
+
     /// <summary>Whether the cluster lacks it now.</summary>
     public bool IsAbsent { get; init; }
 

@@ -137,7 +137,7 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
             (Server, ServerPort) = (digit - '0', number);
         }
 
-        if (answer != $"{Server} {ServerPort} {header} {line}" || !service.Servers.Contains(Server))
+        if (answer != $"{Server} {ServerPort} {header} {line}" || !service.Servers.Concat(service.Spares).Contains(Server))
         {
             throw new InvalidDataException($"expected {header} {line} from its server, but got {answer}");
         }
