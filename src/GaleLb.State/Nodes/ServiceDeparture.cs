@@ -7,6 +7,6 @@ namespace GaleLb.State.Nodes;
 /// <param name="Since">When the node left; null once flow_grace has passed and the flows have to end.</param>
 public sealed record ServiceDeparture(string Service, LogTime? Since)
 {
-    /// <summary>Whether the node had asked for a drain before its check failed. Its connections then last.</summary>
+    /// <summary>Whether the node had asked for a drain before its check failed, or has just joined. Its connections then last.</summary>
     public bool IsDrained { get; init; }
 }

@@ -87,7 +87,11 @@ internal static class DefinitionRules
         NodeRecord node = t.State.Nodes[before.Name];
         ImmutableArray<string> added = [.. t.State.ServicesOf(node).Select(s => s.Name).Where(s => node.Passes(s) && !before.Passes(s))];
         if (node.Phase == NodePhase.Routable && !added.IsEmpty)
+        {
+            node = DepartureRules.AwaitChecks(t, node, added.Select(name => t.State.Services[name]));
             t.PutNode(node, node with { NotServing = NodeDescription.Canonical(node.NotServing.AddRange(added)) });
+        }
+
         SecondAddressRules.Await(t, t.State.Nodes[before.Name], t.State.ServicesOf(node).Where(service => !service.Includes(before)));
     }
 

@@ -56,6 +56,22 @@ internal static class DepartureRules
     public static ImmutableArray<ServiceDeparture> WithLeft(NodeRecord node, ServiceRecord service, LogTime now) =>
         Of(service, node, node, known: null, wasMember: true, now) is { } left ? node.Departures.Add(left) : node.Departures;
 
+    /// <summary>
+    /// Prepares a node that joins services, and counts as failing there until it is checked. It may still have TCP connections from an
+    /// earlier time in them, which only a real failure may end. Returns the node as it is stored then.
+    /// </summary>
+    public static NodeRecord AwaitChecks(Transition t, NodeRecord node, IEnumerable<ServiceRecord> joined)
+    {
+        IEnumerable<ServiceDeparture> lasting = joined
+            .Where(service => service.Definition is { Protocol: Protocol.Tcp, FlowGraceMs: not null, Scheduler: not Scheduler.First })
+            .Select(service => new ServiceDeparture(service.Name, t.Now) { IsDrained = true });
+        ImmutableArray<ServiceDeparture> all = [.. node.Departures.UnionBy(lasting, departure => departure.Service)];
+        if (all.Length == node.Departures.Length || t.State.StateVersion < StateVersions.HeldLists)
+            return node;
+        t.SetDepartures(node, all);
+        return t.State.Nodes[node.Name];
+    }
+
     /// <summary>When flow_grace ends next for a service that the node has left; null if none is waiting.</summary>
     public static LogTime? NextExpiry(ClusterState state, NodeRecord node) =>
         node.Departures.IsEmpty ? null : node.Departures.Min(departure => Expiry(state, departure));

@@ -76,8 +76,9 @@ internal static class ServiceCheckRules
             return;
         t.PutService(service with { CheckChange = t.Index });
         bool standsIn = check.DrainStatus != 0 && service.Definition.Scheduler != Scheduler.First && !service.IsSwitching;
-        foreach (NodeRecord node in added.Where(node => node.Phase is NodePhase.Routable or NodePhase.Probing))
+        foreach (NodeRecord joining in added.Where(node => node.Phase is NodePhase.Routable or NodePhase.Probing))
         {
+            NodeRecord node = DepartureRules.AwaitChecks(t, joining, [service]);
             NodeRecord after = With(t, node, node.NotServing.Add(service.Name), standsIn ? service.Name : null);
             t.PutNode(node, after with { IsDrainRequested = t.State.AsksForDrain(after) });
         }

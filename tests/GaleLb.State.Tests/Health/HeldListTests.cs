@@ -201,6 +201,31 @@ public sealed class HeldListTests
 
     private static NodeDefinition Defined(string name, int number) => new(name, IPAddress.Parse($"10.0.0.{number}"), 0, 100, []);
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Node_JoinsAgainWithoutAFlowGrace_KeepsItsConnectionsUntilItFails(bool byList)
+    {
+        ServiceDefinition blue = Blue with { FlowGraceMs = 0 };
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 4, blue);
+        HealthSimulation simulation = nodes.Simulation;
+        simulation.Apply(new AddService(Cluster.Service("other", 81))).IsOk.Should().BeTrue();
+        NodeDefinition node = simulation.Record("n1").Definition!;
+        Command leave = byList ? new ReplaceService(blue with { Nodes = Green.Nodes }) : new DefineNode(node with { Services = ["other"] });
+        simulation.Apply(leave).IsOk.Should().BeTrue();
+        nodes.Run(3);
+
+        simulation.Apply(byList ? new ReplaceService(blue) : new DefineNode(node)).IsOk.Should().BeTrue();
+
+        EndsFlows().Should().BeFalse("no check has failed");
+        nodes.Run(3);
+        nodes.Finds = (_, name, service) => (name, service) is ("n1", "web") ? Finding.Refused : Finding.Passes;
+        nodes.Run(1);
+        EndsFlows().Should().BeTrue();
+
+        bool EndsFlows() => !ForwardingTableBuilder.Derive(simulation.State).Nodes.Single(row => row.Name == "n1").DepartedServices.IsEmpty;
+    }
+
     private static HealthSimulation WithHeartbeats(ServiceDefinition service)
     {
         HealthSimulation simulation = new();
