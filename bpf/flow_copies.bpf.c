@@ -23,8 +23,9 @@ struct gale_copy {
 	struct gale_flow flow;	  /* without checksum differences. State 0: delete the copy if it still has the number */
 	__u16 copied;		  /* see gale_flow_slot. 0: the other replica does not have the source address, but has seen packets */
 	__u8 proxy;		  /* enum gale_flow_proxy */
-	__u8 zero;
-	__u32 proxy_start; /* see gale_proxy_starts */
+	__u8 has_cookie;	  /* 1: it began with a SYN cookie */
+	__u32 proxy_start;	  /* see gale_proxy_starts */
+	struct gale_cookie_flow cookie;
 };
 
 struct {
@@ -167,6 +168,18 @@ static __always_inline enum gale_log_cause copy_cause(const struct flow_args *ar
 }
 
 /*
+ * Takes over the cookie of a report. It changes only with another connection at the same ports, which has none. Only the owner sees the
+ * node accept that one.
+ */
+static __always_inline void copy_cookie(struct gale_flow_slot *slot, struct gale_cookie_flow *cookie, const struct gale_copy *copy)
+{
+	if (!copy->has_cookie)
+		slot->traits &= ~GALE_FLOW_COOKIE;
+	else if (slot->traits & GALE_FLOW_COOKIE && copy->cookie.has_node_spoken)
+		cookie->has_node_spoken = 1;
+}
+
+/*
  * Updates the flow that was found. Packets of one side may come here and those of the other side there, so what either has closed stays
  * closed. -ENOENT if the slot has another flow by now, or the client another one at the same port.
  */
@@ -176,6 +189,7 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 	__u32 slot_number = args->slot, number = slot_number >> SLOT_BITS;
 	struct flow_lock *lock = flow_lock(number);
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+	struct gale_cookie_flow *cookie = cookie_flow(slot_number);
 	enum gale_port_mark mark = GALE_PORT_HELD;
 	int logs;
 	struct gale_flow_slot *slot;
@@ -183,7 +197,9 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 	int error = 0, is_later, is_news;
 	__s64 later_ms;
 
-	if (!lock || !set || !changes)
+	if (!lock || !set)
+		return -EINVAL;
+	if (!changes || !cookie)
 		return -EINVAL;
 	if (copy->key.protocol == IPPROTO_TCP)
 		how = (flow->fin_client ? CLOSE_CLIENT_FIN : 0) | (flow->fin_node ? CLOSE_NODE_FIN : 0) |
@@ -232,6 +248,8 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 	}
 	if (!error) {
 		slot->proxy |= copy->proxy;
+		if (copy->copied && later_ms > -REOPENED_MS)
+			copy_cookie(slot, cookie, copy);
 		if (copy_misses_datagrams(copy, slot))
 			*changes |= 1u << (slot_number & SLOT_MASK);
 		last_seen_ms = copy_merge_seen(copy, slot, now_ms);
@@ -252,6 +270,16 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 	if (start && !error && copy->proxy)
 		*start = copy->proxy_start;
 	return error ? error : port_set(args, mark);
+}
+
+/* Whether the owner reports a cookie that the flow which was found has not. That is another connection, although at the same ports. */
+static __always_inline bool copy_has_other_cookie(const struct flow_args *args, const struct gale_copy *copy)
+{
+	struct gale_cookie_flow *cookie = cookie_flow(args->slot);
+
+	if (!copy->has_cookie || !copy->copied || !cookie)
+		return false;
+	return !args->has_cookie || cookie->cookie != copy->cookie.cookie;
 }
 
 /* Deletes the flow that was found, if it is still the copy with this number. */
@@ -299,7 +327,7 @@ int gale_copy(struct __sk_buff *skb)
 				copy_delete(args, copy->copied);
 			return 0;
 		}
-		if (has_client(&args->found, &copy->key) && !copy_update(args, copy)) {
+		if (has_client(&args->found, &copy->key) && !copy_has_other_cookie(args, copy) && !copy_update(args, copy)) {
 			counts->updated++;
 			return 0;
 		}
@@ -329,7 +357,8 @@ int gale_copy(struct __sk_buff *skb)
 	args->restore.proxy_start = copy->proxy_start;
 	args->restore.copied = copy->copied;
 	flow_set_diffs(&args->key, &args->flow);
-	if (flow_restore(args))
+	args->cookie = copy->cookie;
+	if (flow_restore(args, copy->has_cookie))
 		counts->refused++;
 	else
 		counts->added++;

@@ -52,6 +52,15 @@ struct {
 	__type(value, struct gale_proxy_starts);
 } former_starts SEC(".maps");
 
+/* Likewise. */
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct gale_cookie_flows);
+} former_cookies SEC(".maps");
+
 /* The table of earlier releases: each flow had an entry for each direction. */
 enum { ENTRIES = 31 };
 
@@ -94,13 +103,26 @@ static __always_inline void move_changes(const struct flow_args *args)
 		flow_close(FLOW_ARGS_SWEEP, how);
 }
 
+/* A flow that was moved before its node answered lacks the node's numbers. They must be there before its state changes. */
+static __always_inline void move_cookie(const struct flow_args *args)
+{
+	struct gale_cookie_flow *cookie = cookie_flow(args->slot);
+
+	if (cookie && args->has_cookie && args->found.state == GALE_FLOW_SYN_SENT && args->flow.state != GALE_FLOW_SYN_SENT)
+		*cookie = args->cookie;
+	memory_fence();
+}
+
 /* Moves the flow in args. */
-static __always_inline void move_flow(struct gale_move *counts, struct flow_args *args)
+static __always_inline void move_flow(struct gale_move *counts, struct flow_args *args, bool has_cookie)
 {
 	if (flow_find_global(FLOW_ARGS_SWEEP) >= 0) {
-		if (args->found.source_port == args->flow.source_port)
-			move_changes(args);
-	} else if (flow_restore(args)) {
+		if (args->found.source_port != args->flow.source_port)
+			return;
+		if (has_cookie)
+			move_cookie(args);
+		move_changes(args);
+	} else if (flow_restore(args, has_cookie)) {
 		/* These flows may have lost their port to another one in the former table already. */
 		counts->lost += !state_is_evictable(args->flow.state) && args->flow.state != GALE_FLOW_CLOSED;
 	} else {
@@ -113,6 +135,7 @@ int gale_move(struct xdp_md *ctx)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_SWEEP);
 	struct gale_flow_addresses *addresses;
+	struct gale_cookie_flows *cookies;
 	struct gale_proxy_starts *starts;
 	struct gale_flow_slot *slot;
 	struct gale_flow_set *set;
@@ -141,9 +164,13 @@ int gale_move(struct xdp_md *ctx)
 	starts = bpf_map_lookup_elem(&former_starts, &number);
 	if (starts)
 		args->restore.proxy_start = starts->first[index];
+	memory_fence(); /* the state says whether the cookie's shift is valid */
+	cookies = slot->traits & GALE_FLOW_COOKIE ? bpf_map_lookup_elem(&former_cookies, &number) : NULL;
+	if (cookies)
+		args->cookie = cookies->slot[index];
 	memory_fence();
 	if (!(version & 1) && version == *(volatile __u32 *)&slot->version)
-		move_flow(counts, args);
+		move_flow(counts, args, cookies);
 	return XDP_DROP;
 }
 
@@ -183,7 +210,7 @@ int gale_move_entries(struct xdp_md *ctx)
 	 */
 	if (!state_is_evictable(args->flow.state))
 		args->flow.last_seen_ms = bpf_ktime_get_ns() / 1000000;
-	move_flow(counts, args);
+	move_flow(counts, args, false);
 	return XDP_DROP;
 }
 

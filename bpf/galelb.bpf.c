@@ -18,6 +18,7 @@ const volatile struct gale_options options SEC(".rodata.options") = {};
 struct gale_enums {
 	enum gale_limit limit;
 	enum gale_route_limit route_limit;
+	enum gale_flood_limit flood_limit;
 	enum gale_forwarding forwarding;
 	enum gale_hash hash;
 	enum gale_refusal refusal;

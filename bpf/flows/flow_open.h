@@ -5,6 +5,7 @@
 
 #include "flows/client_limit.h"
 #include "flows/conntrack.h"
+#include "flows/flood.h"
 #include "flows/inherited_port.h"
 #include "flows/least.h"
 #include "flows/persistence.h"
@@ -96,6 +97,7 @@ enum syn_outlook {
 	SYN_HAS_NO_FLOW = 0,
 	SYN_MAY_HAVE_FLOW = 1,
 	SYN_IS_CROWDED_OUT = 2, /* it has no flow, and flow_open would drop it as syn_meets_crowd does */
+	SYN_GETS_COOKIE = 3,	/* it has no flow, and its service is flooded */
 };
 
 /*
@@ -132,11 +134,11 @@ static __always_inline void prefetch_for_flow(struct gale_flow_set *set, const s
 
 /*
  * Chooses the node for a SYN, and returns its enum syn_outlook. It fetches what the SYN will need if it fares like the last one, so that
- * the processor waits for all of that and for the ring at the same time.
+ * the processor waits for all of that and for the ring at the same time. traits are those of the packet.
  * Reads args->key, crowd.is_crowded and crowd.was_crowded_out, and opening->service. Writes opening->node_index and
  * args->crowd.was_crowded_out.
  */
-__attribute__((noinline)) int syn_prepare(__u32 ipv6)
+__attribute__((noinline)) int syn_prepare(__u32 traits)
 {
 	struct cpu_memory *memory = cpu_memory();
 	struct gale_config *settings = config_lookup();
@@ -152,11 +154,14 @@ __attribute__((noinline)) int syn_prepare(__u32 ipv6)
 	args = &memory->args[FLOW_ARGS_PACKET];
 	opening = &memory->opening;
 	flow_position(settings, &args->key, &position);
-	hash = hash_flow(&args->key, opening->service.hash, settings->hash_seed);
-	barrier_var(hash); /* Computed here, so that the load from the ring closely follows the others. */
 	set = bpf_map_lookup_elem(&flow_table, &position.set);
 	if (!set)
 		return SYN_MAY_HAVE_FLOW;
+	/* A client that uses the ports of a flow again must reach its node, or it would never learn that the flow is stale. */
+	if (flood_needs_cookies(opening) && !(traits & PACKET_COOKIE) && !tags_equal(set, position.pattern))
+		return SYN_GETS_COOKIE;
+	hash = hash_flow(&args->key, opening->service.hash, settings->hash_seed);
+	barrier_var(hash); /* Computed here, so that the load from the ring closely follows the others. */
 	if (args->crowd.is_crowded)
 		dropped = dropped_syn_place(settings, &args->key, &mark);
 	prefetch(set->tag);
@@ -164,7 +169,7 @@ __attribute__((noinline)) int syn_prepare(__u32 ipv6)
 		prefetch(dropped);
 	if (!args->crowd.was_crowded_out)
 		prefetch_for_flow(set, &position);
-	opening->node_index = ring_choose_inline(opening->service.ring, hash, ipv6);
+	opening->node_index = ring_choose_inline(opening->service.ring, hash, traits & PACKET_IPV6);
 	args->crowd.was_crowded_out = dropped && node_is_crowded(opening, settings, args->key.destination_port);
 	if (tags_equal(set, position.pattern))
 		return SYN_MAY_HAVE_FLOW;
@@ -180,7 +185,7 @@ static __always_inline int syn_outlook(const struct packet *packet, const struct
 
 	if (opening)
 		opening->service = *service;
-	return syn_prepare(packet->traits & PACKET_IPV6);
+	return syn_prepare(packet->traits);
 }
 
 /* Makes flow_create take this node, instead of the one in the ring. moves: how many nodes have not answered. */
@@ -268,9 +273,10 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 	if (packet->tcp_flags & TCP_RST) {
 		/*
 		 * Before any SYN/ACK, this reset answers a node that still has the port in TIME_WAIT from a flow that this replica has
-		 * forgotten. The node then frees the port, and the client's next SYN uses it again.
+		 * forgotten. The node then frees the port, and the client's next SYN uses it again. A client with a cookie
+		 * ends its own connection.
 		 */
-		if (flow->state != GALE_FLOW_SYN_SENT)
+		if (flow->state != GALE_FLOW_SYN_SENT || args->has_cookie)
 			flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_CLIENT_RESET);
 		return 0;
 	}
@@ -308,7 +314,8 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		return GALE_DROP_NODE_FULL;
 	if (flow_confirm(GALE_FLOW_ESTABLISHED, now_ms))
 		return GALE_DROP_TABLE_FULL;
-	count_handshake(flow->service_id, flow->node_index, STEP_COMPLETED);
+	if (!args->has_cookie) /* see cookie_follow_client */
+		count_handshake(flow->service_id, flow->node_index, STEP_COMPLETED);
 	if (packet->tcp_flags & TCP_FIN)
 		flow_close(FLOW_ARGS_PACKET, CLOSE_CLIENT_FIN);
 	return 0;
@@ -376,9 +383,9 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
 
 /*
  * The body of flow_open.
- * Reads opening->packet, service, half_open, flow, node_index and moves, and args->key, slot, version and port_index as flow_find has left
- * them. Writes the result to opening->flow, and its position to args->slot, version and port_index. Overwrites opening->node_index, moves
- * and is_kept, args->search, and what source_choose writes.
+ * Reads opening->packet, service, half_open, flow, node_index and moves, and args->key, slot, version, port_index and has_cookie as
+ * flow_find has left them. Writes the result to opening->flow, and its position to args->slot, version and port_index. Overwrites
+ * opening->node_index, moves and is_kept, args->search, and what source_choose writes.
  */
 __attribute__((noinline)) int flow_open_global(void)
 {

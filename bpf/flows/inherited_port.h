@@ -28,7 +28,7 @@ static __always_inline bool node_ignores_resets(const struct gale_node_ports *po
 
 /*
  * Keeps the SYN that has arrived if its flow, which was found last, has the port of a closed connection. While flows are being moved here,
- * a later connection at that port may be still to come.
+ * a later connection at that port may be still to come. A client with a cookie can answer no ACK itself, so its SYN is always kept.
  * Reads the parsed packet, opening->half_open, and args->key, slot, version, port_index and search.was_closed.
  */
 __attribute__((noinline)) int inherited_port_keep_syn(struct public_md *ctx)
@@ -41,7 +41,7 @@ __attribute__((noinline)) int inherited_port_keep_syn(struct public_md *ctx)
 
 	if (!packet || !args || !opening)
 		return 0;
-	is_first = args->search.was_closed && settings && !(settings->flags & GALE_CONFIG_MOVING);
+	is_first = (args->search.was_closed || packet->traits & PACKET_COOKIE) && settings && !(settings->flags & GALE_CONFIG_MOVING);
 	if (!(is_first || opening->half_open) || public_pull(ctx, packet->l4_offset + packet->tcp_data_offset))
 		return 0;
 	kept_syn_store(args, (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK), (void *)(long)ctx->data_end, is_first);
@@ -97,8 +97,7 @@ static __always_inline int inherited_port_clear(struct __sk_buff *skb, const str
 
 	if (flow->state != GALE_FLOW_SYN_SENT || (flow->node_progress & (PORT_MASK | SYN_OTHER_REPLY)) != PORT_INHERITED)
 		return 0;
-	if (packet->tcp_flags != TCP_ACK || packet->ip_length > length_before_data(packet) ||
-	    packet->traits & (PACKET_OPTIONS | PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER))
+	if (packet->tcp_flags != TCP_ACK || packet->ip_length > length_before_data(packet) || !segment_can_replace(packet))
 		return 0;
 	ports = node_ports_lookup(flow->node_index);
 	if (!ports || node_ignores_resets(ports, now_ms) || is_explaining())

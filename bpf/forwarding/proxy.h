@@ -24,11 +24,9 @@ enum {
 	PROXY_TCP_IPV6 = 0x21210024,
 	PROXY_SEGMENT_WORDS = (60 + PROXY_LENGTH_IPV6) / 4, /* with all TCP options */
 	TCP_PSH = 0x08,
-	TCP_OPTION_SACK = 5,
 	TCP_OPTION_MULTIPATH = 30,
 	TCP_OPTION_FAST_OPEN = 34,
 	TCP_OPTION_EXPERIMENT = 254, /* Linux asks with it for a cookie of Fast Open if it has got none */
-	SACK_WORDS_MAX = 8,
 };
 
 /* Writes the header of the client with this key. 0, or -1. */
@@ -291,37 +289,6 @@ static __always_inline int public_proxy(struct public_md *ctx, struct packet *pa
 	return 0;
 }
 
-/* Lowers the numbers in a SACK option. Returns by how much the sum of the segment changes. */
-static __always_inline __u32 proxy_translate_sack(struct tcphdr *tcp, void *end, __u32 length)
-{
-	int found = option_find(tcp + 1, end, tcp->doff * 4 - sizeof(*tcp), TCP_OPTION_SACK, TCP_OPTION_SACK);
-	__u32 option_length;
-	__u64 sum = 0;
-	__u8 *option;
-	__be32 *word, old;
-
-	if (found < 0)
-		return 0;
-	option = (void *)(tcp + 1) + (found & OPTION_OFFSET_MASK);
-	if ((void *)(option + 2) > end)
-		return 0;
-	option_length = option[1];
-	if (found + option_length > tcp->doff * 4 - sizeof(*tcp))
-		return 0;
-#pragma clang loop unroll(disable)
-	for (__u32 n = 0; n < SACK_WORDS_MAX; n++) {
-		word = (void *)(option + 2) + n * sizeof(*word);
-		if (2 + (n + 1) * sizeof(*word) > option_length || (void *)(word + 1) > end)
-			break;
-		old = *word;
-		*word = bpf_htonl(bpf_ntohl(old) - length);
-		sum += csum_word_diff(old, *word);
-	}
-	sum = csum_fold(sum);
-	/* At an odd offset, each byte counts for the other half of a word. */
-	return found & 1 ? (__u16)(sum << 8 | sum >> 8) : sum;
-}
-
 /*
  * Translates a node's segment for the client. Its flow was found last. proxy and state are those before the segment. 0, or -1.
  * Reads args->key, slot and version. Overwrites args->change.
@@ -370,7 +337,7 @@ __attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_of
 			acknowledged = *start;
 	}
 	tcp->ack_seq = bpf_htonl(acknowledged);
-	diff = csum_fold((__u64)csum_word_diff(old, tcp->ack_seq) + proxy_translate_sack(tcp, end, length));
+	diff = csum_fold((__u64)csum_word_diff(old, tcp->ack_seq) + sack_lower(tcp, end, length));
 	return bpf_l4_csum_replace(skb, l4_offset + offsetof(struct tcphdr, check), 0, diff, 0);
 }
 

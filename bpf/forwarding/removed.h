@@ -9,7 +9,7 @@
 #include "flows/conntrack.h"
 #include "flows/flow_open.h"
 #include "packets/hook.h"
-#include "forwarding/proxy.h"
+#include "forwarding/cookie_flow.h"
 #include "forwarding/local_node.h"
 #include "forwarding/refuse.h"
 #include "forwarding/rewrite.h"
@@ -89,8 +89,8 @@ static __noinline int public_removed(struct public_md *ctx, struct packet *packe
 	flow_give_up(flow);
 	if (!goes_on || !hop)
 		return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
-	reset_failed = public_make_reset(ctx, packet) || (unlikely(flow_has_proxy_header(flow)) && public_proxy(ctx, packet, flow, 0));
-	if (reset_failed ||
+	reset_failed = (unlikely(args->has_cookie) && cookie_to_node(ctx)) || public_make_reset(ctx, packet);
+	if (reset_failed || (unlikely(flow_has_proxy_header(flow)) && public_proxy(ctx, packet, flow, 0)) ||
 	    public_rewrite(ctx, packet, flow, (void *)(long)ctx->data + (packet->l3_offset & HEADER_OFFSET_MASK),
 			   (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK)) ||
 	    public_send_framed(ctx, packet, hop))

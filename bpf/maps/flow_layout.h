@@ -85,6 +85,7 @@ struct gale_flow {
 enum gale_flow_trait {
 	GALE_FLOW_IPV6 = 1,
 	GALE_FLOW_REPLACED = 2, /* the client has opened another flow from the same port: only packets of the node find this one */
+	GALE_FLOW_COOKIE = 4,	/* it began with a SYN cookie, and cookie_flows has its numbers */
 };
 
 /*

@@ -17,6 +17,7 @@
 
 #include "maps/base_layout.h"
 #include "maps/config_layout.h"
+#include "maps/flood_layout.h"
 #include "maps/flow_layout.h"
 #include "maps/log_layout.h"
 #include "maps/path_layout.h"

@@ -32,6 +32,7 @@ enum gale_service_extra {
 	GALE_EXTRA_TURNS = 2,	     /* round_robin: new flows take the slots of the ring one after the other */
 	GALE_EXTRA_PERSISTENCE = 4,  /* clients stay with their node in client_nodes */
 	GALE_EXTRA_PER_DATAGRAM = 8, /* each datagram takes the next slot */
+	GALE_EXTRA_COOKIES = 16,     /* L4: SYNs get cookies during a flood */
 };
 
 enum gale_node_flag {

@@ -63,7 +63,10 @@ enum gale_reason {
 	GALE_DROP_NO_ROUTE = 41, /* L4: this machine has no route to the client */
 	/* answered here */
 	GALE_ANSWERED_TIME_WAIT = 42, /* a node's ACK for a port that it has in TIME_WAIT: it gets a reset, and the client's SYN again */
-	GALE_REASONS = 43,
+	GALE_ANSWERED_COOKIE = 43,    /* a SYN in a flood, or a probe of a client that has a cookie and no flow */
+	/* dropped */
+	GALE_DROP_COOKIE = 44, /* a segment that does not fit a handshake that the replica makes for a client with a cookie */
+	GALE_REASONS = 45,
 };
 
 /* Value of reason_stats (PERCPU_ARRAY by enum gale_reason), and in block_pages (by the index in blocks). */

@@ -28,6 +28,9 @@ enum { INSERT_BEHIND_MAX = 2048 }; /* the most bytes that may follow those of pu
 #define public_send_framed skb_send_framed
 #define public_send_icmp_error skb_send_icmp_error
 #define public_send_reset skb_send_reset
+#define public_send_back skb_send_back
+#define public_segment_write skb_segment_write
+#define public_read_offer skb_read_offer
 #define public_leaving_length skb_leaving_length
 #define public_segments skb_segments
 #define public_csum_update bpf_csum_update
@@ -117,6 +120,9 @@ static __always_inline __u8 public_traits(const struct __sk_buff *skb)
 #define public_send_framed xdp_send_framed
 #define public_send_icmp_error xdp_send_icmp_error
 #define public_send_reset xdp_send_reset
+#define public_send_back(ctx, packet) bpf_redirect((ctx)->ingress_ifindex, 0)
+#define public_segment_write xdp_segment_write
+#define public_read_offer xdp_read_offer
 
 enum { PUBLIC_PASS = XDP_PASS, PUBLIC_DROP = XDP_DROP };
 

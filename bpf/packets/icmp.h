@@ -143,6 +143,20 @@ static __always_inline __u64 translate_quoted_check(void *transport, void *end, 
 	return csum_negative(diff);
 }
 
+/* Adds to the number at an offset of a quoted segment, if the quote contains it. Returns by how much the sum of the quote changes. */
+static __always_inline __u32 quoted_number_add(void *transport, void *end, const struct packet *quoted, __u32 offset, __u32 addend)
+{
+	__be32 *number = transport + offset, old;
+	__u64 diff;
+
+	if ((void *)(number + 1) > end || quoted->l4_offset - quoted->l3_offset + offset + sizeof(*number) > quoted->ip_length)
+		return 0;
+	old = *number;
+	*number = bpf_htonl(bpf_ntohl(old) + addend);
+	diff = csum_word_diff(old, *number);
+	return csum_fold(diff + translate_quoted_check(transport, end, quoted, offsetof(struct tcphdr, check), diff));
+}
+
 /*
  * Translates the sequence number of a client's segment, or the acknowledgement of a node's, which count the PROXY protocol header for the
  * node only. Returns by how much the sum of the quote changes.
@@ -150,19 +164,12 @@ static __always_inline __u64 translate_quoted_check(void *transport, void *end, 
 static __noinline __u32 translate_quoted_number(void *transport, void *end, struct packet *quoted, int is_client)
 {
 	__u32 offset = is_client ? offsetof(struct tcphdr, seq) : offsetof(struct tcphdr, ack_seq);
-	__be32 *number = transport + offset, old;
 	__u32 length;
-	__u64 diff;
 
 	if (!quoted)
 		return 0;
 	length = proxy_length(&quoted->key);
-	if ((void *)(number + 1) > end || quoted->l4_offset - quoted->l3_offset + offset + sizeof(*number) > quoted->ip_length)
-		return 0;
-	old = *number;
-	*number = bpf_htonl(bpf_ntohl(old) + (is_client ? -length : length));
-	diff = csum_word_diff(old, *number);
-	return csum_fold(diff + translate_quoted_check(transport, end, quoted, offsetof(struct tcphdr, check), diff));
+	return quoted_number_add(transport, end, quoted, offset, is_client ? -length : length);
 }
 
 /*

@@ -20,6 +20,8 @@ enum {
 	IPV4_OPTION_STRICT_ROUTE = 0x89,
 	TCP_OPTION_MSS = 2,
 	TCP_OPTION_MSS_LENGTH = 4,
+	TCP_OPTION_SACK = 5,
+	SACK_WORDS_MAX = 8,
 	MSS_LENGTH_MIN = 536, /* RFC 9293, 3.7.1: what everybody takes anyway */
 };
 
@@ -49,6 +51,37 @@ __attribute__((noinline)) int_bool has_source_route(struct public_md *ctx, __u32
 {
 	return option_find((void *)(long)ctx->data + (start & HEADER_OFFSET_MASK), (void *)(long)ctx->data_end, length,
 			   IPV4_OPTION_LOOSE_ROUTE, IPV4_OPTION_STRICT_ROUTE) >= 0;
+}
+
+/* Lowers the numbers in a SACK option. Returns by how much the sum of the segment changes. */
+static __always_inline __u32 sack_lower(struct tcphdr *tcp, void *end, __u32 amount)
+{
+	int found = option_find(tcp + 1, end, tcp->doff * 4 - sizeof(*tcp), TCP_OPTION_SACK, TCP_OPTION_SACK);
+	__u32 option_length;
+	__u64 sum = 0;
+	__u8 *option;
+	__be32 *word, old;
+
+	if (found < 0)
+		return 0;
+	option = (void *)(tcp + 1) + (found & OPTION_OFFSET_MASK);
+	if ((void *)(option + 2) > end)
+		return 0;
+	option_length = option[1];
+	if (found + option_length > tcp->doff * 4 - sizeof(*tcp))
+		return 0;
+#pragma clang loop unroll(disable)
+	for (__u32 n = 0; n < SACK_WORDS_MAX; n++) {
+		word = (void *)(option + 2) + n * sizeof(*word);
+		if (2 + (n + 1) * sizeof(*word) > option_length || (void *)(word + 1) > end)
+			break;
+		old = *word;
+		*word = bpf_htonl(bpf_ntohl(old) - amount);
+		sum += csum_word_diff(old, *word);
+	}
+	sum = csum_fold(sum);
+	/* At an odd offset, each byte counts for the other half of a word. */
+	return found & 1 ? (__u16)(sum << 8 | sum >> 8) : sum;
 }
 
 /* The largest segment that fits a packet of mtu bytes without options of either header. */

@@ -44,6 +44,7 @@ enum packet_trait {
 	PACKET_VLAN = 16,
 	PACKET_BLOCKED = 32, /* its source is in blocks, with the index in block */
 	PACKET_QUOTED = 64,  /* quoted by an ICMP error, so its TCP flags are unknown */
+	PACKET_COOKIE = 128, /* it acknowledges a SYN cookie, and its tcp_flags say that it is a SYN */
 };
 
 struct packet {

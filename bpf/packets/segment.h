@@ -33,6 +33,25 @@ static __always_inline struct segment *segment_for_sender(const struct packet *p
 	return segment;
 }
 
+/* The same from the packet's source to its destination. */
+static __always_inline struct segment *segment_for_receiver(const struct packet *packet)
+{
+	struct segment *segment = field_at(cpu_memory(), offsetof(struct cpu_memory, segment));
+
+	if (!segment)
+		return NULL;
+	segment->key = packet->key;
+	segment->l3_offset = packet->l3_offset;
+	segment->is_ipv6 = packet->traits & PACKET_IPV6;
+	return segment;
+}
+
+/* Whether a segment can replace a TCP packet in both hooks, with its header at the same offset. */
+static __always_inline bool segment_can_replace(const struct packet *packet)
+{
+	return !(packet->traits & (PACKET_OPTIONS | PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER));
+}
+
 /* Sets a header without options, and no data. The numbers are in host order. */
 static __always_inline void segment_begin(struct segment *segment, __u32 sequence, __u32 acknowledged, __u8 flags, __u16 window)
 {

@@ -7,6 +7,7 @@
 #include "packets/host.h"
 #include "packets/icmp.h"
 #include "packets/parsed.h"
+#include "forwarding/cookie_flow.h"
 #include "forwarding/local_node.h"
 #include "forwarding/refuse.h"
 #include "forwarding/rewrite.h"
@@ -110,6 +111,8 @@ static __noinline int public_icmp_l4(struct public_md *ctx, struct packet *packe
 		return public_exit(packet, GALE_DROP_TTL, PUBLIC_DROP);
 	if (packet->ip_length > hop->mtu)
 		return public_exit(packet, GALE_DROP_TOO_BIG, PUBLIC_DROP);
+	if (unlikely(args->has_cookie))
+		diff = cookie_translate_quote(ctx);
 	if (translate_quote(data, end, quoted, flow, &diff) || translate_error(data, end, packet, flow, diff) ||
 	    public_send_framed(ctx, packet, hop))
 		return public_exit(packet, GALE_DROP_REWRITE, PUBLIC_DROP);

@@ -39,11 +39,18 @@ public sealed record ServiceCounter(ServiceId Service, string Name, TrafficCount
     /// <summary>L4: SYNs that this replica has answered with a SYN cookie, because the service was flooded.</summary>
     public ulong CookiesSent { get; init; }
 
-    /// <summary>L4: connections that clients have opened with such a cookie.</summary>
+    /// <summary>L4: acknowledgements of such a cookie that had no flow yet. Each opens one, unless a limit refuses it.</summary>
     public ulong CookiesAccepted { get; init; }
 
     /// <summary>L2 and L3: SYNs that were forwarded without storing their handshake, because the service was flooded.</summary>
     public ulong HandshakesUnstored { get; init; }
+
+    internal ServiceCounter Plus(ServiceCounter other) => this with
+    {
+        Traffic = Traffic.Plus(other.Traffic),
+        CookiesSent = CookiesSent + other.CookiesSent,
+        CookiesAccepted = CookiesAccepted + other.CookiesAccepted,
+    };
 }
 
 /// <param name="Flows">Confirmed flows that had not ended at the last complete pass.</param>

@@ -64,7 +64,8 @@ public static class FailureBundle
         {
             // Skip the flow table, also that of the last release: its elements are tens of megabytes long. The list of connections contains
             // the same information.
-            if (Path.GetFileName(pin) is "flow_table" or "flow_addresses" or "flow_ports" or "proxy_checks" or "flows")
+            if (Path.GetFileName(pin) is "flow_table" or "flow_addresses" or "flow_ports" or "proxy_checks" or "flows" or "cookie_flows"
+                or "floods")
             {
                 continue;
             }

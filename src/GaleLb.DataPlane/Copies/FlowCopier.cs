@@ -177,6 +177,8 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
                         Copied = copied,
                         Proxy = flows[i].Proxy,
                         ProxyStart = flows[i].ProxyStart,
+                        HasCookie = flows[i].Cookie is null ? (byte)0 : (byte)1,
+                        Cookie = flows[i].Cookie.GetValueOrDefault(),
                     };
                 }
 
@@ -313,7 +315,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     private FlowRecord Record(int set, int slot, in GaleFlowKey key, in GaleFlow flow)
     {
         (GaleFlowProxy proxy, uint start) = _table.ProxyOf(set, slot);
-        return new FlowRecord(key, flow, proxy, start);
+        return new FlowRecord(key, flow, proxy, start) { Cookie = _table.CookieOf(set, slot) };
     }
 
     private bool TryRead(int set, int slot, out FlowRecord found)

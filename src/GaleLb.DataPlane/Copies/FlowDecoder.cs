@@ -37,7 +37,8 @@ public sealed class FlowDecoder
     private FlowRecord Read(ref ReadOnlySpan<byte> from, uint nowMs)
     {
         byte head = Take(ref from, 1)[0];
-        GaleFlowState state = (GaleFlowState)(head & FlowEncoder.StateMask);
+        bool hasCookie = (head & FlowEncoder.StateMask) > FlowEncoder.WithCookie;
+        GaleFlowState state = (GaleFlowState)((head & FlowEncoder.StateMask) - (hasCookie ? FlowEncoder.WithCookie : 0));
         uint number = ReadNumber(ref from);
         if (number >= _routes.Count)
             throw new InvalidDataException($"route {number} of a flow; expected one of {_routes.Count}");
@@ -74,6 +75,8 @@ public sealed class FlowDecoder
             _ => GaleFlowProxy.Header | GaleFlowProxy.Sent | GaleFlowProxy.Taken,
         };
         uint proxyStart = hasProxy ? BinaryPrimitives.ReadUInt32LittleEndian(Take(ref from, sizeof(uint))) : 0;
+        if (hasCookie && route.Protocol != FlowRoute.Tcp)
+            throw new InvalidDataException("a SYN cookie of a datagram's flow; expected one of TCP");
         return new FlowRecord(
             new GaleFlowKey
             {
@@ -99,7 +102,10 @@ public sealed class FlowDecoder
                 CreatedMs = unchecked(nowMs - (age << FlowEncoder.CreatedShift)),
             },
             proxy,
-            proxyStart);
+            proxyStart)
+        {
+            Cookie = hasCookie ? CookieCodec.Read(Take(ref from, CookieCodec.Size)) : null,
+        };
     }
 
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> from, int length)

@@ -18,8 +18,11 @@ public sealed class FlowEncoder
 
     /// <summary>The node gets a PROXY protocol header; and it has acknowledged it.</summary>
     internal const int Proxy = 0x40, ProxyTaken = 0x80;
+
+    /// <summary>Added to the state of a connection that began with a SYN cookie. Releases without state version 11 refuse that.</summary>
+    internal const int WithCookie = 8;
     internal const int CreatedShift = 4;
-    private const int FlowSizeMax = 1 + 5 + 16 + 4 + 5 + 5 + 4;
+    private const int FlowSizeMax = 1 + 5 + 16 + 4 + 5 + 5 + 4 + CookieCodec.Size;
 
     private readonly Dictionary<FlowRoute, uint> _routes = [];
     private readonly ArrayBufferWriter<byte> _definitions = new();
@@ -54,7 +57,8 @@ public sealed class FlowEncoder
         (GaleFlowKey key, GaleFlow flow, GaleFlowProxy proxy, uint proxyStart) = record;
         Span<byte> to = _flows.GetSpan(FlowSizeMax);
         int at = 0;
-        to[at++] = (byte)((int)flow.State | (flow.FinClient != 0 ? FinClient : 0) | (flow.FinNode != 0 ? FinNode : 0)
+        int state = (int)flow.State + (record.Cookie is null ? 0 : WithCookie);
+        to[at++] = (byte)(state | (flow.FinClient != 0 ? FinClient : 0) | (flow.FinNode != 0 ? FinNode : 0)
             | (proxy != GaleFlowProxy.None ? Proxy : 0) | (proxy.HasFlag(GaleFlowProxy.Taken) ? ProxyTaken : 0));
         WriteNumber(to, ref at, number);
         ReadOnlySpan<byte> client = MemoryMarshal.AsBytes(new ReadOnlySpan<GaleAddress>(in key.Source));
@@ -71,6 +75,12 @@ public sealed class FlowEncoder
         {
             BinaryPrimitives.WriteUInt32LittleEndian(to[at..], proxyStart);
             at += sizeof(uint);
+        }
+
+        if (record.Cookie is { } cookie)
+        {
+            CookieCodec.Write(to[at..], cookie);
+            at += CookieCodec.Size;
         }
 
         _flows.Advance(at);

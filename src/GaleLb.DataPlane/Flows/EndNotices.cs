@@ -1,8 +1,5 @@
-using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane.Layout;
-using GaleLb.DataPlane.Netlink;
-using GaleLb.DataPlane.Routing;
 using GaleLb.DataPlane.Tracing;
 
 namespace GaleLb.DataPlane.Flows;
@@ -13,9 +10,8 @@ namespace GaleLb.DataPlane.Flows;
 /// reset. Firewalls and NAT drop such a segment. An end that stays silent therefore gets a SYN next, which they let through, and which is
 /// acknowledged too (RFC 5961, 4). Only <see cref="Add"/> is thread-safe.
 /// </summary>
-/// <param name="publicInterface">For clients without a route.</param>
-/// <param name="findHops">Returns the next hops from a service address to a client.</param>
-internal sealed class EndNotices(string publicInterface, Func<IPAddress, IPAddress, ClientHop[]> findHops, TimeProvider time) : IDisposable
+/// <param name="toClients">This object disposes of it.</param>
+internal sealed class EndNotices(ClientSender toClients, TimeProvider time) : IDisposable
 {
     /// <summary>Linux acknowledges one such segment of a connection in half a second.</summary>
     private static readonly TimeSpan Repeat = TimeSpan.FromMilliseconds(700);
@@ -25,7 +21,6 @@ internal sealed class EndNotices(string publicInterface, Func<IPAddress, IPAddre
     private const int StepSize = 128;
 
     private readonly PriorityQueue<(GaleEndRequest Flow, int Tried), TimeSpan> _due = new();
-    private readonly Dictionary<string, SegmentSender> _toClients = [];
     private readonly SegmentSender _toNodes = new(device: null);
 
     /// <summary>Why the last notices could not be sent; null if they could.</summary>
@@ -66,8 +61,7 @@ internal sealed class EndNotices(string publicInterface, Func<IPAddress, IPAddre
 
     public void Dispose()
     {
-        foreach (SegmentSender sender in _toClients.Values)
-            sender.Dispose();
+        toClients.Dispose();
         _toNodes.Dispose();
     }
 
@@ -95,32 +89,9 @@ internal sealed class EndNotices(string publicInterface, Func<IPAddress, IPAddre
         bool asksClient = flow.Direction == GaleFlowDirection.Forward && !((GaleEndMark)flow.FinClient).HasFlag(GaleEndMark.Heard);
         bool asksNode = !((GaleEndMark)flow.FinNode).HasFlag(GaleEndMark.Heard);
         if (asksClient)
-        {
-            SendToClient(
-                End(key.Destination, key.DestinationPort), End(key.Source, key.SourcePort),
-                tried == 0 ? ProbeFrame.TcpAck : (byte)(ProbeFrame.TcpSyn | ProbeFrame.TcpAck));
-        }
-
+            toClients.Send(EmptySegment.ToClient(key, tried == 0 ? ProbeFrame.TcpAck : (byte)(ProbeFrame.TcpSyn | ProbeFrame.TcpAck)));
         if (asksNode)
-        {
-            _toNodes.Send(
-                End(flow.Source, flow.SourcePort), End(flow.Destination, flow.DestinationPort),
-                tried == 0 ? ProbeFrame.TcpAck : ProbeFrame.TcpSyn);
-        }
-
+            _toNodes.Send(EmptySegment.ToNode(flow, tried == 0 ? ProbeFrame.TcpAck : ProbeFrame.TcpSyn));
         return asksClient || asksNode;
     }
-
-    private void SendToClient(IPEndPoint service, IPEndPoint client, byte tcpFlags)
-    {
-        ClientHop? hop = findHops(service.Address, client.Address).FirstOrDefault();
-        string device = hop?.Link.Name ?? publicInterface;
-        if (!_toClients.TryGetValue(device, out SegmentSender? sender))
-            _toClients[device] = sender = new SegmentSender(device);
-        // The kernel routes by the socket's source address, not by the segment's, so it misses routes for the service address.
-        bool isCommon = hop?.Route is { Table: RouteEntry.MainTable, Source.Length: 0, IsSummary: false };
-        sender.Send(service, client, tcpFlags, !isCommon && hop?.Gateway?.AddressFamily == client.AddressFamily ? hop.Gateway : null);
-    }
-
-    private static IPEndPoint End(GaleAddress address, Be16 port) => new(address.ToIPAddress(), port.Host);
 }

@@ -17,6 +17,7 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     public const string Ports = "flow_ports";
     public const string ProxyStarts = "proxy_starts";
     public const string ProxyChecks = "proxy_checks";
+    public const string Cookies = "cookie_flows";
 
     /// <summary>The map that marks changed slots for copies. It is not one of <see cref="Maps"/>.</summary>
     public const string Changes = "flow_changes";
@@ -34,6 +35,7 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
 
     private readonly Lazy<BpfMappedArray> _ports = new(() => memory(Ports));
     private readonly Lazy<BpfMappedArray> _proxyStarts = new(() => memory(ProxyStarts));
+    private readonly Lazy<BpfMappedArray> _cookies = new(() => memory(Cookies));
 
     public enum End
     {
@@ -44,7 +46,7 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     }
 
     /// <summary>The maps that the table consists of.</summary>
-    public static IReadOnlyList<string> Maps { get; } = [Buckets, Addresses, Ports, ProxyStarts, ProxyChecks];
+    public static IReadOnlyList<string> Maps { get; } = [Buckets, Addresses, Ports, ProxyStarts, ProxyChecks, Cookies];
 
     public int Sets => _buckets.Count;
 
@@ -88,6 +90,8 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
             _ports.Value.Dispose();
         if (_proxyStarts.IsValueCreated)
             _proxyStarts.Value.Dispose();
+        if (_cookies.IsValueCreated)
+            _cookies.Value.Dispose();
     }
 
     /// <summary>
@@ -119,8 +123,16 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
         return proxy == GaleFlowProxy.None ? default : (proxy, MemoryMarshal.Cast<byte, uint>(_proxyStarts.Value.Element(set))[slot]);
     }
 
+    /// <summary>Returns the numbers of a slot's flow; null unless it began with a SYN cookie. Read the flow's state first.</summary>
+    public GaleCookieFlow? CookieOf(int set, int slot) => At(set).Slot[slot].Traits.HasFlag(GaleFlowTrait.Cookie)
+        ? MemoryMarshal.Cast<byte, GaleCookieFlow>(_cookies.Value.Element(set))[slot]
+        : null;
+
     /// <summary>Finds the flow of a client's packet.</summary>
-    public bool TryLookUp(in GaleFlowKey key, out GaleFlow flow)
+    public bool TryLookUp(in GaleFlowKey key, out GaleFlow flow) => Find(key, out flow) is not null;
+
+    /// <summary>Returns the position of the flow of a client's packet; null if there is none.</summary>
+    public (int Set, int Slot)? Find(in GaleFlowKey key, out GaleFlow flow)
     {
         (int set, ushort tag) = Position(key, Sets, seed);
         for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
@@ -128,11 +140,11 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
             if (At(set).Tag[slot] != tag || !TryCopy(set, slot, out GaleFlowKey stored, out flow))
                 continue;
             if (stored == key && flow.Direction == GaleFlowDirection.Forward)
-                return true;
+                return (set, slot);
         }
 
         flow = default;
-        return false;
+        return null;
     }
 
     /// <summary>Whether a flow in this state is valid only while it has its port.</summary>

@@ -1,8 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using GaleLb.DataPlane.Tracing;
-using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Flows;
 
@@ -23,15 +21,14 @@ internal sealed class SegmentSender(string? device) : IDisposable
     /// <summary>A segment without a route, or for a full queue, is lost as it could be on its way.</summary>
     /// <param name="gateway">The kernel finds the next hop for this address instead of the destination.</param>
     /// <exception cref="SocketException">The kernel does not let this process open a raw socket.</exception>
-    public void Send(IPEndPoint source, IPEndPoint destination, byte tcpFlags, IPAddress? gateway = null)
+    public void Send(EmptySegment segment, IPAddress? gateway = null)
     {
-        if (!_sockets.TryGetValue(source.AddressFamily, out Socket? socket))
-            _sockets[source.AddressFamily] = socket = Open(source.AddressFamily);
+        AddressFamily family = segment.Source.AddressFamily;
+        if (!_sockets.TryGetValue(family, out Socket? socket))
+            _sockets[family] = socket = Open(family);
         try
         {
-            socket.SendTo(
-                ProbeFrame.Build(Protocol.Tcp, source, destination, tcpFlags).AsSpan(ProbeFrame.EthernetLength),
-                new IPEndPoint(gateway ?? destination.Address, 0));
+            socket.SendTo(segment.ToPacket(), new IPEndPoint(gateway ?? segment.Destination.Address, 0));
         }
         catch (SocketException)
         {

@@ -28,6 +28,7 @@ public sealed partial class KernelDataPlane
         _leased = new LeasedAddresses(_setup, takeover.Network, rollback);
         takeover.RestoreSettingsOnFailure();
         SourcePortSupply supply = takeover.FindSourcePorts();
+        RenewSecrets();
         GaleConfig config = takeover.WriteConfig(supply, _deadMan);
         _linkWriter = new LinkWriter(_setup);
         _linkWriter.Write(takeover.WholeNetwork);
@@ -53,6 +54,7 @@ public sealed partial class KernelDataPlane
         _ = handshakes.Take(); // These are from before this process.
         _sockets = rollback.DisposeOnFailure(new PathSockets(_setup, takeover.Remarks));
         _ender = CreateEnder();
+        _prompter = new CookiePrompter(_setup.Maps.Floods, OpenFlowTable, CreateClientSender(), _setup.Time);
 
         // These parts keep the maps and the attachments up to date.
         CounterSlots slots = new(_setup.Maps);
@@ -124,6 +126,7 @@ public sealed partial class KernelDataPlane
         _ender.Dispose();
         _copier?.Dispose();
         _sweeper.Dispose();
+        _prompter.Dispose();
         _records.Dispose();
         _directCopier.Dispose();
         _silenceMemory.Dispose();
@@ -160,6 +163,7 @@ public sealed partial class KernelDataPlane
         _nextHops.Start();
         _sweeper.Start();
         _ender.Start();
+        _prompter.Start();
         _attachments.DetachUnused(_setup.Pins);
         _linkWriter.WriteFirstMac();
         _setup.Pins.RemoveFormerMaps();
@@ -222,7 +226,7 @@ public sealed partial class KernelDataPlane
     private KernelRecords OpenRecords() => new(
         name => BpfMap.OpenPinned(_setup.Pins.Path(name)), _setup.Pins, _directCopier.IsElsewhere, _setup.Options.Timeouts, _setup.Time);
 
-    /// <summary>Creates the sweeper with the work between its steps. The writer of tables is built later, so a lambda names it.</summary>
+    /// <summary>Creates the sweeper with the work between its steps. Lambdas name the parts that are built later.</summary>
     private FlowSweeper CreateSweeper(MapImage image, DatagramNodes datagrams, uint sets)
     {
         KernelMaps maps = _setup.Maps;
@@ -230,19 +234,22 @@ public sealed partial class KernelDataPlane
         return new FlowSweeper(
             _setup.Programs.Sweep, maps.Sweep, maps.Limits, () => CounterReader.ReadPackets(maps, GaleReason.ForwardedL4), sets,
             _setup.Time,
-            rings.Release, () => _tables.ForgetRemoved(), datagrams.Expire, _direct.Expire, _directCopier.Expire, _records.Expire);
+            rings.Release, () => _tables.ForgetRemoved(), datagrams.Expire, _direct.Expire, _directCopier.Expire, _records.Expire,
+            RenewSecrets, () => _prompter.Wake());
     }
 
     private FlowCopier OpenCopier() => FlowCopier.Open(_setup.Pins, _setup.FlowSeed, () => _leased.Moving?.AllSources ?? [], _setup.Time);
 
+    private void RenewSecrets() => _setup.Maps.Floods.RenewSecrets(MonotonicClock.Milliseconds(_setup.Time));
+
+    private FlowTable OpenFlowTable() => FlowTable.OpenPinned(_setup.Pins.Root, _setup.FlowSeed);
+
+    private ClientSender CreateClientSender() => new(_setup.Links.Public[0].Name, _sockets.ClientRoutes.Find);
+
     private FlowEnder CreateEnder()
     {
-        EndNotices? notices = _setup.Options.OnNodeFailure == RefusalPolicy.Reset
-            ? new EndNotices(_setup.Links.Public[0].Name, _sockets.ClientRoutes.Find, _setup.Time)
-            : null;
-        return new FlowEnder(
-            _setup.Programs.End, () => FlowTable.OpenPinned(_setup.Pins.Root, _setup.FlowSeed), () => _copier?.Sources, notices,
-            _setup.Time)
+        EndNotices? notices = _setup.Options.OnNodeFailure == RefusalPolicy.Reset ? new(CreateClientSender(), _setup.Time) : null;
+        return new FlowEnder(_setup.Programs.End, OpenFlowTable, () => _copier?.Sources, notices, _setup.Time)
         {
             HeldAddresses = () => _leased.Held,
         };

@@ -18,7 +18,7 @@ public sealed partial class KernelDataPlane
             DataPlaneWarning[] failures =
             [
                 .. Each(WarningKind.Failure, _leased.Moving?.Failure, _leased.Routed?.Failure),
-                .. Each(WarningKind.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure),
+                .. Each(WarningKind.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _prompter.Failure),
                 .. Each(WarningKind.Failure, _tracer.Failure, _leased.Sources?.Failure, _sockets.ClientRoutes.Failure, _records.Failure),
                 .. Each(WarningKind.Failure, _setup.Maps.Traffic.Failure, _setup.Maps.Blocked.Failure),
                 .. Each(WarningKind.Failure, _machine.Warnings),

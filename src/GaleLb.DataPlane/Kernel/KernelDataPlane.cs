@@ -59,6 +59,7 @@ public sealed partial class KernelDataPlane : IDataPlane
     private readonly FlowReader _flows;
     private readonly FlowSweeper _sweeper;
     private readonly FlowEnder _ender;
+    private readonly CookiePrompter _prompter;
     private readonly FlowCopier? _copier;
     private readonly DirectFlowTracker _direct;
     private readonly DirectCopier _directCopier;

@@ -74,8 +74,61 @@ public partial struct GaleControlPorts
     [FieldOffset(8192)] public InlineArray1024<ulong> Udp;
 }
 
+/// <summary>A client that has acknowledged a cookie.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 48)]
+public partial record struct GaleCookieClient
+{
+    [FieldOffset(0)] public GaleFlowKey Key;
+    [FieldOffset(40)] public uint Cookie;
+    /// <summary>the number of its first byte</summary>
+    [FieldOffset(44)] public uint First;
+}
+
+/// <summary>One cache line.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 64)]
+public partial record struct GaleCookieCounts
+{
+    [FieldOffset(0)] public ulong Sent;
+    [FieldOffset(8)] public ulong Accepted;
+}
+
+/// <summary>What translates a flow with GALE_FLOW_COOKIE.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 16)]
+public partial record struct GaleCookieFlow
+{
+    /// <summary>the sequence number of the SYN/ACK that the client has got. Its lowest bits name the client's options</summary>
+    [FieldOffset(0)] public uint Cookie;
+    /// <summary>the number of the client's first byte</summary>
+    [FieldOffset(4)] public uint First;
+    /// <summary>the cookie less the sequence number of the node's SYN/ACK; not valid in SYN_SENT</summary>
+    [FieldOffset(8)] public uint Shift;
+    /// <summary>of the node's windows, or 15 if it scales none; not valid in SYN_SENT</summary>
+    [FieldOffset(12)] public byte NodeScale;
+    /// <summary>the client's first window, in units of 256 bytes</summary>
+    [FieldOffset(13)] public byte Window;
+    /// <summary>1: the node has sent more than its SYN/ACK, so it has the connection</summary>
+    [FieldOffset(14)] public byte HasNodeSpoken;
+    /// <summary>1: the client has sent more than probes of its closed window, so answers reach it</summary>
+    [FieldOffset(15)] public byte HasClientSpoken;
+}
+
+/// <summary>Value of cookie_flows (ARRAY by bucket).</summary>
+[StructLayout(LayoutKind.Explicit, Size = 512)]
+public partial struct GaleCookieFlows
+{
+    [FieldOffset(0)] public InlineArray32<GaleCookieFlow> Slot;
+}
+
+/// <summary>A key of SipHash.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 16)]
+public partial record struct GaleCookieSecret
+{
+    [FieldOffset(0)] public ulong Low;
+    [FieldOffset(8)] public ulong High;
+}
+
 /// <summary>Value of copies: a flow of another replica that is to be inserted, updated or deleted.</summary>
-[StructLayout(LayoutKind.Explicit, Size = 112)]
+[StructLayout(LayoutKind.Explicit, Size = 128)]
 public partial record struct GaleCopy
 {
     /// <summary>of the client's packets</summary>
@@ -85,8 +138,11 @@ public partial record struct GaleCopy
     /// <summary>see gale_flow_slot. 0: the other replica does not have the source address, but has seen packets</summary>
     [FieldOffset(104)] public ushort Copied;
     [FieldOffset(106)] public GaleFlowProxy Proxy;
+    /// <summary>1: it began with a SYN cookie</summary>
+    [FieldOffset(107)] public byte HasCookie;
     /// <summary>see gale_proxy_starts</summary>
     [FieldOffset(108)] public uint ProxyStart;
+    [FieldOffset(112)] public GaleCookieFlow Cookie;
 }
 
 /// <summary>Value of copying: the progress through copies. User space sets it to zero, and runs gale_copy until next is past the last copy.</summary>
@@ -131,6 +187,40 @@ public partial record struct GaleEndRequest
     [FieldOffset(16)] public uint IdleMs;
     /// <summary>for so long, no replica can have seen a packet that is unknown</summary>
     [FieldOffset(20)] public uint KnownMs;
+}
+
+/// <summary>What is known of the flood of one service.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 576)]
+public partial struct GaleFlood
+{
+    /// <summary>when a flood was last seen; 0: not lately</summary>
+    [FieldOffset(0)] public uint FloodedMs;
+    /// <summary>when a cookie was last sent, up to a second too early; 0: not lately</summary>
+    [FieldOffset(4)] public uint SentMs;
+    /// <summary>since when abandoned counts</summary>
+    [FieldOffset(8)] public uint CountedMs;
+    /// <summary>handshakes that only their client has left open, and that a SYN has evicted soon</summary>
+    [FieldOffset(12)] public uint Abandoned;
+    /// <summary>when unaccepted was written</summary>
+    [FieldOffset(16)] public uint ReviewedMs;
+    /// <summary>cookies that were sent until then, less those that were accepted</summary>
+    [FieldOffset(20)] public uint Unaccepted;
+    /// <summary>of IPv4 and IPv6</summary>
+    [FieldOffset(24)] public InlineArray2<GaleNodeMss> Mss;
+    [FieldOffset(64)] public InlineArray8<GaleCookieCounts> Counts;
+}
+
+/// <summary>Value of floods (ARRAY of one).</summary>
+[StructLayout(LayoutKind.Explicit, Size = 3145856)]
+public partial struct GaleFloods
+{
+    /// <summary>by period. User space replaces each one before its next turn</summary>
+    [FieldOffset(0)] public InlineArray4<GaleCookieSecret> Secrets;
+    [FieldOffset(64)] public ulong ClientsWritten;
+    /// <summary>by service id</summary>
+    [FieldOffset(128)] public InlineArray4096<GaleFlood> Services;
+    /// <summary>the latest ones, by clients_written. User space prompts those that wait</summary>
+    [FieldOffset(2359424)] public InlineArray16384<GaleCookieClient> Clients;
 }
 
 /// <summary>A flow in one direction: the new addresses and ports of its packets. The key of the other direction has them reversed: (destination, source, destination_port, source_port).</summary>
@@ -398,6 +488,15 @@ public partial record struct GaleNodeLimit
     [FieldOffset(16)] public uint Limit;
     /// <summary>since when handshakes fill the rest of the limit; 0: they do not</summary>
     [FieldOffset(20)] public uint CrowdedMs;
+}
+
+/// <summary>The smallest MSS that the nodes of a service have lately announced.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 8)]
+public partial record struct GaleNodeMss
+{
+    /// <summary>0: none is known</summary>
+    [FieldOffset(0)] public uint Bytes;
+    [FieldOffset(4)] public uint SeenMs;
 }
 
 /// <summary>Value of node_ports (ARRAY by node index): what the programs have learned about the source ports towards a node.</summary>
@@ -828,6 +927,16 @@ public enum GaleEndResult : uint
     Kept = 3,
 }
 
+public static class GaleFloodLimit
+{
+    /// <summary>sets of counters of a service, over which the processors are spread</summary>
+    public const int FloodShards = 8;
+    /// <summary>from milliseconds. A cookie is valid in its period and the next one</summary>
+    public const int CookiePeriodShift = 14;
+    public const int CookieSecrets = 4;
+    public const int CookieClients = 16384;
+}
+
 public enum GaleFlowDirection : byte
 {
     /// <summary>client to node</summary>
@@ -883,6 +992,8 @@ public enum GaleFlowTrait : byte
     Ipv6 = 1,
     /// <summary>the client has opened another flow from the same port: only packets of the node find this one</summary>
     Replaced = 2,
+    /// <summary>it began with a SYN cookie, and cookie_flows has its numbers</summary>
+    Cookie = 4,
 }
 
 [Flags]
@@ -1108,6 +1219,10 @@ public enum GaleReason : byte
     DropNoRoute = 41,
     /// <summary>a node's ACK for a port that it has in TIME_WAIT: it gets a reset, and the client's SYN again</summary>
     AnsweredTimeWait = 42,
+    /// <summary>a SYN in a flood, or a probe of a client that has a cookie and no flow</summary>
+    AnsweredCookie = 43,
+    /// <summary>a segment that does not fit a handshake that the replica makes for a client with a cookie</summary>
+    DropCookie = 44,
 }
 
 public static class GaleRouteLimit
@@ -1135,6 +1250,8 @@ public enum GaleServiceExtra : byte
     Persistence = 4,
     /// <summary>each datagram takes the next slot</summary>
     PerDatagram = 8,
+    /// <summary>L4: SYNs get cookies during a flood</summary>
+    Cookies = 16,
 }
 
 [Flags]
@@ -1248,6 +1365,12 @@ public struct InlineArray1024<T>
 
 [InlineArray(4096)]
 public struct InlineArray4096<T>
+{
+    private T _first;
+}
+
+[InlineArray(16384)]
+public struct InlineArray16384<T>
 {
     private T _first;
 }

@@ -43,7 +43,7 @@ public static class GaleObject
 
     /// <summary>Maps that each load of the programs has for itself. They are not pinned.</summary>
     public static IReadOnlyList<string> OwnMaps { get; } =
-        ["cpu_memories", "former_table", "former_addresses", "former_starts",
+        ["cpu_memories", "former_table", "former_addresses", "former_starts", "former_cookies",
             "former_entries", "move", "copies", "copying", "node_ports", "closings", "datagram_parts"];
 
     /// <summary>Opens the object without loading it.</summary>

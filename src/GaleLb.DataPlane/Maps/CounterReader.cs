@@ -34,9 +34,8 @@ internal static class CounterReader
         [
             .. table.Services.Select(s =>
             {
-                TrafficCounter traffic = ReadTraffic(maps, s.Id);
-                return new ServiceCounter(
-                    s.Id, s.Name, seen.Add(s.Name) && slots.FormerOf(s.Name) is { } former ? traffic.Plus(former) : traffic);
+                ServiceCounter counter = ReadService(maps, s.Id, s.Name);
+                return seen.Add(s.Name) && slots.FormerOf(s.Name) is { } former ? counter.Plus(former) : counter;
             }),
         ];
     }
@@ -56,6 +55,17 @@ internal static class CounterReader
     public static TrafficCounter ReadTraffic(KernelMaps maps, NodeIndex node) => Sum(maps.Traffic.Read(node.Value));
 
     public static TrafficCounter ReadTraffic(KernelMaps maps, ServiceId service) => Sum(maps.Traffic.Read(CounterSlots.Of(service)));
+
+    /// <summary>Returns what was counted under one id.</summary>
+    public static ServiceCounter ReadService(KernelMaps maps, ServiceId service, string name)
+    {
+        GaleCookieCounts cookies = maps.Floods.ReadCounts(service);
+        return new ServiceCounter(service, name, ReadTraffic(maps, service))
+        {
+            CookiesSent = cookies.Sent,
+            CookiesAccepted = cookies.Accepted,
+        };
+    }
 
     private static TrafficCounter ReadNode(KernelMaps maps, NodeRow first, IEnumerable<NodeRow> second) =>
         second.Aggregate(ReadTraffic(maps, first.Index), (sum, n) => sum.Plus(ReadTraffic(maps, n.Index)));

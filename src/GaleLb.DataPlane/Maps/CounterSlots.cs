@@ -12,13 +12,13 @@ namespace GaleLb.DataPlane.Maps;
 /// </summary>
 internal sealed class CounterSlots(KernelMaps maps)
 {
-    private volatile ImmutableDictionary<string, TrafficCounter> _former = ImmutableDictionary<string, TrafficCounter>.Empty;
+    private volatile ImmutableDictionary<string, ServiceCounter> _former = ImmutableDictionary<string, ServiceCounter>.Empty;
 
     /// <summary>The number of a service's counter. Those of the nodes come first.</summary>
     public static uint Of(ServiceId service) => GaleLimit.NodesMax + (uint)service.Value;
 
     /// <summary>Counts of services under ids that they no longer have, since this process started.</summary>
-    public TrafficCounter? FormerOf(string service) => _former.GetValueOrDefault(service);
+    public ServiceCounter? FormerOf(string service) => _former.GetValueOrDefault(service);
 
     /// <summary>Adds missing counters, and clears those that get a new owner. Call it before a table is applied.</summary>
     /// <param name="before">The previous table. Null for the first table of this process, which continues the counters in the maps.</param>
@@ -33,6 +33,7 @@ internal sealed class CounterSlots(KernelMaps maps)
             if (holders.TryGetValue(id, out string? holder))
                 Keep(holder, id);
             maps.Traffic.Clear(Of(id));
+            maps.Floods.Clear(id);
         }
 
         HashSet<(NodeIndex, string)>? nodes = before?.Nodes.Select(n => (n.Index, n.Name)).ToHashSet();
@@ -73,7 +74,7 @@ internal sealed class CounterSlots(KernelMaps maps)
 
     private void Keep(string service, ServiceId id)
     {
-        TrafficCounter counted = CounterReader.ReadTraffic(maps, id);
-        _former = _former.SetItem(service, _former.TryGetValue(service, out TrafficCounter? earlier) ? earlier.Plus(counted) : counted);
+        ServiceCounter counted = CounterReader.ReadService(maps, id, service);
+        _former = _former.SetItem(service, _former.TryGetValue(service, out ServiceCounter? earlier) ? earlier.Plus(counted) : counted);
     }
 }

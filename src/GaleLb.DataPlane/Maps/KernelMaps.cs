@@ -74,6 +74,8 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
 
     public SmallTables Small { get; } = new(obj);
 
+    public FloodTable Floods { get; } = new(obj);
+
     public IdleTimeoutArray IdleTimeoutArray { get; } = new(obj);
 
     public BpfMap DeadMan { get; } = obj.OpenMap("dead_man");
@@ -242,6 +244,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
         }
 
         Small.Dispose();
+        Floods.Dispose();
         IdleTimeoutArray.Dispose();
         Limits.Dispose();
         Traffic.Dispose();

@@ -59,10 +59,14 @@ internal sealed class FlowMigration
             obj.Map(name).SetPinPath(pins.Path(former));
         }
 
-        if (!isRelease && PinDirectory.Has(pins.Path(FlowTable.ProxyStarts)))
+        // Not all earlier releases have these maps.
+        foreach ((string name, string former) in new[] { ("former_starts", FlowTable.ProxyStarts), ("former_cookies", FlowTable.Cookies) })
         {
-            obj.Map("former_starts").SetMaxEntries(_formerSets);
-            obj.Map("former_starts").SetPinPath(pins.Path(FlowTable.ProxyStarts));
+            if (isRelease || !PinDirectory.Has(pins.Path(former)))
+                continue;
+            using BpfMap pinned = BpfMap.OpenPinned(pins.Path(former));
+            obj.Map(name).SetMaxEntries(pinned.Info.MaxEntries);
+            obj.Map(name).SetPinPath(pins.Path(former));
         }
 
         obj.Load();

@@ -58,8 +58,9 @@ internal sealed class ProgramSet(
         foreach (BpfMapDefinition map in Pinned(obj))
         {
             string path = pins.Path(map.Name), wanted = PinOf(map);
-            // An earlier release that resizes the flow table leaves proxy_checks as it is.
-            if (map.Name == FlowTable.Changes || (map.Name == FlowTable.ProxyChecks && !movesFlows))
+            // An earlier release that resizes the flow table leaves proxy_checks and cookie_flows as they are.
+            bool mayBeLeftOver = map.Name is FlowTable.ProxyChecks or FlowTable.Cookies;
+            if (map.Name == FlowTable.Changes || (mayBeLeftOver && !movesFlows))
                 RemoveOther(map, path);
             if (PinDirectory.Has(path))
                 CheckPinned(map, path, anySize: wanted != path);

@@ -24,7 +24,8 @@ internal static class ProbeFrame
 
     /// <param name="mss">For TCP: the value of this option; 0 for none.</param>
     public static byte[] Build(
-        Protocol protocol, IPEndPoint source, IPEndPoint destination, byte tcpFlags, uint sequence = 0, ushort mss = 0)
+        Protocol protocol, IPEndPoint source, IPEndPoint destination, byte tcpFlags, uint sequence = 0, ushort mss = 0,
+        uint acknowledged = 0, ushort window = ushort.MaxValue)
     {
         byte[] options = mss == 0 ? [] : [2, 4, (byte)(mss >> 8), (byte)(mss & 0xFF)];
         int l4Length = protocol == Protocol.Tcp ? TcpLength + options.Length : UdpLength;
@@ -35,10 +36,11 @@ internal static class ProbeFrame
         if (protocol == Protocol.Tcp)
         {
             BinaryPrimitives.WriteUInt32BigEndian(l4[4..], sequence);
+            BinaryPrimitives.WriteUInt32BigEndian(l4[8..], acknowledged);
             options.CopyTo(l4[TcpLength..]);
             l4[12] = (byte)(l4Length / 4 << 4);
             l4[13] = tcpFlags;
-            BinaryPrimitives.WriteUInt16BigEndian(l4[14..], ushort.MaxValue);
+            BinaryPrimitives.WriteUInt16BigEndian(l4[14..], window);
         }
         else
         {

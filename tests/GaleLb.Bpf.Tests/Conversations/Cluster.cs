@@ -20,6 +20,9 @@ internal sealed class Cluster
     private readonly Replica[] _replicas;
     private readonly CopyStream[] _streams;
     private readonly FrameFactory _errors;
+
+    /// <summary>For each client with a cookie, by how much its acknowledgements exceed the node's numbers.</summary>
+    private readonly Dictionary<IPEndPoint, uint> _shifts = [];
     private long _sourcesMovedMs = -ContestedMs;
     private int _holder;
     private bool _holdsAllSources;
@@ -56,6 +59,9 @@ internal sealed class Cluster
     public long PassedMs { get; private set; } = -1;
 
     public long Packets { get; private set; }
+
+    /// <summary>How many segments have passed with the numbers of a cookie.</summary>
+    public long Translated { get; private set; }
 
     /// <summary>Moves the service address to the other replica, which first gets its source addresses back.</summary>
     public void Move()
@@ -101,6 +107,26 @@ internal sealed class Cluster
         return wasOpen;
     }
 
+    /// <summary>
+    /// Makes a handshake during a flood, up to the node's SYN/ACK. From then on, segments have the node's numbers for the caller, and
+    /// arrive only if a replica has translated them. Returns null if a step fails.
+    /// </summary>
+    /// <param name="first">The number of the client's first byte, and likewise <paramref name="nodeFirst"/>.</param>
+    public Route? OpenWithCookie(IPEndPoint client, uint first, uint nodeFirst)
+    {
+        IPEndPoint service = World.Vip(client.AddressFamily == AddressFamily.InterNetwork);
+        CookieRig.SetFlooded(Holder.Rig, true);
+        byte[]? answer = Run(Holder, GaleObject.XdpPublic, Build(client, service, PacketBuilder.Tcp, new(PacketBuilder.Syn, first - 1)));
+        CookieRig.SetFlooded(Holder.Rig, false);
+        if (answer is null || ParsedFrame.From(answer) is not { TcpFlags: PacketBuilder.Syn | PacketBuilder.Ack, Sequence: var cookie })
+            return null;
+        Time.Note(client.Address, $"{Holder.Name} sends a cookie");
+        if (FromClient(client, PacketBuilder.Tcp, new Segment(PacketBuilder.Ack, first, cookie + 1)) is not { } route)
+            return null;
+        _shifts[client] = cookie + 1 - nodeFirst;
+        return Send(route, Side.Node, new Segment(PacketBuilder.Syn | PacketBuilder.Ack, nodeFirst - 1, first), nodeFirst) ? route : null;
+    }
+
     /// <summary>Returns how a node sees a client's packet; null if it reaches none.</summary>
     public Route? FromClient(IPEndPoint client, byte protocol, Segment segment) =>
         ToNode(client, protocol, segment) is { } left ? new Route(protocol, client, left.Source, left.Destination) : null;
@@ -108,21 +134,26 @@ internal sealed class Cluster
     /// <summary>Returns the frame that a node gets for a client's packet; null if it reaches none.</summary>
     public ParsedFrame? ToNode(IPEndPoint client, byte protocol, Segment segment)
     {
-        byte[] frame = Build(client, World.Vip(client.AddressFamily == AddressFamily.InterNetwork), protocol, segment);
+        Segment sent = segment with { Acknowledged = segment.Acknowledged + _shifts.GetValueOrDefault(client) };
+        byte[] frame = Build(client, World.Vip(client.AddressFamily == AddressFamily.InterNetwork), protocol, sent);
         byte[]? after = Run(Holder, GaleObject.XdpPublic, frame);
         ParsedFrame? left = after is null || IsAnswer(frame, after) ? null : ParsedFrame.From(after);
+        if (left is not null && segment.Has(PacketBuilder.Ack) && !IsTranslated(client, left, _ => left.Acknowledged == segment.Acknowledged))
+            left = null;
         Time.Note(client.Address, $"client's {segment} at {Holder.Name}: {(left is null ? "refused" : $"from {left.Source}")}");
         return left;
     }
 
     /// <summary>Returns whether a packet reaches the other end by this route.</summary>
-    public bool Send(Route route, Side side, Segment segment)
+    /// <param name="sequence">The number that the client is to get, if it is not that of the node's segment.</param>
+    public bool Send(Route route, Side side, Segment segment, uint? sequence = null)
     {
         if (side == Side.Client)
             return FromClient(route.Client, route.Protocol, segment) == route;
         Replica replica = HolderOf(route.Source);
         byte[]? after = Run(replica, GaleObject.TcPrivate, Build(route.Node, route.Source, route.Protocol, segment));
-        bool arrives = after is not null && ParsedFrame.From(after).Destination.Equals(route.Client);
+        bool arrives = after is not null && ParsedFrame.From(after) is var left && left.Destination.Equals(route.Client)
+            && IsTranslated(route.Client, left, shift => left.Sequence == (sequence ?? segment.Sequence) + shift);
         Time.Note(route.Client.Address, $"node's {segment} to {route.Source} at {replica.Name}: {(arrives ? "returned" : "refused")}");
         return arrives;
     }
@@ -157,6 +188,19 @@ internal sealed class Cluster
 
     /// <summary>Whether a frame goes back to the MAC address of its sender.</summary>
     private static bool IsAnswer(byte[] before, byte[] after) => after.AsSpan(0, 6).SequenceEqual(before.AsSpan(6, 6));
+
+    /// <summary>Whether a segment has left with the right number, if its client has a cookie.</summary>
+    private bool IsTranslated(IPEndPoint client, ParsedFrame left, Predicate<uint> fitsShift)
+    {
+        if (!_shifts.TryGetValue(client, out uint shift))
+            return true;
+        bool isRight = left.ChecksumsRight && fitsShift(shift);
+        if (isRight)
+            Translated++;
+        else
+            Time.Note(client.Address, $"the next segment leaves with a wrong number or checksum: {left.Sequence}, {left.Acknowledged}");
+        return isRight;
+    }
 
     private Replica HolderOf(IPEndPoint source) =>
         _replicas.Single(replica => replica.Copier.Sources.Contains(GaleAddress.From(source.Address))).At(Time.NowMs);

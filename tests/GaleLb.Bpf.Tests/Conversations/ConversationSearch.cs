@@ -10,6 +10,9 @@ internal sealed class ConversationSearch(ReplicaPair pair)
 
     public long Packets { get; private set; }
 
+    /// <inheritdoc cref="Cluster.Translated"/>
+    public long Translated { get; private set; }
+
     public int Conversations { get; private set; }
 
     /// <summary>How many times each rule has applied.</summary>
@@ -38,6 +41,7 @@ internal sealed class ConversationSearch(ReplicaPair pair)
         finally
         {
             Packets += cluster.Packets;
+            Translated += cluster.Translated;
             Conversations += all.Count;
             foreach ((string rule, long count) in all.SelectMany(conversation => conversation.Checks))
                 Checks[rule] = Checks.GetValueOrDefault(rule) + count;

@@ -12,6 +12,7 @@ public sealed class ConversationSearchTests(ReplicaPair pair)
         string[] failures = [.. Enumerable.Range(1, 20).SelectMany(seed => search.Run(seed) ?? [])];
 
         string.Join('\n', failures).Should().BeEmpty();
+        search.Translated.Should().BeGreaterThan(1_000, "some connections begin with a cookie");
         search.Checks.Keys.Should().BeEquivalentTo(
             Conversation.KeepsItsNode, Conversation.StaysOpen, Conversation.Ends, Conversation.IsRemoved);
     }

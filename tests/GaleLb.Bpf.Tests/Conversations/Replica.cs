@@ -76,6 +76,7 @@ internal sealed class Replica : IDisposable
             Rig.Map("source_cursors").Update(World.FirstSix + node, _firstCursor);
         }
 
+        CookieRig.Enable(Rig);
         _changes.Bytes.Clear();
         Copier.Hold([.. Sources], TimeSpan.MaxValue);
         _clock = (0, Environment.TickCount64);

@@ -4,7 +4,9 @@ using GaleLb.DataPlane.Layout;
 
 namespace GaleLb.Bpf.Tests.Conversations;
 
-/// <summary>A TCP connection. Its handshake has no faults, but the service address may move before its last step.</summary>
+/// <summary>
+/// A TCP connection, which may begin with a SYN cookie. Its handshake has no faults, but the service address may move before its last step.
+/// </summary>
 internal sealed class TcpConversation : Conversation
 {
     /// <summary>After a stray FIN or reset, each end must send twice with this distance. One report may undo the first time.</summary>
@@ -36,11 +38,15 @@ internal sealed class TcpConversation : Conversation
     {
         _begunMs = Time.NowMs;
         uint[] first = [AnyNumber(), AnyNumber()];
-        Route? route = cluster.FromClient(client, PacketBuilder.Tcp, new Segment(PacketBuilder.Syn, first[0] - 1));
+        bool hasCookie = random.Next(3) == 0;
+        Route? route = hasCookie
+            ? cluster.OpenWithCookie(client, first[0], first[1])
+            : cluster.FromClient(client, PacketBuilder.Tcp, new Segment(PacketBuilder.Syn, first[0] - 1));
         Check(route is not null, KeepsItsNode, () => "the SYN reaches no node");
         _route = route!;
         _ends = [new(Time, first[0], first[1], s => Send(Side.Client, s)), new(Time, first[1], first[0], s => Send(Side.Node, s))];
-        Cross(Side.Node, new Segment(PacketBuilder.Syn | PacketBuilder.Ack, first[1] - 1));
+        if (!hasCookie)
+            Cross(Side.Node, new Segment(PacketBuilder.Syn | PacketBuilder.Ack, first[1] - 1));
         if (random.Next(10) == 0)
         {
             cluster.Move();

@@ -21,7 +21,7 @@ public static class PacketBuilder
 
     public static byte[] Build(
         IPEndPoint source, IPEndPoint destination, byte protocol, byte tcpFlags = 0, byte[]? payload = null, byte ttl = 64,
-        uint sequence = 1, uint acknowledged = 0, byte[]? options = null)
+        uint sequence = 1, uint acknowledged = 0, byte[]? options = null, ushort window = ushort.MaxValue)
     {
         payload ??= [];
         options ??= [];
@@ -64,7 +64,7 @@ public static class PacketBuilder
             options.CopyTo(l4[20..]);
             l4[12] = (byte)(transport / 4 << 4);
             l4[13] = tcpFlags;
-            BinaryPrimitives.WriteUInt16BigEndian(l4[14..], 0xffff);
+            BinaryPrimitives.WriteUInt16BigEndian(l4[14..], window);
         }
         else
         {

@@ -41,6 +41,8 @@ public partial class PacketRig : IDisposable
     private readonly BpfMappedArray? _closings;
     private readonly FlowTable? _table;
     private readonly SmallTables? _small;
+    private readonly FloodTable? _floods;
+    private readonly BpfMappedArray? _floodMemory;
     private long _ranAt = long.MaxValue - ClockGrainMs;
     private bool _ignoresWaits;
 
@@ -82,6 +84,8 @@ public partial class PacketRig : IDisposable
         _storedSyns = _maps["stored_syns"].MapMemory();
         _closings = _maps["closings"].MapMemory();
         _small = new SmallTables(loading);
+        _floods = new FloodTable(loading);
+        _floodMemory = _maps["floods"].MapMemory();
         _table = new FlowTable(name => _maps[name].MapMemory(), FlowSeed);
     }
 
@@ -97,6 +101,8 @@ public partial class PacketRig : IDisposable
     internal IEnumerable<string> MapNames => _maps.Keys;
 
     internal SmallTables Small => _small!;
+
+    internal FloodTable Floods => _floods!;
 
     /// <summary>The flow table that the programs use.</summary>
     internal FlowTable Table => _table!;
@@ -142,6 +148,7 @@ public partial class PacketRig : IDisposable
         _nodePorts!.Bytes.Clear();
         _storedSyns!.Bytes.Clear();
         _closings!.Bytes.Clear();
+        _floodMemory!.Bytes.Clear();
         Small.Value = default;
         _maps["cpu_memories"].UpdateBytes(new byte[sizeof(uint)], new byte[_maps["cpu_memories"].UserValueSize]);
         foreach ((string name, string key) in _touched)
@@ -331,11 +338,11 @@ public partial class PacketRig : IDisposable
     public string Fingerprint()
     {
         using MemoryStream all = new();
-        foreach (BpfMappedArray memory in (BpfMappedArray[])[.. _flowMemory, _flowNodeMemory!, _datagramMemory!])
+        foreach (BpfMappedArray memory in (BpfMappedArray[])[.. _flowMemory, _flowNodeMemory!, _datagramMemory!, _floodMemory!])
             WriteUsed(memory.Bytes, all);
         foreach (string name in _maps.Keys.Except(
             ["rings", "traffic_pages", "block_pages", .. FlowTable.Maps, "flow_nodes", "datagram_nodes", "flow_locks", "traces",
-                "client_nodes",
+                "client_nodes", "floods",
                 "trace_scratch", .. GaleObject.OwnMaps]).Order(StringComparer.Ordinal))
         {
             BpfMap map = _maps[name];
@@ -356,6 +363,8 @@ public partial class PacketRig : IDisposable
     {
         _table?.Dispose();
         _small?.Dispose();
+        _floods?.Dispose();
+        _floodMemory?.Dispose();
         foreach (BpfMappedArray memory in _flowMemory)
             memory.Dispose();
         _proxyChecks?.Dispose();

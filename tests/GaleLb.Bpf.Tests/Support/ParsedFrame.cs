@@ -9,6 +9,18 @@ public sealed record ParsedFrame(
     byte[] Payload,
     bool ChecksumsRight)
 {
+    /// <summary>The whole header of TCP or UDP.</summary>
+    private byte[] Header { get; init; } = [];
+
+    public uint Sequence => BinaryPrimitives.ReadUInt32BigEndian(Header.AsSpan(4));
+
+    public uint Acknowledged => BinaryPrimitives.ReadUInt32BigEndian(Header.AsSpan(8));
+
+    public ushort Window => BinaryPrimitives.ReadUInt16BigEndian(Header.AsSpan(14));
+
+    /// <summary>The options of TCP, in hexadecimal.</summary>
+    public string Options => Convert.ToHexStringLower(Header.AsSpan(20));
+
     /// <exception cref="InvalidDataException">The frame is not TCP or UDP over plain IPv4 or IPv6, or its lengths contradict each
     /// other.</exception>
     public static ParsedFrame From(ReadOnlySpan<byte> frame)
@@ -39,6 +51,9 @@ public sealed record ParsedFrame(
             frame[..6].ToArray(), frame[6..12].ToArray(),
             new IPEndPoint(source, BinaryPrimitives.ReadUInt16BigEndian(l4)),
             new IPEndPoint(destination, BinaryPrimitives.ReadUInt16BigEndian(l4[2..])),
-            protocol, ipv4 ? ip[8] : ip[7], protocol == PacketBuilder.Tcp ? l4[13] : (byte)0, l4[l4Header..].ToArray(), right);
+            protocol, ipv4 ? ip[8] : ip[7], protocol == PacketBuilder.Tcp ? l4[13] : (byte)0, l4[l4Header..].ToArray(), right)
+        {
+            Header = l4[..l4Header].ToArray(),
+        };
     }
 }

@@ -53,6 +53,43 @@ public sealed class FlowCodecTests
     }
 
     [Theory]
+    [InlineData(GaleFlowState.Established, 0, 15)]
+    [InlineData(GaleFlowState.Fin, 1, 14)]
+    [InlineData(GaleFlowState.TimeWait, 1, 0)]
+    [InlineData(GaleFlowState.Closed, 0, 7)]
+    public void Flows_WithACookie_KeepTheirNumbers(GaleFlowState state, byte hasNodeSpoken, byte scale)
+    {
+        GaleCookieFlow cookie = new()
+        {
+            Cookie = 0xfedcba98,
+            First = 0x87654321,
+            Shift = 0x80000001,
+            NodeScale = scale,
+            Window = 250,
+            HasNodeSpoken = hasNodeSpoken,
+            HasClientSpoken = 1,
+        };
+        FlowRecord[] flows =
+        [
+            Flow(1, ipv4: false, Tcp, state) with { Cookie = cookie, Proxy = GaleFlowProxy.Header, ProxyStart = 5 },
+            Flow(2, ipv4: true, Tcp, state) with { Cookie = cookie },
+            Flow(3, ipv4: true, Tcp, state),
+        ];
+        (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = new FlowEncoder().Encode(flows, Here);
+
+        new FlowDecoder().Decode(routes.Span, bytes.Span, Here).Should().Equal(flows);
+    }
+
+    [Fact]
+    public void Decode_DatagramsWithACookie_AreRefused()
+    {
+        (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = new FlowEncoder()
+            .Encode([Flow(1, ipv4: true, Udp, GaleFlowState.Closed) with { Cookie = new GaleCookieFlow() }], Here);
+        new FlowDecoder().Invoking(d => d.Decode(routes.Span, bytes.Span, There))
+            .Should().Throw<InvalidDataException>().WithMessage("a SYN cookie of a datagram's flow; expected one of TCP");
+    }
+
+    [Theory]
     [InlineData(1u << 31)]
     [InlineData(49u * 86_400_000)]
     public void Flow_OfManyDays_KeepsItsAge(uint ageMs)

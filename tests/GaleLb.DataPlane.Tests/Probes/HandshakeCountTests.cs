@@ -59,7 +59,7 @@ public sealed class HandshakeCountTests
 
         using SegmentSender moved = new(device: null);
         for (int attempt = 0; attempt < 2; attempt++)
-            lab.Client.Do(() => moved.Send(new IPEndPoint(Lab.ClientOne, 9), new IPEndPoint(address, Lab.ServicePort), ProbeFrame.TcpAck));
+            lab.Client.Do(() => moved.Send(new(new(Lab.ClientOne, 9), new(address, Lab.ServicePort), ProbeFrame.TcpAck)));
         UntilRepeated(lab, plane, address).Should().Be(new Handshakes(Begun: 1));
 
         lab.Nodes[0].Ip($"addr add {address} dev lo", $"route add 10.71.0.0/24 via {Lab.PrivateOne}");
