@@ -91,7 +91,7 @@ enum gale_trace_side {
 	GALE_TRACE_PRIVATE = 1,
 };
 
-/* Value of trace_filter (ARRAY of one), only with tracing. A packet is reported if it matches all of it. */
+/* A packet is reported if it matches all of it. */
 struct gale_trace_filter {
 	__u64 reasons;		     /* bits by enum gale_reason: the reason or the answer of the packet must be among them */
 	struct gale_address address; /* with mask: a range that contains one of the packet's four addresses, received or sent */
@@ -120,17 +120,19 @@ struct gale_trace {
 	__u8 tcp_flags;
 };
 
-/* Value of trace_scratch (PERCPU_ARRAY of one). Only the programs write it. */
+/* Value of trace_scratch (PERCPU_ARRAY of one), only with tracing. */
 struct gale_trace_scratch {
 	struct gale_trace packet; /* the last one, reported or not */
 	__u64 matched;
 	__u64 lost; /* not reported, because traces was full */
+
+	struct gale_trace_filter filter; /* user space writes it for all processors before the programs run */
 };
 
 GALE_ASSERT_SIZE(gale_counter, 16);
 GALE_ASSERT_SIZE(gale_traffic, 48);
 GALE_ASSERT_SIZE(gale_trace_filter, 56);
 GALE_ASSERT_SIZE(gale_trace, 112);
-GALE_ASSERT_SIZE(gale_trace_scratch, 128);
+GALE_ASSERT_SIZE(gale_trace_scratch, 184);
 
 #endif

@@ -193,13 +193,9 @@ static __always_inline bool trace_matches(const struct gale_trace_filter *filter
 
 static __always_inline void trace_emit(struct gale_trace_scratch *scratch)
 {
-	struct gale_trace_filter *filter;
-	__u32 zero = 0;
+	const struct gale_trace_filter *filter = &scratch->filter;
 
-	if (is_explaining())
-		return;
-	filter = bpf_map_lookup_elem(&trace_filter, &zero);
-	if (!filter || !trace_matches(filter, &scratch->packet))
+	if (is_explaining() || !trace_matches(filter, &scratch->packet))
 		return;
 	if (filter->one_in > 1 && scratch->matched++ % filter->one_in)
 		return;

@@ -3,6 +3,7 @@ using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Programs;
 
 namespace GaleLb.Bpf.Tests;
 
@@ -109,7 +110,7 @@ public abstract class TraceTests(TraceTests.Rig traced)
 
         public void Filter(GaleTraceFilter filter)
         {
-            Packets.Map("trace_filter").Update(0u, filter);
+            TracingPrograms.WriteFilter(Packets.Map("trace_scratch"), filter);
             Told();
         }
 

@@ -808,7 +808,7 @@ public partial record struct GaleTrace
     [FieldOffset(111)] public byte TcpFlags;
 }
 
-/// <summary>Value of trace_filter (ARRAY of one), only with tracing. A packet is reported if it matches all of it.</summary>
+/// <summary>A packet is reported if it matches all of it.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 56)]
 public partial record struct GaleTraceFilter
 {
@@ -829,8 +829,8 @@ public partial record struct GaleTraceFilter
     [FieldOffset(54)] public byte Protocol;
 }
 
-/// <summary>Value of trace_scratch (PERCPU_ARRAY of one). Only the programs write it.</summary>
-[StructLayout(LayoutKind.Explicit, Size = 128)]
+/// <summary>Value of trace_scratch (PERCPU_ARRAY of one), only with tracing.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 184)]
 public partial record struct GaleTraceScratch
 {
     /// <summary>the last one, reported or not</summary>
@@ -838,6 +838,8 @@ public partial record struct GaleTraceScratch
     [FieldOffset(112)] public ulong Matched;
     /// <summary>not reported, because traces was full</summary>
     [FieldOffset(120)] public ulong Lost;
+    /// <summary>user space writes it for all processors before the programs run</summary>
+    [FieldOffset(128)] public GaleTraceFilter Filter;
 }
 
 /// <summary>Value in traffic_pages: by node index, and from GALE_NODES_MAX on by service id. Bytes are counted from the IP header.</summary>

@@ -39,7 +39,7 @@ public static class GaleObject
     public const string Copy = "gale_copy";
 
     /// <summary>Maps that only the objects from <see cref="OpenTraced"/> contain.</summary>
-    public static IReadOnlyList<string> TraceMaps { get; } = ["trace_filter", "trace_scratch", "traces"];
+    public static IReadOnlyList<string> TraceMaps { get; } = ["trace_scratch", "traces"];
 
     /// <summary>Maps that each load of the programs has for itself. They are not pinned.</summary>
     public static IReadOnlyList<string> OwnMaps { get; } =

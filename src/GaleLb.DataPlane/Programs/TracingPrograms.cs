@@ -13,7 +13,6 @@ namespace GaleLb.DataPlane.Programs;
 /// </summary>
 internal sealed class TracingPrograms(BpfObject obj, PublicHook hook) : IDisposable
 {
-    private readonly BpfMap _filter = obj.OpenMap("trace_filter");
     private readonly BpfMap _scratch = obj.OpenMap("trace_scratch");
     private readonly BpfMap _traces = obj.OpenMap("traces");
     private readonly BpfMap _publicMac = obj.OpenMap("public_mac");
@@ -42,7 +41,7 @@ internal sealed class TracingPrograms(BpfObject obj, PublicHook hook) : IDisposa
         TracingPrograms loaded = new(obj, options.PublicHook);
         try
         {
-            loaded._filter.Update(0u, TraceRecords.Encode(wanted));
+            WriteFilter(loaded._scratch, TraceRecords.Encode(wanted));
             loaded._ring = new BpfRingBuffer(loaded._traces);
             return loaded;
         }
@@ -61,6 +60,13 @@ internal sealed class TracingPrograms(BpfObject obj, PublicHook hook) : IDisposa
     {
         using BpfObject obj = ProgramSet.LoadTraced(options, pins, explain: true);
         return new TracingPrograms(obj, options.PublicHook);
+    }
+
+    /// <summary>Gives each processor the filter, and clears the rest of its <see cref="GaleTraceScratch"/>.</summary>
+    public static void WriteFilter(BpfMap scratch, GaleTraceFilter filter)
+    {
+        GaleTraceScratch[] perCpu = [.. Enumerable.Repeat(new GaleTraceScratch { Filter = filter }, BpfObject.PossibleCpus)];
+        scratch.UpdateBytes(new byte[sizeof(uint)], MemoryMarshal.AsBytes(perCpu.AsSpan()));
     }
 
     /// <summary>Returns the records of reported packets since the last call. Not thread-safe.</summary>
@@ -90,7 +96,6 @@ internal sealed class TracingPrograms(BpfObject obj, PublicHook hook) : IDisposa
         Public.Dispose();
         TcPrivate.Dispose();
         _ring?.Dispose();
-        _filter.Dispose();
         _scratch.Dispose();
         _traces.Dispose();
         _publicMac.Dispose();
