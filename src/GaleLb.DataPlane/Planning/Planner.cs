@@ -326,6 +326,8 @@ public static class Planner
             extras |= GaleServiceExtra.Persistence;
         if (row.Definition.PerDatagram)
             extras |= GaleServiceExtra.PerDatagram;
+        if (row is { SynCookies: true, Forwarding: ForwardingMode.L4 })
+            extras |= GaleServiceExtra.Cookies;
         return extras;
     }
 

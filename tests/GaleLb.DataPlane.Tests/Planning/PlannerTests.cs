@@ -171,6 +171,19 @@ public sealed class PlannerTests
             .Select(step => step is WriteDrains drains ? $"drains {string.Join(' ', drains.Services.Select(id => id.Value))}" : "service");
     }
 
+    [Theory]
+    [InlineData(true, ForwardingMode.L4, GaleServiceExtra.Cookies)]
+    [InlineData(false, ForwardingMode.L4, GaleServiceExtra.None)]
+    [InlineData(true, ForwardingMode.L2, GaleServiceExtra.None)]
+    [InlineData(true, ForwardingMode.L3, GaleServiceExtra.None)]
+    public void Plan_ServiceThatMayUseSynCookies_GetsThemOnlyInL4(bool mayUse, ForwardingMode forwarding, GaleServiceExtra extras)
+    {
+        ServiceRow row = Service(3, IPAddress.Parse("203.0.113.1"), 80, 0).With(d => d with { Forwarding = forwarding });
+
+        Apply(Of(1, [row with { SynCookies = mayUse }], [Ring(0, 0)], [Node(0, Addresses[0])])).OfType<WriteService>()
+            .Where(step => step.Key.Protocol == (byte)Protocol.Tcp).Select(step => step.Value.Extras).Distinct().Should().Equal(extras);
+    }
+
     [Fact]
     public void Plan_SharedPersistence_JoinsOnlyServicesWithThatKeyAndTheSameAddresses()
     {
