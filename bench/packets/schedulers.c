@@ -75,7 +75,7 @@ static void add_service(const struct world *world, enum scheduler scheduler, enu
 		.target_port = htons(8080),
 		.forwarding = forwardings[target],
 		.flags = schedulers[scheduler].flags,
-		.extras = schedulers[scheduler].extras,
+		.extras = schedulers[scheduler].extras | (target == TO_L4 && scheduler != PER_DATAGRAM ? GALE_EXTRA_COOKIES : 0),
 	};
 
 	if (scheduler == LEAST_CONNECTIONS)
