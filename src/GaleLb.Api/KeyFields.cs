@@ -189,8 +189,8 @@ public sealed partial record ServiceRequest
     public bool? PersistenceShared { get; set; }
 
     /// <summary>
-    /// Whether replicas defend a TCP service during a flood of SYNs. With forwarding "l4", they answer with SYN cookies. With "l3" and
-    /// "l2", they store no handshakes (docs/operations/sizing.md). Default: on, unless the service has allow.
+    /// For TCP with forwarding "l4": whether replicas answer a flood of SYNs with SYN cookies (docs/operations/sizing.md). Default: on,
+    /// unless the service has allow.
     /// </summary>
     [KeyField("syn_cookies"), JsonPropertyOrder(32), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? SynCookies { get; set; }
@@ -521,8 +521,8 @@ public sealed partial record ServiceDocument
     public bool PersistenceShared { get; set; }
 
     /// <summary>
-    /// Whether replicas defend a TCP service during a flood of SYNs. With forwarding "l4", they answer with SYN cookies. With "l3" and
-    /// "l2", they store no handshakes (docs/operations/sizing.md). Default: on, unless the service has allow.
+    /// For TCP with forwarding "l4": whether replicas answer a flood of SYNs with SYN cookies (docs/operations/sizing.md). Default: on,
+    /// unless the service has allow.
     /// </summary>
     [KeyField("syn_cookies"), JsonPropertyOrder(32)]
     public bool? SynCookies { get; set; }
@@ -605,8 +605,8 @@ public sealed partial record ServiceStateDocument
     public bool PersistenceShared { get; set; }
 
     /// <summary>
-    /// Whether replicas defend a TCP service during a flood of SYNs. With forwarding "l4", they answer with SYN cookies. With "l3" and
-    /// "l2", they store no handshakes (docs/operations/sizing.md). Default: on, unless the service has allow.
+    /// For TCP with forwarding "l4": whether replicas answer a flood of SYNs with SYN cookies (docs/operations/sizing.md). Default: on,
+    /// unless the service has allow.
     /// </summary>
     [KeyField("syn_cookies"), JsonPropertyOrder(32)]
     public bool? SynCookies { get; set; }

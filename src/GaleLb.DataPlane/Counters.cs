@@ -42,9 +42,6 @@ public sealed record ServiceCounter(ServiceId Service, string Name, TrafficCount
     /// <summary>L4: acknowledgements of such a cookie that had no flow yet. Each opens one, unless a limit refuses it.</summary>
     public ulong CookiesAccepted { get; init; }
 
-    /// <summary>L2 and L3: SYNs that were forwarded without storing their handshake, because the service was flooded.</summary>
-    public ulong HandshakesUnstored { get; init; }
-
     internal ServiceCounter Plus(ServiceCounter other) => this with
     {
         Traffic = Traffic.Plus(other.Traffic),

@@ -90,7 +90,7 @@ public sealed class ServicePolicyTests
     [InlineData("persistence_prefix6 = 64", "services[1].persistence_prefix6: there is no persistence*")]
     [InlineData("persistence_during_drain = true", "services[1].persistence_during_drain: there is no persistence*")]
     [InlineData("persistence_shared = true", "services[1].persistence_shared: there is no persistence*")]
-    [InlineData("syn_cookies = true\nprotocol = 'udp'", "services[1].syn_cookies: UDP has no handshakes*")]
+    [InlineData("syn_cookies = true\nprotocol = 'udp'", "services[1].syn_cookies: *only for TCP*")]
     [InlineData("per_datagram = true", "services[1].per_datagram: TCP *")]
     [InlineData("per_datagram = true\nprotocol = 'udp'\npersistence = '1m'", "services[1].per_datagram: *persistence*")]
     [InlineData("per_datagram = true\nprotocol = 'udp'\nscheduler = 'first'", "services[1].per_datagram: *scheduler*")]

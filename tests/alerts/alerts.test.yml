@@ -110,11 +110,7 @@ tests:
       - { series: 'galelb_packets_total{instance="a",reason="drop_ports"}', values: 0+1x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_handshakes"}', values: 0+1x40 }
       - { series: 'galelb_service_syn_cookies_sent_total{instance="a",service="web"}', values: 0+1x40 }
-      - { series: 'galelb_service_handshakes_unstored_total{instance="a",service="web"}', values: 0x40 }
-      - { series: 'galelb_service_syn_cookies_sent_total{instance="a",service="direct"}', values: 0x40 }
-      - { series: 'galelb_service_handshakes_unstored_total{instance="a",service="direct"}', values: 0+1x40 }
       - { series: 'galelb_service_syn_cookies_sent_total{instance="a",service="calm"}', values: 7x40 }
-      - { series: 'galelb_service_handshakes_unstored_total{instance="a",service="calm"}', values: 0x40 }
       - { series: 'galelb_flows{instance="a"}', values: 6600x40 }
       - { series: 'galelb_flow_table_slots{instance="a"}', values: 8192x40 }
       - { series: 'galelb_source_ports_used{instance="a",node="web-1"}', values: 19000x40 }
@@ -145,7 +141,7 @@ tests:
           - { labels: '{alertname="GaleLbFewNodes"}', value: 1 }
           - { labels: '{alertname="GaleLbFileDescriptors"}', value: 1 }
           - { labels: '{alertname="GaleLbFinding"}', value: 1 }
-          - { labels: '{alertname="GaleLbFloodDefended"}', value: 2 }
+          - { labels: '{alertname="GaleLbFloodDefended"}', value: 1 }
           - { labels: '{alertname="GaleLbFlowTableFills"}', value: 1 }
           - { labels: '{alertname="GaleLbFlowTableFull"}', value: 1 }
           - { labels: '{alertname="GaleLbLogIncomplete"}', value: 1 }

@@ -228,12 +228,11 @@ groups:
             Clients connect when they repeat their SYN. galectl health names the service and the remedy, and
             galectl conntrack --top --state syn_received the senders.
       - alert: GaleLbFloodDefended
-        expr: >-
-          sum by (service) (rate(galelb_service_syn_cookies_sent_total[5m]) + rate(galelb_service_handshakes_unstored_total[5m])) > 0
+        expr: sum by (service) (rate(galelb_service_syn_cookies_sent_total[5m])) > 0
         labels: { severity: info }
         annotations:
           summary: "{{ $labels.service }} is flooded with SYNs, and its clients are served"
-          description: "galectl health says what the replicas do. With L2 and L3, watch the load of the nodes."
+          description: "The replicas answer with SYN cookies, so a new connection needs one more round trip."
       - alert: GaleLbFlowTableFills
         expr: galelb_flows / galelb_flow_table_slots > 0.8
         for: 90s

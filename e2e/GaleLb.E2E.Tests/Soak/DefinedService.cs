@@ -56,9 +56,8 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
 
     public bool IsPerDatagram => Keys["per_datagram"] is not null;
 
-    /// <summary>Whether it has a defence against floods. L2 and L3 must store handshakes whose node does not follow from a hash.</summary>
-    public bool DefendsItself => !IsUdp && (Keys["syn_cookies"] is { } given ? given == "true" : Keys["allow"] is null)
-        && !(IsDirect && (IsPersistent || Keys["scheduler"] == "round_robin"));
+    /// <summary>Whether it gets SYN cookies in a flood.</summary>
+    public bool DefendsItself => !IsUdp && !IsDirect && (Keys["syn_cookies"] is { } given ? given == "true" : Keys["allow"] is null);
 
     /// <summary>Whether the client must stay with one server until an event moves it.</summary>
     public bool KeepsServer => HasWriter || IsPersistent || IsFloating;
@@ -150,7 +149,7 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
             .Draw(random, "idle_timeout", [IsDirect ? null : "'1h'"])
             .Draw(random, "probes", null, null, "false")
             .Draw(random, "log_connections", null, "true")
-            .Draw(random, "syn_cookies", IsUdp ? null : "true", "false");
+            .Draw(random, "syn_cookies", IsUdp || IsDirect ? null : "true", "false");
         if (!HasWriter)
         {
             var hasHash = Keys["hash"] is not null;

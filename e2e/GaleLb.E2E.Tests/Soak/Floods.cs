@@ -17,8 +17,6 @@ internal sealed class Floods(Plan plan, Site site, Faults faults, Promises promi
     /// <summary>No machine has these addresses. There are enough of them that none reaches the drawn client_limits.</summary>
     private const int FirstSource = 220, Sources = 16;
 
-    private static readonly string[] Counters = ["galelb_service_syn_cookies_sent_total", "galelb_service_handshakes_unstored_total"];
-
     /// <summary>The manual promises nothing to the clients of other services.</summary>
     private ImmutableArray<DefinedService> Defended => site.Present.Services.RemoveAll(service => !service.DefendsItself);
 
@@ -64,7 +62,7 @@ internal sealed class Floods(Plan plan, Site site, Faults faults, Promises promi
         promises.AddressesMovedInFlood(service, began);
     }
 
-    /// <summary>Whether a counter of the defence grows within a second, in which the service also gets real clients.</summary>
+    /// <summary>Whether replicas send cookies within a second, in which the service also gets real clients.</summary>
     private async Task<bool> IsDefendedAsync(DefinedService service)
     {
         var before = await Task.WhenAll(site.Balancers.Select(CountAsync));
@@ -76,8 +74,8 @@ internal sealed class Floods(Plan plan, Site site, Faults faults, Promises promi
             using var response = await site.Cluster.Api(replica).SendWithLeaderAsync(HttpMethod.Get, "/metrics");
             var text = await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
             var samples = text.Split('\n').Select(line => line.Split(' '));
-            var names = Counters.Select(counter => $"{counter}{{service=\"{service.Name}\"}}").ToList();
-            return samples.Where(sample => names.Contains(sample[0])).Sum(sample => long.Parse(sample[1], CultureInfo.InvariantCulture));
+            var name = $"galelb_service_syn_cookies_sent_total{{service=\"{service.Name}\"}}";
+            return samples.Where(sample => sample[0] == name).Sum(sample => long.Parse(sample[1], CultureInfo.InvariantCulture));
         }
     }
 

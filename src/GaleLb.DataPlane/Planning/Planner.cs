@@ -326,7 +326,7 @@ public static class Planner
             extras |= GaleServiceExtra.Persistence;
         if (row.Definition.PerDatagram)
             extras |= GaleServiceExtra.PerDatagram;
-        if (row is { SynCookies: true, Forwarding: ForwardingMode.L4 })
+        if (row.SynCookies)
             extras |= GaleServiceExtra.Cookies;
         return extras;
     }

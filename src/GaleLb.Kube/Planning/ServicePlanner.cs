@@ -161,7 +161,9 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         TargetPort = isL2 ? null : port.NodePort,
         ProxyProtocol = desired.Annotations.ProxyProtocol && port.Protocol == "TCP",
         // An earlier state version refuses the key, and has no cookies.
-        SynCookies = port.Protocol == "TCP" && facts.StateVersion >= StateVersions.SynCookies ? desired.Annotations.SynCookies : null,
+        SynCookies = port.Protocol == "TCP" && !isL2 && facts.StateVersion >= StateVersions.SynCookies
+            ? desired.Annotations.SynCookies
+            : null,
         Check = WithFallback(CheckOf(desired), desired, port),
         Allow = desired.Allow,
         Nodes = NoNodes,

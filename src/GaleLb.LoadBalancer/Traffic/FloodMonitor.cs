@@ -2,7 +2,6 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Traffic;
@@ -12,6 +11,9 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
 {
     /// <summary>A flood that comes in waves is one finding.</summary>
     public static readonly TimeSpan EndAfter = TimeSpan.FromSeconds(30);
+
+    private static readonly Finding Defended = new(
+        FindingCode.SynFlood, "a flood of SYNs is answered with SYN cookies. Clients are served, and need one more round trip");
 
     private readonly Dictionary<string, (Finding Finding, long SeenAt)> _flooded = new(StringComparer.Ordinal);
     private Dictionary<string, Counts> _counts = [];
@@ -31,13 +33,15 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
         _dropped = dropped;
 
         // The kernel does not say whose SYNs it has dropped, but it counts each one among the refusals of its service.
-        long mostRefused = growth.Where(one => UsesHandshakes(one.Service)).Select(one => one.Grown.Refused).DefaultIfEmpty().Max();
+        long mostRefused = growth.Where(one => one.Service.IsTcpWithL4).Select(one => one.Grown.Refused).DefaultIfEmpty().Max();
         foreach ((ServiceDefinition service, Counts grown) in growth)
         {
-            bool isAmongMostRefused = UsesHandshakes(service) && grown.Refused > mostRefused / 2;
-            Finding? finding = Defended(grown) ?? (dropsSyns && isAmongMostRefused ? Dropping(service, state.StateVersion) : null);
-            if (finding is not null)
-                _flooded[service.Name] = (finding with { Service = service.Name }, time.GetTimestamp());
+            bool isAmongMostRefused = service.IsTcpWithL4 && grown.Refused > mostRefused / 2;
+            if (grown.CookiesSent <= 0 && !(dropsSyns && isAmongMostRefused))
+                continue;
+
+            Finding finding = grown.CookiesSent > 0 ? Defended : Dropping(service, state.StateVersion);
+            _flooded[service.Name] = (finding with { Service = service.Name }, time.GetTimestamp());
         }
 
         foreach ((string name, (_, long seenAt)) in _flooded)
@@ -48,18 +52,6 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
 
         _findings = [.. _flooded.Values.Select(flood => flood.Finding)];
     }
-
-    private static bool UsesHandshakes(ServiceDefinition service) => service is { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4 };
-
-    private static Finding? Defended(Counts grown) => grown switch
-    {
-        { CookiesSent: > 0 } => new(
-            FindingCode.SynFlood, "a flood of SYNs is answered with SYN cookies. Clients are served, and need one more round trip"),
-        { Unstored: > 0 } => new(
-            FindingCode.SynFlood,
-            "a flood of SYNs is passed on without storing its handshakes. Clients are served if the nodes answer it with SYN cookies"),
-        _ => null,
-    };
 
     private static Finding Dropping(ServiceDefinition service, uint stateVersion)
     {
@@ -94,12 +86,10 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
     }
 
     /// <summary>The sums of all addresses of a service. They fall if it loses an address.</summary>
-    private readonly record struct Counts(long CookiesSent, long Unstored, long Refused)
+    private readonly record struct Counts(long CookiesSent, long Refused)
     {
-        public Counts Plus(ServiceCounter address) => new(
-            CookiesSent + (long)address.CookiesSent, Unstored + (long)address.HandshakesUnstored, Refused + (long)address.Traffic.Refused);
+        public Counts Plus(ServiceCounter address) => new(CookiesSent + (long)address.CookiesSent, Refused + (long)address.Traffic.Refused);
 
-        public Counts Minus(Counts earlier) =>
-            new(CookiesSent - earlier.CookiesSent, Unstored - earlier.Unstored, Refused - earlier.Refused);
+        public Counts Minus(Counts earlier) => new(CookiesSent - earlier.CookiesSent, Refused - earlier.Refused);
     }
 }

@@ -141,8 +141,8 @@ public static class NodeRows
 public sealed record ServiceRow(ServiceId Id, IPAddress? Address, ServiceDefinition Definition, RingId? Ring)
 {
     /// <summary>
-    /// Whether the service may defend itself against floods of SYNs, with any forwarding. Packets follow this, and not the key, because it
-    /// also depends on the state version.
+    /// Whether the service answers floods with SYN cookies. Packets follow this, and not the key, because it also depends on the state
+    /// version.
     /// </summary>
     public bool SynCookies { get; init; }
 

@@ -326,11 +326,10 @@ public static class ServiceKeys
     public static readonly Key<ServiceDefinition> SynCookies = All.Add<bool?>(new(
         tag: 32, "syn_cookies", new OptionalFlagKind(), s => s.SynCookies, (s, v) => s with { SynCookies = v })
     {
-        Help = "Whether replicas defend a TCP service during a flood of SYNs. With forwarding \"l4\", they answer with SYN cookies. With "
-            + "\"l3\" and \"l2\", they store no handshakes (docs/operations/sizing.md).",
+        Help = "For TCP with forwarding \"l4\": whether replicas answer a flood of SYNs with SYN cookies (docs/operations/sizing.md).",
         Since = StateVersions.SynCookies,
         WhenOmitted = "on, unless the service has allow",
-        AppliesTo = s => s.Protocol == State.Forwarding.Protocol.Tcp,
+        AppliesTo = s => s.IsTcpWithL4,
         ReachesPackets = true,
     });
 

@@ -73,12 +73,15 @@ public sealed partial record ServiceDefinition
     public IEnumerable<Setting> Policy => ServiceKeys.All.Stored
         .Where(key => key.Since >= StateVersions.ServicePolicy && key.IsSetIn(this)).Select(key => new Setting(key.Name, key.TextIn(this)));
 
+    /// <summary>Whether replicas see both directions of the service's handshakes.</summary>
+    public bool IsTcpWithL4 => Protocol == Protocol.Tcp && Forwarding == ForwardingMode.L4;
+
     /// <summary>
     /// Whether replicas may defend the service against floods of SYNs. A guessed cookie would pass <see cref="Allow"/> with a forged
     /// address, so such a service must ask for them.
     /// </summary>
     public bool HasSynCookiesIn(uint stateVersion) =>
-        Protocol == Protocol.Tcp && stateVersion >= StateVersions.SynCookies && (SynCookies ?? Allow.IsEmpty);
+        IsTcpWithL4 && stateVersion >= StateVersions.SynCookies && (SynCookies ?? Allow.IsEmpty);
 
     /// <summary>Returns the invalid field of the policy and the reason; null if it is valid and fits the other fields.</summary>
     public (string Field, string Message)? CheckPolicy()
@@ -95,10 +98,10 @@ public sealed partial record ServiceDefinition
             return beyondLimits;
         if (IdleTimeoutMs != 0 && Forwarding != ForwardingMode.L4)
             return ("idle_timeout", "replicas time the flows of a service only with forwarding \"l4\"; expected that, or nothing");
-        if (ClientLimits is not null && (Protocol != Protocol.Tcp || Forwarding != ForwardingMode.L4))
+        if (ClientLimits is not null && !IsTcpWithL4)
             return ("client_limits", "replicas see whole connections only of TCP with forwarding \"l4\"; expected that, or nothing");
-        if (SynCookies == true && Protocol != Protocol.Tcp)
-            return ("syn_cookies", "UDP has no handshakes; expected the protocol \"tcp\", false, or nothing");
+        if (SynCookies == true && !IsTcpWithL4)
+            return ("syn_cookies", "replicas send cookies only for TCP with forwarding \"l4\"; expected that, false, or nothing");
         return ClientLimits?.Check() is { } limits ? ($"client_limits.{limits.Field}", limits.Message) : CheckWithdrawal();
     }
 

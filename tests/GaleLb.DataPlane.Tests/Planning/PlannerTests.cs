@@ -172,13 +172,11 @@ public sealed class PlannerTests
     }
 
     [Theory]
-    [InlineData(true, ForwardingMode.L4, GaleServiceExtra.Cookies)]
-    [InlineData(false, ForwardingMode.L4, GaleServiceExtra.None)]
-    [InlineData(true, ForwardingMode.L2, GaleServiceExtra.None)]
-    [InlineData(true, ForwardingMode.L3, GaleServiceExtra.None)]
-    public void Plan_ServiceThatMayUseSynCookies_GetsThemOnlyInL4(bool mayUse, ForwardingMode forwarding, GaleServiceExtra extras)
+    [InlineData(true, GaleServiceExtra.Cookies)]
+    [InlineData(false, GaleServiceExtra.None)]
+    public void Plan_ServiceThatMayUseSynCookies_GetsThem(bool mayUse, GaleServiceExtra extras)
     {
-        ServiceRow row = Service(3, IPAddress.Parse("203.0.113.1"), 80, 0).With(d => d with { Forwarding = forwarding });
+        ServiceRow row = Service(3, IPAddress.Parse("203.0.113.1"), 80, 0).With(d => d with { Forwarding = ForwardingMode.L4 });
 
         Apply(Of(1, [row with { SynCookies = mayUse }], [Ring(0, 0)], [Node(0, Addresses[0])])).OfType<WriteService>()
             .Where(step => step.Key.Protocol == (byte)Protocol.Tcp).Select(step => step.Value.Extras).Distinct().Should().Equal(extras);

@@ -158,6 +158,19 @@ public sealed class ForwardingPlanTests
         plan.Services[0].Services.Select(service => service.SynCookies).Should().Equal(expected, null);
     }
 
+    [Fact]
+    public void Plan_SynCookiesWithL2_LeavesOutTheKeyThatTheClusterWouldRefuse()
+    {
+        _cluster.Add("web", spec => Set(spec, "local"), "syn-cookies=true");
+        PlanFacts facts = new(_cluster.Segment, new HashSet<string>(), _cluster.Unsettled, Rejections.None, KeptState.None);
+
+        GroupPlan plan = GroupPlan.Of(
+            _cluster.Options, _cluster.Snapshot, _cluster.Admitted, new([.. _cluster.Claims.Select(_cluster.Answer)]),
+            facts with { StateVersion = 11 });
+
+        plan.Services[0].Services.Select(service => $"{service.Forwarding} {service.SynCookies}").Should().Equal("l2 ");
+    }
+
     [Theory]
     [InlineData("syn-cookies=off")]
     [InlineData("syn-cokies=false")]

@@ -24,18 +24,16 @@ public sealed class FloodMonitorTests : IAsyncLifetime
 
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
-    [Theory]
-    [InlineData(1, 0, "*answered with SYN cookies*")]
-    [InlineData(0, 1, "*without storing its handshakes*")]
-    public void Measure_DefenceBeginsAndEnds_IsANoteOfItsService(ulong cookies, ulong unstored, string message)
+    [Fact]
+    public void Measure_DefenceBeginsAndEnds_IsANoteOfItsService()
     {
-        Measure(dropped: 0, Counter("mail", cookies, unstored), Counter("default"));
+        Measure(dropped: 0, Counter("mail", cookies: 1), Counter("default"));
         _monitor.Findings.Should().BeEmpty("an earlier process has counted these");
 
-        ServiceCounter[] grown = [Counter("mail", cookies, unstored), Counter("mail", cookies, unstored), Counter("default")];
+        ServiceCounter[] grown = [Counter("mail", cookies: 1), Counter("mail", cookies: 1), Counter("default")];
         Measure(dropped: 0, grown);
         Found().Should().Equal("Note mail");
-        _monitor.Findings.Single().Message.Should().Match(message);
+        _monitor.Findings.Single().Message.Should().Match("*answered with SYN cookies*");
 
         Measure(dropped: 0, grown);
         Found().Should().Equal(["Note mail"], "the next wave may follow");
@@ -113,8 +111,8 @@ public sealed class FloodMonitorTests : IAsyncLifetime
     {
         foreach (ulong cookies in (ulong[])[0, 40])
         {
-            ServiceCounter address = Counter("mail", cookies, unstored: 0) with { CookiesAccepted = cookies / 10 };
-            _api.DataPlane.Counted = new([], [], [address, address, Counter("default", unstored: 7)], default);
+            ServiceCounter address = Counter("mail", cookies) with { CookiesAccepted = cookies / 10 };
+            _api.DataPlane.Counted = new([], [], [address, address, Counter("default")], default);
             _api.Time.Advance(TrafficMeter.Step);
             await _api.Modules.Plane.Traffic.RunOnceAsync(CancellationToken.None);
         }
@@ -124,12 +122,11 @@ public sealed class FloodMonitorTests : IAsyncLifetime
         (await _api.GetMetricsAsync()).Split('\n').Should().Contain(
         [
             "galelb_service_syn_cookies_sent_total{service=\"mail\"} 80", "galelb_service_syn_cookies_accepted_total{service=\"mail\"} 8",
-            "galelb_service_handshakes_unstored_total{service=\"default\"} 7",
         ]);
     }
 
-    private static ServiceCounter Counter(string service, ulong cookies = 0, ulong unstored = 0, ulong refused = 0) =>
-        new(default, service, new TrafficCounter(0, 0, 0, 0, 0, refused)) { CookiesSent = cookies, HandshakesUnstored = unstored };
+    private static ServiceCounter Counter(string service, ulong cookies = 0, ulong refused = 0) =>
+        new(default, service, new TrafficCounter(0, 0, 0, 0, 0, refused)) { CookiesSent = cookies };
 
     private async Task AddAsync(string service) => (await _api.SendAsync("POST", "services", service)).Being(200);
 

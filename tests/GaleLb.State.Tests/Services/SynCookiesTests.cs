@@ -17,12 +17,21 @@ public sealed class SynCookiesTests
     [InlineData(true, false, true)]
     [InlineData(false, false, false)]
     [InlineData(false, true, false)]
-    public void Table_TcpWithAnyForwarding_FollowsTheKeyOrElseAllow(bool? key, bool hasAllow, bool expected)
+    public void Table_TcpWithL4_FollowsTheKeyOrElseAllow(bool? key, bool hasAllow, bool expected)
     {
         ServiceDefinition service = Db with { SynCookies = key, Allow = hasAllow ? [new(IPAddress.Parse("10.0.0.0"), 8)] : [] };
 
-        foreach (ForwardingMode forwarding in Enum.GetValues<ForwardingMode>())
-            RowOf(service with { Forwarding = forwarding }).SynCookies.Should().Be(expected, "the forwarding is {0}", forwarding);
+        RowOf(service with { Forwarding = ForwardingMode.L4 }).SynCookies.Should().Be(expected);
+    }
+
+    [Theory]
+    [InlineData(ForwardingMode.L2)]
+    [InlineData(ForwardingMode.L3)]
+    public void Table_DirectReturn_HasNoCookiesAndRefusesTheKey(ForwardingMode forwarding)
+    {
+        RowOf(Db with { Forwarding = forwarding }).SynCookies.Should().BeFalse();
+
+        ((Db with { Forwarding = forwarding, SynCookies = true }).CheckPolicy()?.Field).Should().Be("syn_cookies");
     }
 
     [Theory]

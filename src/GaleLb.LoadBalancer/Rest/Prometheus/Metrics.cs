@@ -271,9 +271,6 @@ internal static class Metrics
         PerService(
             text, counters, "galelb_service_syn_cookies_accepted_total", "Connections that clients opened with such a cookie.",
             s => s.CookiesAccepted);
-        PerService(
-            text, counters, "galelb_service_handshakes_unstored_total",
-            "SYNs that were forwarded during a flood without storing their handshake (L2 and L3).", s => s.HandshakesUnstored);
         Gauge(text, "galelb_flows", "Open connections in the flow table, as of the last whole sweep.", (ulong)counters.Sweeper.Flows);
         Gauge(text, "galelb_flows_half_open", "Half-open flows as of the last whole sweep.", (ulong)counters.Sweeper.HalfOpen);
         Counter(text, "galelb_flows_expired_total", "Flows whose timeout had passed.", (ulong)counters.Sweeper.Expired);

@@ -43,7 +43,6 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_flows_half_open gauge", "galelb_flows_expired_total counter", "galelb_blocks gauge",
         "galelb_block_packets_total counter cidr", "galelb_block_bytes_total counter cidr",
         "galelb_service_syn_cookies_sent_total counter service", "galelb_service_syn_cookies_accepted_total counter service",
-        "galelb_service_handshakes_unstored_total counter service",
         "galelb_service_address_held gauge address", "galelb_service_address_conflict gauge address",
         "galelb_node_source_failing gauge source", "galelb_pool_addresses gauge pool,family",
         "galelb_pool_addresses_assigned gauge pool,family", "galelb_pool_addresses_free gauge pool,family",
