@@ -64,6 +64,15 @@ static __always_inline __s64 begun_later_ms(__u32 created_ms, __u32 other_ms, __
 	return (__s64)(other_age < AGE_MAX_MS ? other_age : AGE_MAX_MS) - (age < AGE_MAX_MS ? age : AGE_MAX_MS);
 }
 
+/*
+ * Whether a flow that has begun later than one that GaleLB has ended is another connection. Taking a FIN back makes a connection younger
+ * too, but that one has begun before the end.
+ */
+static __always_inline bool begun_after_end(__u32 created_ms, __u32 ended_ms, __u32 now_ms)
+{
+	return begun_later_ms(created_ms, ended_ms, now_ms) > -REOPENED_MS;
+}
+
 /* state: that of the flow here, which may have ended although the report does not say so. */
 static __always_inline __u32 copy_last_seen(const struct gale_copy *copy, __u8 state)
 {
@@ -218,11 +227,12 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 		error = -ENOENT;
 	} else if (flow->node_generation == GALE_GENERATION_ENDED) {
 		/* Unless the report is about an earlier connection at the same ports. */
-		if (later_ms > -REOPENED_MS) {
+		if (later_ms > -REOPENED_MS || !begun_after_end(slot->created_ms, flow->last_seen_ms, now_ms)) {
 			slot->node_generation = GALE_GENERATION_ENDED;
 			slot_close(slot, CLOSE_NODE_RESET);
 		}
-	} else if (slot->node_generation == GALE_GENERATION_ENDED && !is_later) {
+	} else if (slot->node_generation == GALE_GENERATION_ENDED &&
+		   !(is_later && begun_after_end(flow->created_ms, slot_seen_ms(slot), now_ms))) {
 		/* The other replica has yet to learn that the connection was ended. */
 	} else if (state_is_half_open(slot->state) || copy_reopens(slot, copy, is_later, is_news)) {
 		/* A report from here may have crossed this one, and closed the flow at its sender. */

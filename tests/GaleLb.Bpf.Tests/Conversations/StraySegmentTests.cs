@@ -278,6 +278,21 @@ public sealed class StraySegmentTests(ReplicaPair pair)
         ShouldBe(Closed);
     }
 
+    [RootTheory]
+    [InlineData(Side.Client)]
+    [InlineData(Side.Node)]
+    public void Disconnect_WhileTheOtherReplicaTakesAFinBack_EndsTheConnectionOnBoth(Side side)
+    {
+        Connect(moves: true);
+        Send(side, FinAck, Wrong);
+        ShouldBe(GaleFlowState.Fin);
+
+        Send(side, Ack, Next, 10);
+        _cluster.Disconnect(side == Side.Client ? _cluster.Other : _cluster.Holder, _route).Should().BeTrue();
+
+        ShouldBe(Closed);
+    }
+
     private void Connect(bool moves, int ageMs = 5_000)
     {
         _cluster = new Cluster(pair);
