@@ -208,6 +208,23 @@ public abstract class CookieFlowTests(PacketRig rig)
         client.Accept()!.Sequence.Should().Be(client.Cookie + 1);
     }
 
+    /// <summary>The flood has evicted the flow of the client's last connection, which the node still has in TIME_WAIT.</summary>
+    [RootFact]
+    public void Port_OfTheClientWithoutSourceNat_IsClearedAtTheNode()
+    {
+        CookieRig client = Begin(nodes: 1, flags: GaleConfigFlag.NoSourceNat);
+        client.GetCookie();
+        ParsedFrame syn = client.Acknowledge()!;
+        using LoopbackTap tap = new();
+
+        ParsedFrame? again = client.FromNode(Ack, 78, 900_000_001);
+
+        (again?.Destination, again?.TcpFlags, again?.Sequence).Should().Be((syn.Destination, Syn, First - 1));
+        ParsedFrame reset = ParsedFrame.From(tap.Read());
+        (reset.Source, reset.TcpFlags, reset.Sequence).Should().Be((client.Client, Rst, 900_000_001));
+        client.Accept()!.Sequence.Should().Be(client.Cookie + 1);
+    }
+
     [RootFact]
     public void Steps_ThatWereLost_AreRepeatedUntilTheNodeHasSpoken()
     {
@@ -326,9 +343,9 @@ public abstract class CookieFlowTests(PacketRig rig)
         }
     }
 
-    private CookieRig Begin(bool ipv4 = true, int nodes = 2, int ports = 60_000)
+    private CookieRig Begin(bool ipv4 = true, int nodes = 2, int ports = 60_000, GaleConfigFlag flags = default)
     {
-        World.SetUp(rig, nodes, slot => (ushort)(slot % nodes), ports: ports);
+        World.SetUp(rig, nodes, slot => (ushort)(slot % nodes), flags: flags, ports: ports);
         rig.IgnoreWaits();
         Enable(rig);
         return new CookieRig(rig, World.Client(ipv4, 1));
