@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
  * What the programs remember of SYNs: marks of dropped ones (handshakes.h), and headers of those that a node may need again
- * (inherited_port.h). They share a map, because a program can use only 64. Only the programs use it. It is pinned, because the program
- * that keeps a SYN and the one that repeats it may be of different objects, as with TC behind XDP.
+ * (inherited_port.h) or may answer (cookie_flow.h). They share a map, because a program can use only 64. Only the programs use it. It is
+ * pinned, because the program that keeps a SYN and the one that repeats it may be of different objects, as with TC behind XDP.
  */
 #ifndef GALELB_STORED_SYNS_H
 #define GALELB_STORED_SYNS_H

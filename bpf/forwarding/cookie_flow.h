@@ -10,6 +10,7 @@
 
 #include "flows/client_limit.h"
 #include "flows/handshake_counts.h"
+#include "flows/inherited_port.h"
 #include "flows/persistence.h"
 #include "forwarding/cookie.h"
 #include "forwarding/proxy.h"
@@ -104,6 +105,21 @@ __attribute__((noinline)) int_bool cookie_follow_client(__u32 sequence, __u32 ac
 }
 
 /*
+ * Keeps the client's SYN that has arrived, for cookie_is_outlived. Its flow was found last. Returns 0.
+ * Reads the parsed packet, and args->key, slot, version and port_index.
+ */
+__attribute__((noinline)) int cookie_keep_syn(struct public_md *ctx)
+{
+	struct packet *packet = parsed_packet(PARSED_ARRIVED);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
+	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
+
+	if (packet && args)
+		kept_syn_store(args, data + (packet->l4_offset & HEADER_OFFSET_MASK), end, true);
+	return 0;
+}
+
+/*
  * Translates the client's segment that has arrived. Its flow was found last. 0, COOKIE_HANDSHAKE, or the reason to drop it.
  * Reads the parsed packet, and args->found and slot.
  */
@@ -122,6 +138,8 @@ __attribute__((noinline)) int cookie_to_node(struct public_md *ctx)
 		return COOKIE_HANDSHAKE;
 	if (packet->traits & PACKET_FRAGMENT_LATER || is_explaining())
 		return 0;
+	if (unlikely(is_syn(packet)))
+		return cookie_keep_syn(ctx);
 	if (!(packet->tcp_flags & TCP_ACK) || args->found.state == GALE_FLOW_SYN_SENT)
 		return 0;
 	if (packet->tcp_data_offset > sizeof(*tcp) && public_pull(ctx, packet->l4_offset + packet->tcp_data_offset))
@@ -183,6 +201,28 @@ static __always_inline int cookie_note_answer(struct __sk_buff *skb, const struc
 	if (likely(!args->has_cookie && args->port_index % NODE_MSS_SAMPLES))
 		return 0;
 	return is_syn_ack(packet) ? cookie_read_answer(skb) : 0;
+}
+
+/*
+ * Whether the node's SYN/ACK that has arrived answers a new SYN of the client, whose confirmed flow with a cookie was found last. Both ends
+ * have then forgotten the first connection. Any other SYN/ACK is a repeated or stray one.
+ * Reads the parsed packet, and args->found, slot, version and port_index.
+ */
+__attribute__((noinline)) int_bool cookie_is_outlived(struct __sk_buff *skb)
+{
+	struct packet *packet = parsed_packet(PARSED_ARRIVED);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
+	struct gale_cookie_flow *flow = args ? cookie_flow(args->slot) : NULL;
+	struct kept_syn syn;
+	struct tcphdr *tcp;
+
+	if (!packet || !flow || is_explaining())
+		return false;
+	tcp = (void *)(long)skb->data + (packet->l4_offset & HEADER_OFFSET_MASK);
+	barrier_var(tcp);
+	if ((void *)(tcp + 1) > (void *)(long)skb->data_end || bpf_ntohl(tcp->ack_seq) == flow->first)
+		return false;
+	return kept_syn_take(args, &syn) && bpf_ntohl(tcp->ack_seq) - bpf_ntohl(syn.sequence) - 1 < SYN_REACH;
 }
 
 /*

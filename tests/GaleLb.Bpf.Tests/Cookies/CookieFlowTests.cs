@@ -251,6 +251,26 @@ public abstract class CookieFlowTests(PacketRig rig)
         client.FromClient(Ack, 50_001, 70_001)!.Acknowledged.Should().Be(70_001);
     }
 
+    /// <summary>The client has vanished, and the node has given up. The new connection has other window scales.</summary>
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Connection_AtThePortsOfOneThatBothEndsHaveForgotten_HasNoCookie(bool nodeHasClosed)
+    {
+        CookieRig client = Begin().Open(nodeOptions: "020405b4");
+        client.FromNode(nodeHasClosed ? (byte)(Fin | Ack) : Ack, NodeFirst, First, length: 5);
+        client.FromClient(Syn, 50_000, 0, options: Linux);
+        client.FromNode(Syn | Ack, 77, 900_000_001)!.Sequence.Should().NotBe(77, "a stray answer begins no connection");
+        client.FromClient(Syn, 50_000, 0, options: Linux);
+        client.FromNode(Syn | Ack, NodeFirst - 1, First)!.Sequence.Should().Be(client.Cookie, "a repeated one does not either");
+
+        ParsedFrame answer = client.FromNode(Syn | Ack, 70_000, 50_001, window: 64_000, options: NodeOffer)!;
+
+        ((int)answer.Window, answer.Sequence).Should().Be((64_000, 70_000));
+        ParsedFrame ack = client.FromClient(Ack, 50_001, 70_001, window: 300)!;
+        ((int)ack.Window, ack.Acknowledged).Should().Be((300, 70_001));
+    }
+
     [RootTheory]
     [InlineData(true, 28)]
     [InlineData(false, 52)]
