@@ -254,21 +254,21 @@ __attribute__((noinline)) int cookie_receive(struct public_md *ctx, __u32 servic
 		return COOKIE_GOES_ON;
 	cookie = bpf_ntohl(tcp->ack_seq) - 1;
 	sequence = bpf_ntohl(tcp->seq);
+	if (has_flow) {
+		known = cookie_flow(args->slot);
+		if (!known || known->cookie != cookie)
+			return COOKIE_GOES_ON;
+		sequence = known->first; /* the segment may follow early data or a FIN */
+	}
 	window = at_most(window_bytes(bpf_ntohs(tcp->window), cookie_scale(cookie)), WINDOW_MAX);
 	args->cookie = (struct gale_cookie_flow){ .cookie = cookie, .first = sequence, .window = window >> COOKIE_WINDOW_SHIFT };
 	lag = cookie_check(sequence, cookie);
 	if (lag == COOKIE_WRONG)
 		return COOKIE_GOES_ON;
-	if (has_flow) {
-		known = cookie_flow(args->slot);
-		if (!known || known->cookie != cookie)
-			return COOKIE_GOES_ON;
-		args->cookie.first = known->first;
-	} else if (lag == COOKIE_PROBE) {
+	if (lag == COOKIE_PROBE)
 		return COOKIE_NEEDS_PROMPT;
-	} else {
+	if (!has_flow)
 		cookie_note_client(service_id);
-	}
 	packet->traits |= PACKET_COOKIE;
 	packet->tcp_flags = TCP_SYN;
 	return COOKIE_GOES_ON;

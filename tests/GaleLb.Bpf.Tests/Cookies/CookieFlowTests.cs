@@ -150,6 +150,20 @@ public abstract class CookieFlowTests(PacketRig rig)
         client.Accept()!.Sequence.Should().Be(client.Cookie + 1);
     }
 
+    /// <summary>With Fast Open, Linux has sent data that the cookie does not acknowledge. Its empty segments follow that data.</summary>
+    [RootFact]
+    public void Ack_BehindEarlyDataWhileTheNodeIsSilent_RepeatsTheSyn()
+    {
+        CookieRig client = Begin();
+        client.GetCookie();
+        ParsedFrame first = client.FromClient(Psh | Ack, First, client.Cookie + 1, length: 80)!;
+
+        ParsedFrame? again = client.FromClient(Ack, First + 80, client.Cookie + 1);
+
+        (again?.Destination, again?.TcpFlags, again?.Sequence).Should().Be((first.Destination, Syn, First - 1));
+        (client.FromClient(Ack, First, client.Cookie + 2)?.TcpFlags).Should().NotBe(Syn);
+    }
+
     [RootFact]
     public void Refusal_OfTheOnlyNode_ResetsTheClientWithItsNumber()
     {
