@@ -3,7 +3,7 @@
  * Decides when a service gets SYN cookies. A handshake is abandoned if its node has answered and its client has not, although it had the
  * time. Real clients leave few of these, however many come at once, and a dead node none. A handshake keeps its port and slot for
  * HANDSHAKE_MS, so SYNs must wait once they need those of younger ones. Cookies begin when SYNs evict abandoned handshakes that are not
- * much older. They go on while many cookies are not acknowledged.
+ * much older, or find the ports taken by handshakes that a flood renews. They go on while many cookies are not acknowledged.
  */
 #ifndef GALELB_FLOOD_H
 #define GALELB_FLOOD_H
@@ -15,6 +15,7 @@ enum {
 	ABANDONED_MS = 2000,	   /* older handshakes leave enough room */
 	FLOOD_ABANDONED = 128,	   /* so many evictions */
 	FLOOD_SECOND_MS = 1000,	   /* in this time are a flood */
+	FLOOD_RENEWED_PORTS = 8,   /* so are so many renewed handshakes among the 64 ports that a SYN has tried in vain */
 	FLOODED_MS = 10000,	   /* cookies are sent for so long after it was last seen */
 	FLOOD_REVIEW_COOKIES = 64, /* each shard looks at the others after so many cookies */
 	COOKIE_VALID_MS = 2 << GALE_COOKIE_PERIOD_SHIFT,
@@ -91,6 +92,15 @@ __attribute__((noinline)) int flood_note_eviction(__u32 slot_number)
 	if (++flood->abandoned >= FLOOD_ABANDONED)
 		flood->flooded_ms = now_ms | 1;
 	return 0;
+}
+
+/* Follows a search that has found no port for the SYN in args. A flood that repeats its SYNs leaves no handshake to evict. */
+static __always_inline void flood_note_crowd(const struct flow_args *args)
+{
+	struct gale_flood *flood = args->crowd.renewed_ports >= FLOOD_RENEWED_PORTS ? flood_lookup(args->flow.service_id) : NULL;
+
+	if (flood)
+		flood->flooded_ms = args->flow.last_seen_ms | 1;
 }
 
 /*

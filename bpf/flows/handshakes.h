@@ -86,7 +86,7 @@ static __always_inline int syn_note_crowd(const struct flow_args *args)
 	if (ports) {
 		ports->crowded_port = args->flow.destination_port;
 		ports->crowded_ms = args->flow.last_seen_ms;
-		ports->overrun_ms = args->flow.last_seen_ms - (args->syn == SYN_REPEATED ? 0 : CROWDED_MS);
+		ports->overrun_ms = args->flow.last_seen_ms - (args->syn == SYN_FIRST ? CROWDED_MS : 0);
 	}
 	return syn_drop();
 }

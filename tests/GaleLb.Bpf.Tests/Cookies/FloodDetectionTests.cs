@@ -47,6 +47,29 @@ public sealed class FloodDetectionTests(PacketRig shared) : IClassFixture<Packet
         Sent.Should().BePositive();
     }
 
+    /// <summary>A flood from one address has only 65,536 ports. It repeats each so soon that its handshakes never look abandoned.</summary>
+    [RootTheory]
+    [InlineData(1_000, false)]
+    [InlineData(2_500, true)]
+    public void Syns_ThatRenewTheHandshakesAtAllPorts_StartCookiesWhoseClientsGetThesePorts(uint sinceMs, bool isFlood)
+    {
+        Begin(ports: 16);
+        List<CookieRig> forged = Wave(16, nodeAnswers: true);
+        _rig.Age(sinceMs);
+        foreach (CookieRig one in forged)
+        {
+            one.FromClient(Syn, First - 1, 0);
+            one.Accept();
+        }
+
+        Wave(2, nodeAnswers: true).Should().BeEmpty();
+
+        Sent.Should().Be(isFlood ? 1u : 0);
+        CookieRig client = new(_rig, World.Client(ipv4: true, _clients++));
+        client.GetCookie();
+        (client.Acknowledge()?.TcpFlags).Should().Be(isFlood ? Syn : null);
+    }
+
     /// <summary>More distant clients come at once than there are ports. Those without a port repeat their SYN after a second.</summary>
     [RootFact]
     public void Burst_OfRealClients_GetsNoCookies()
