@@ -17,23 +17,37 @@ public sealed class SynCookieTests
     private const string OnlySyn = "tcp flags & (syn | ack) == syn", SynAck = "tcp flags & (syn | ack) == syn | ack";
     private const string NoSyn = "tcp flags & syn == 0";
 
-    /// <summary>Begins 2,000 connections per second from an address that hears no answer.</summary>
+    /// <summary>Begins 2,000 connections per second from an address that hears no answer, at so many ports in turn.</summary>
     private const string Flooder = """
-        import socket, sys, time
+        import itertools, socket, sys, time
         print("flooding", flush=True)
-        while True:
-            for _ in range(20):
+        for first in itertools.count(0, 20):
+            for n in range(first, first + 20):
                 with socket.socket() as c:
-                    c.setblocking(False); c.bind(("10.71.0.3", 0)); c.connect_ex((sys.argv[1], int(sys.argv[2])))
+                    c.bind(("10.71.0.3", 10000 + n % int(sys.argv[3])))
+                    c.setblocking(False); c.connect_ex((sys.argv[1], int(sys.argv[2])))
             time.sleep(0.01)
+        """;
+
+    /// <summary>Sends data with its SYN, and prints the greeting.</summary>
+    private const string FastOpener = """
+        import socket, sys
+        c = socket.socket()
+        c.sendto(b"early\n", socket.MSG_FASTOPEN, (sys.argv[1], int(sys.argv[2])))
+        c.settimeout(20)
+        print(c.makefile().readline().strip())
         """;
 
     private static uint NowMs => MonotonicClock.Milliseconds(TimeProvider.System);
 
-    [RootFact]
-    public void Flood_TakesAllSourcePorts_StartsCookiesAndClientsConnect()
+    /// <summary>A node that always sends cookies answers each SYN, like one whose queue a larger flood has filled.</summary>
+    [RootTheory]
+    [InlineData(50_000, 1)]
+    [InlineData(400, 2)]
+    public void Flood_TakesAllSourcePorts_StartsCookiesAndClientsConnect(int portsOfFlood, int nodeCookies)
     {
         using Lab lab = new();
+        lab.Nodes[0].Run("sysctl", "-qw", $"net.ipv4.tcp_syncookies={nodeCookies}");
         lab.StartServers();
         using KernelDataPlane plane = Start(lab, lab.Options() with { SourcePorts = new PortRange(20_000, 20_255) });
         lab.Client.Ip("addr add 10.71.0.3/24 dev eth0");
@@ -41,7 +55,7 @@ public sealed class SynCookieTests
         lab.Connect(Lab.VipOne, 5).Should().OnlyContain(answer => answer == "node1");
         Counter(plane).CookiesSent.Should().Be(0);
 
-        lab.Client.Start("/usr/bin/python3", "-Sc", Flooder, $"{Lab.VipOne}", $"{Lab.ServicePort}");
+        lab.Client.Start("/usr/bin/python3", "-Sc", Flooder, $"{Lab.VipOne}", $"{Lab.ServicePort}", $"{portsOfFlood}");
         Wait.Until(() => Counter(plane).CookiesSent > 0, "cookies begin");
 
         lab.Connect(Lab.VipOne, 50).Should().OnlyContain(answer => answer == "node1");
@@ -119,6 +133,22 @@ public sealed class SynCookieTests
         lab.Connect(Lab.VipOne, 1, timeoutSeconds: 20).Should().ContainSingle().Which.Should().StartWith("node1");
 
         loser.Run("nft", "list ruleset").Should().Contain("counter packets 1 ");
+        Counter(plane).CookiesAccepted.Should().BePositive();
+    }
+
+    /// <summary>The node misses the SYNs of the first two seconds, so that the client must acknowledge a prompt.</summary>
+    [RootFact]
+    public void Client_WithFastOpenAndASilentNode_WaitsForTheGreeting()
+    {
+        using Lab lab = new();
+        lab.Client.Run("sysctl", "-qw", "net.ipv4.tcp_fastopen=5");
+        lab.StartServers();
+        using KernelDataPlane plane = Start(lab, lab.Options());
+        Drop(lab.Nodes[0], $"{OnlySyn} numgen inc mod 1000000 < 4");
+        SimulateFlood(lab);
+
+        lab.Client.Run("/usr/bin/python3", "-Sc", FastOpener, $"{Lab.VipOne}", $"{Lab.ServicePort}").Should().StartWith("node1");
+
         Counter(plane).CookiesAccepted.Should().BePositive();
     }
 
