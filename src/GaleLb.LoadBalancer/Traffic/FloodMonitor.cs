@@ -13,7 +13,7 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
     public static readonly TimeSpan EndAfter = TimeSpan.FromSeconds(30);
 
     private static readonly Finding Defended = new(
-        FindingCode.SynFlood, "a flood of SYNs is answered with SYN cookies. Clients are served, and need one more round trip");
+        FindingCode.SynFlood, "a flood of SYNs is answered with SYN cookies, so a new connection needs one more round trip");
 
     private readonly Dictionary<string, (Finding Finding, long SeenAt)> _flooded = new(StringComparer.Ordinal);
     private Dictionary<string, Counts> _counts = [];
@@ -62,7 +62,7 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
             { SynCookies: false } => "SYN cookies are off; set syn_cookies = true, or add source_addresses",
             _ when !service.HasSynCookiesIn(stateVersion) =>
                 "A service with allow gets SYN cookies only with syn_cookies = true; set that, or add source_addresses",
-            _ => "SYN cookies have not begun; raise half_open_flows, or add source_addresses",
+            _ => "SYN cookies have not begun; keep net.ipv4.tcp_syncookies = 1 on nodes, raise half_open_flows, or add source_addresses",
         };
         return new Finding(FindingCode.SynFlood, $"{Seen}. {remedy}") { Severity = Severity.Risk };
     }
