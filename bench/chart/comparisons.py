@@ -61,6 +61,7 @@ def highest_flood() -> Comparison:
 ALL = [
     contest("HTTP requests", "HAProxy", "wire", "requests", "1/s"),
     contest("new connections", "HAProxy", "wire", "connections", "1/s"),
+    contest("new connections of two clients", "HAProxy", "wire", "connections of 2 clients", "1/s"),
     contest("p99 of requests", "HAProxy", "wire", "requests", "p99 us"),
     contest("one stream", "HAProxy", "wire", "1 stream", "Gbit/s"),
     contest("clients served at once in a SYN flood", "HAProxy", "flood", "200,000 SYNs/s, 100 ms: at once", "%"),

@@ -55,8 +55,11 @@ class Contender:
             "SYNs refused by nodes": sum(self.count(f"node-{n}", "TcpExtPAWSTimewait", "TcpExtPAWSEstab") for n in NODES),
             "SYNs repeated by client": self.count("client", "TcpExtTCPSynRetrans")}
 
-    def http(self, at_once, seconds, mode):
-        result = self.load("http", HTTP, at_once, seconds, mode)
+    def http(self, at_once, seconds, mode, clients=1):
+        """Several client processes share the connections. The percentiles are those of the slowest."""
+        with concurrent.futures.ThreadPoolExecutor(clients) as pool:
+            results = list(pool.map(lambda _: self.load("http", HTTP, at_once // clients, seconds, mode), range(clients)))
+        result = {key: (max if key in ("p50", "p99") else sum)(one[key] for one in results) for key in results[0]}
         if mode == "close":
             self.port_use.note(result["requests"], seconds)
         return result
@@ -69,9 +72,9 @@ class Contender:
         self.port_use.warm_up(load)
 
 
-def http(contender, seconds, mode):
+def http(contender, seconds, mode, clients):
     syns, before = contender.wasted_syns(), machine_cpu()
-    result = contender.http(32, seconds, mode)
+    result = contender.http(32, seconds, mode, clients)
     used = machine_cpu() - before
     yield "1/s", round(result["requests"] / seconds)
     if result["requests"]:
@@ -105,15 +108,15 @@ def datagrams(contender, seconds, rate):
 
 # New connections come last, so that the other loads meet no ports in TIME_WAIT.
 LOADS = {
-    "requests": ("requests", http, "keep"), "bulk1": ("1 stream", bulk, [1]), "bulk8": ("8 streams", bulk, [4, 4]),
+    "requests": ("requests", http, "keep", 1), "bulk1": ("1 stream", bulk, [1]), "bulk8": ("8 streams", bulk, [4, 4]),
     "datagrams": ("datagrams", datagrams, 0), "datagrams-50k": ("50k datagrams", datagrams, 50000),
-    "connections": ("connections", http, "close"),
+    "connections": ("connections", http, "close", 1), "connections2": ("connections of 2 clients", http, "close", 2),
 }
 
 
-def measure(options, contenders, name, load, argument):
+def measure(options, contenders, name, load, *arguments):
     """Yields the results of all rounds of one load. They follow each other, so that TIME_WAIT outlasts the pauses of a contender."""
-    warms_up = name == "connections" and not options.quick
+    warms_up = name.startswith("connections") and not options.quick
     if warms_up:
         for contender in sorted(contenders, key=lambda contender: contender.port_use.ports):
             print(f"{name}: warm-up of {contender.name}", file=sys.stderr)
@@ -122,7 +125,7 @@ def measure(options, contenders, name, load, argument):
         for contender in rounds.in_turn(contenders):
             if warms_up:
                 contender.warm_up()
-            for unit, value in load(contender, options.seconds, argument):
+            for unit, value in load(contender, options.seconds, *arguments):
                 yield turn, contender.name, f"{name}, {unit}", value
         print(f"{name}: round {turn} of {options.rounds}", file=sys.stderr)
 
