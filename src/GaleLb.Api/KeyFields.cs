@@ -208,6 +208,10 @@ public sealed partial record ServiceRequest
     /// </summary>
     [KeyField("if_all_fail"), JsonPropertyOrder(34), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? IfAllFail { get; set; }
+
+    /// <summary>A text for people, or for the program that manages the service. It has no effect on traffic. Default: none.</summary>
+    [KeyField("note"), JsonPropertyOrder(35), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Note { get; set; }
 }
 
 public sealed partial record CheckFields
@@ -540,6 +544,10 @@ public sealed partial record ServiceDocument
     /// </summary>
     [KeyField("if_all_fail"), JsonPropertyOrder(34)]
     public string IfAllFail { get; set; } = "refuse";
+
+    /// <summary>A text for people, or for the program that manages the service. It has no effect on traffic. Default: none.</summary>
+    [KeyField("note"), JsonPropertyOrder(35)]
+    public string? Note { get; set; }
 }
 
 public sealed partial record ServiceStateDocument
@@ -624,6 +632,10 @@ public sealed partial record ServiceStateDocument
     /// </summary>
     [KeyField("if_all_fail"), JsonPropertyOrder(34)]
     public string IfAllFail { get; set; } = "refuse";
+
+    /// <summary>A text for people, or for the program that manages the service. It has no effect on traffic. Default: none.</summary>
+    [KeyField("note"), JsonPropertyOrder(35)]
+    public string? Note { get; set; }
 }
 
 public sealed partial record NodeDocument

@@ -199,6 +199,9 @@ public static class StateVersions
     /// <summary>A service keeps its former list of nodes until a node of the new one passes.</summary>
     public const uint HeldLists = 11;
 
+    /// <summary>The key note of services.</summary>
+    public const uint Notes = 11;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -253,6 +256,7 @@ public static class StateVersions
         (ClosedPorts, "guards that let dead suspects be replaced"),
         (KeptNodes, "independent and if_all_fail of services"),
         (HeldLists, "services that switch to another list of nodes with one edit"),
+        (Notes, "note of services"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

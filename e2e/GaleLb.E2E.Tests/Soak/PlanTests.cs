@@ -20,7 +20,7 @@ public sealed class PlanTests
         ["it does what the events do by commands; the cases of the Helm chart have it under load"] = "load_balancer_quorum.auto_reload",
         ["clients cannot notice them"] = "private_interface.node_port private_interface.api_port private_interface.load_balancer_port "
             + "data_plane.protected_ports connection_log.format connection_log.recent_records node_health.forget_after "
-            + "connection_log.output=auto connection_log.output=journal connection_log.output=stdout",
+            + "connection_log.output=auto connection_log.output=journal connection_log.output=stdout services.note",
         ["they ask for outages that the oracle has no rule for"] = "data_plane.xdp_mode=off data_plane.on_exit=detach "
             + "node_health.min_routable data_plane.dead_man data_plane.timeouts. services.withdraw_after services.announce_after",
         ["they need routers between replicas and nodes"] =

@@ -81,6 +81,7 @@ public static class CommandTexts
     private static IEnumerable<(string Field, string Text, int LengthMax)> Definition(ServiceDefinition service) =>
     [
         Service("name", service.Name),
+        Note(service),
         ("check.send", service.HealthCheck?.Send ?? "", ServiceCheck.TextMax),
         ("check.expect", service.HealthCheck?.Expect ?? "", ServiceCheck.TextMax),
         .. service.BackupNodes.Select(node => ("backup_nodes", node, NameRules.NodeNameMax + 1)),
@@ -102,7 +103,10 @@ public static class CommandTexts
 
     private static IEnumerable<(string Field, string Text, int LengthMax)> Services(
         string field, ImmutableArray<ServiceDefinition> services) =>
-        services.Select(service => Service(field, service.Name));
+        services.SelectMany(service => new[] { Service(field, service.Name), Note(service) });
+
+    private static (string Field, string Text, int LengthMax) Note(ServiceDefinition service) =>
+        ("note", service.Note, Keys.TextKind.LengthMax);
 
     private static bool IsUnicode(string text)
     {

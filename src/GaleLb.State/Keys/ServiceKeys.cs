@@ -351,6 +351,14 @@ public static class ServiceKeys
         Since = StateVersions.KeptNodes,
     });
 
+    public static readonly Key<ServiceDefinition> Note = All.Add<string>(new(
+        tag: 35, "note", KeyKinds.Text, s => s.Note, (s, v) => s with { Note = v })
+    {
+        Help = "A text for people, or for the program that manages the service. It has no effect on traffic.",
+        Since = StateVersions.Notes,
+        WhenOmitted = "none",
+    });
+
     private static DurationKind RouteHold => new(ServiceDefinition.RouteHoldMsMin, ServiceDefinition.RouteHoldMsMax);
 
     private static ListKind<IPAddress> AddressList =>

@@ -69,6 +69,9 @@ public sealed partial record ServiceDefinition
     /// <summary>Whether nodes that fail, but may accept connections, get them while no other node can.</summary>
     public bool KeepsFailedNodes { get; init; }
 
+    /// <summary>A text that nothing in a replica acts on.</summary>
+    public string Note { get; init; } = "";
+
     /// <summary>The keys of the policy and of later state versions that differ from their defaults.</summary>
     public IEnumerable<Setting> Policy => ServiceKeys.All.Stored
         .Where(key => key.Since >= StateVersions.ServicePolicy && key.IsSetIn(this)).Select(key => new Setting(key.Name, key.TextIn(this)));
@@ -94,7 +97,7 @@ public sealed partial record ServiceDefinition
             return choice;
         if (BackupUse != BackupUse.All && BackupNodes.IsEmpty)
             return ("backup_use", "there are no backup_nodes; expected those too, or nothing");
-        if ((ServiceKeys.FlowGrace.Check(this) ?? ServiceKeys.IdleTimeout.Check(this)) is { } beyondLimits)
+        if ((ServiceKeys.FlowGrace.Check(this) ?? ServiceKeys.IdleTimeout.Check(this) ?? ServiceKeys.Note.Check(this)) is { } beyondLimits)
             return beyondLimits;
         if (IdleTimeoutMs != 0 && Forwarding != ForwardingMode.L4)
             return ("idle_timeout", "replicas time the flows of a service only with forwarding \"l4\"; expected that, or nothing");

@@ -112,18 +112,22 @@ internal sealed class GroupRequestParser(
         content.Warnings = [.. file.Warnings.Select(warning => warning.ToString())];
     }
 
-    /// <summary>A controller that does not know fallbacks of checks must not undo the work of an instance that does.</summary>
+    /// <summary>A controller that does not know notes or fallbacks of checks must not undo the work of an instance that does.</summary>
     private ServiceDefinition Define(ServiceRequest request, ClusterState state)
     {
         ServiceDefinition wanted = services.Define(request.Name!, request);
-        if (request.Check is not { FallbackPort: null, RefusalGrace: null, PortOptional: null }
-            || state.FindService(wanted.Name)?.Definition is not { HealthCheck: { HasFallback: true } check } present)
-        {
+        if (state.FindService(wanted.Name)?.Definition is not { } present)
             return wanted;
-        }
+        if (request.Check is { FallbackPort: null, RefusalGrace: null, PortOptional: null })
+            wanted = KeepFallback(wanted, present);
+        // After any other change, the note may be outdated.
+        return request.Note is null && wanted with { Note = present.Note } == present ? present : wanted;
+    }
 
-        bool isSame = check.WithoutFallback() == wanted.HealthCheck && present.TargetPort == wanted.TargetPort;
-        return isSame ? wanted with { HealthCheck = check } : wanted;
+    private static ServiceDefinition KeepFallback(ServiceDefinition wanted, ServiceDefinition present)
+    {
+        bool isSame = present.HealthCheck?.WithoutFallback() == wanted.HealthCheck && present.TargetPort == wanted.TargetPort;
+        return isSame ? wanted with { HealthCheck = present.HealthCheck } : wanted;
     }
 
     private void ReadJson(GroupRequest request, GroupContent content, ClusterState state)

@@ -220,6 +220,23 @@ public sealed class CheckFallbackTests : IAsyncLifetime
         cluster.State.Services["shop"].Definition.HealthCheck!.FallbackPort.Should().Be(expected);
     }
 
+    [Theory]
+    [InlineData("", "first")]
+    [InlineData(""","note":"" """, "")]
+    [InlineData(""","hash":"source" """, "")]
+    public async Task Group_RepeatsAServiceWithoutItsNote_KeepsTheNoteAndTheFallback(string keys, string expected)
+    {
+        await using TenantCluster cluster = await TenantCluster.StartAsync();
+        const string First = """{"services":[{"name":"shop","port":81,"note":"first","check":{"port":10256,"fallback_port":30080} }]}""";
+        (await cluster.PutAsync("plain", First)).Should().BeEmpty();
+
+        string second = $$"""{"services":[{"name":"shop","port":81{{keys}},"check":{"port":10256} }]}""";
+        (await cluster.PutAsync("plain", second)).Should().BeEmpty();
+
+        ServiceDefinition shop = cluster.State.Services["shop"].Definition;
+        (shop.Note, shop.HealthCheck!.FallbackPort).Should().Be((expected, 30_080));
+    }
+
     [Fact]
     public async Task Connect_PortWithoutAListener_IsARefusal()
     {
