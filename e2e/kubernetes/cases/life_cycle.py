@@ -76,6 +76,7 @@ def changes(run: Run) -> None:
             (LOCAL, "forwarding", "l2"),
             ({"externalTrafficPolicy": "Cluster"}, "forwarding", "l4"),
             ({"sessionAffinity": "ClientIP"}, "hash", "source"),
+            ({}, "forwarding", "l2"),
             ({"loadBalancerSourceRanges": ["10.98.1.96/28"]}, "allow", ["10.98.1.96/28"])):
         service.change(change)
 
@@ -86,6 +87,22 @@ def changes(run: Run) -> None:
         becomes(f"{key} after {change}", values, [value])
         expect(f"the address after {change}", service.wait_until_served(), address)
         require("the old port is closed", not clients.answers(address, 80))
+
+
+@case(3)
+def second_family(run: Run) -> None:
+    """Open connections continue when a Service gains or loses an IP version."""
+    for name, spec in (("cluster", {}), ("local", LOCAL)):
+        service = run.service(name, spec)
+        with clients.Connections(service.wait_until_served()) as held:
+            for policy, families in (("RequireDualStack", ["IPv4", "IPv6"]), ("SingleStack", ["IPv4"])):
+                service.families = families
+                service.change({"ipFamilyPolicy": policy})
+                service.set_pods(run.pod(1), run.pod(2))
+                becomes(f"the number of addresses of {name}", lambda: len(service.addresses()), len(families))
+                service.wait_until_served()
+                stays(f"the failures of open connections of {name}", lambda: held.failures, [], seconds=3)
+        expect(f"the failures of open connections of {name}", held.failures, [])
 
 
 def become_internal(service: Service) -> None:

@@ -1,23 +1,39 @@
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
-using GaleLb.Kube.Model;
 
 namespace GaleLb.Kube.Planning;
 
+/// <summary>Why a Service has the forwarding that GaleLB shows.</summary>
+internal enum ForwardingDecision
+{
+    /// <summary>Its fields and annotations ask for L4, or GaleLB does not serve it yet.</summary>
+    L4,
+    L2,
+
+    /// <summary>It has L4 only until kube-proxy knows its address.</summary>
+    ChangingToL2,
+
+    /// <summary>It has L4 in place of L2. The annotation "l2" asks for L2 again.</summary>
+    Fallback,
+
+    /// <summary>It has L4 although its annotation is "l2", so only a change to "l4" and back asks for L2 again.</summary>
+    FallbackDespiteAnnotation,
+}
+
 /// <summary>
 /// Chooses between L4 and L2. A change ends all connections, so a Service that has fallen back to L4 keeps it until its owner asks for L2.
-/// Its condition and its services in GaleLB show that, also to another instance and after a restart.
+/// The decision is in the note of its services. It is written together with them, so it cannot lag as the status of the Service does.
 /// </summary>
 internal static class ForwardingChoice
 {
-    /// <summary>At the end of a condition, this text records that the Service has L2. It must stay the same in all releases.</summary>
-    public const string ServedWithL2 = ", with L2.";
-
-    private const string Advice = "To ask for L2 again, set the annotation galelb.io/forwarding to ";
-    private const string PlainAdvice = Advice + "\"l2\".";
-
-    /// <summary>In a condition, this text records that the annotation was "l2" already. It must stay the same in all releases.</summary>
-    private const string AdviceWithAnnotation = Advice + "\"l4\", wait for the reason Served, and set it to \"l2\".";
+    /// <summary>The notes of services with L4. Later releases read them, so they never change.</summary>
+    private static readonly Dictionary<ForwardingDecision, string> Notes = new()
+    {
+        [ForwardingDecision.L4] = "l4=wanted",
+        [ForwardingDecision.ChangingToL2] = "l4=until-l2",
+        [ForwardingDecision.Fallback] = "l4=fallback",
+        [ForwardingDecision.FallbackDespiteAnnotation] = "l4=fallback-despite-annotation",
+    };
 
     public static bool WantsL2(DesiredService desired, KubeOptions options)
     {
@@ -26,40 +42,39 @@ internal static class ForwardingChoice
         return options.Forwarding == KubeForwarding.Auto ? desired.WantsL2 : options.Forwarding == KubeForwarding.L2;
     }
 
-    /// <summary>Whether a Service that wants L2 has got L4 in its place, and has not asked again since.</summary>
+    public static string? NoteOf(ForwardingDecision decision) => Notes.GetValueOrDefault(decision);
+
+    /// <summary>Returns the decision that a service was written with; null if an earlier release has written it with L4.</summary>
+    public static ForwardingDecision? FindRecorded(ServiceDocument service) => service.Forwarding == "l2"
+        ? ForwardingDecision.L2
+        : Notes.Where(note => note.Value == service.Note).Select(note => (ForwardingDecision?)note.Key).SingleOrDefault();
+
+    /// <summary>Returns the last decision about a Service.</summary>
     /// <param name="present">One of its services in GaleLB.</param>
-    public static bool KeepsL4(DesiredService desired, ServiceDocument? present)
+    public static ForwardingDecision Recall(DesiredService desired, ServiceDocument? present, bool wantsL2) =>
+        present is null ? ForwardingDecision.L4 : FindRecorded(present) ?? ForwardingTexts.Read(desired, present, wantsL2);
+
+    public static bool IsForL2(ForwardingDecision? decision) => decision is ForwardingDecision.L2 or ForwardingDecision.ChangingToL2;
+
+    public static bool IsFallback(ForwardingDecision decision) =>
+        decision is ForwardingDecision.Fallback or ForwardingDecision.FallbackDespiteAnnotation;
+
+    /// <summary>Whether a Service that wants L2 has got L4 in its place, and has not asked again since.</summary>
+    public static bool KeepsL4(DesiredService desired, ForwardingDecision last)
     {
-        bool canKeep = present?.Forwarding == "l4" && desired.HasNodePorts && !desired.Published.IsEmpty;
-        if (!canKeep || ServiceStatusPatch.FindCondition(desired.Service) is not { } condition)
-            return false;
-        // The group is written before the status, which may not tell of the fallback yet.
-        if (condition.Reason is nameof(Reason.Served) or nameof(Reason.AddressKept))
-            return condition.Message.EndsWith(ServedWithL2, StringComparison.Ordinal);
-        if (condition.Message.Contains(Advice, StringComparison.Ordinal))
-            return desired.Annotations.WantsL2 != true || condition.Message.Contains(AdviceWithAnnotation, StringComparison.Ordinal);
-        if (condition.Reason is nameof(Reason.Outage))
-            return condition.Message.EndsWith(ServedWithL2, StringComparison.Ordinal);
-        if (condition.Reason is nameof(Reason.ServedWithL4) or nameof(Reason.Unreadable))
-            return true;
-        // The condition is about something else. The service shows whether the fields that ask for L2 are new.
-        bool hadFields = present!.Hash == "source" || present.Check?.Port == desired.Service.Spec.HealthCheckNodePort;
-        bool isChanging = desired.Service.Status.LoadBalancer.Ingress.Any(ingress => ingress.IpMode == "VIP");
-        return hadFields && !isChanging && desired.Annotations.WantsL2 != true;
+        bool asksAgain = last == ForwardingDecision.Fallback && desired.Annotations.WantsL2 == true;
+        return IsFallback(last) && !asksAgain && desired.HasNodePorts;
     }
 
-    public static string AdviceFor(DesiredService desired) => desired.Annotations.WantsL2 == true ? AdviceWithAnnotation : PlainAdvice;
+    public static ForwardingDecision FallbackOf(DesiredService desired) =>
+        desired.Annotations.WantsL2 == true ? ForwardingDecision.FallbackDespiteAnnotation : ForwardingDecision.Fallback;
 
-    /// <summary>Returns the advice in the condition while a wrong annotation may hide that the Service wants L2; otherwise null.</summary>
-    public static string? FindKeptAdvice(DesiredService desired, bool wantsL2)
+    /// <summary>Returns the decision about a Service that does not get L2.</summary>
+    public static ForwardingDecision WithoutL2(DesiredService desired, ForwardingDecision last, bool wantsL2)
     {
-        string message = ServiceStatusPatch.FindCondition(desired.Service)?.Message ?? "";
-        return wantsL2 || desired.Annotations.Fault is null ? null
-            : Array.Find([AdviceWithAnnotation, PlainAdvice], advice => message.EndsWith(advice, StringComparison.Ordinal));
+        if (wantsL2)
+            return FallbackOf(desired);
+        // A wrong annotation may hide that the Service still wants L2.
+        return desired.Annotations.Fault is not null && IsFallback(last) ? last : ForwardingDecision.L4;
     }
-
-    /// <summary>Returns what an instance that gives no advice has said of the fallback; otherwise null.</summary>
-    public static Verdict? FindVerdictWithoutAdvice(Service service) =>
-        ServiceStatusPatch.FindCondition(service) is { Reason: nameof(Reason.ServedWithL4), Message: var message }
-        && !message.Contains(Advice, StringComparison.Ordinal) ? new(Reason.ServedWithL4, message) : null;
 }

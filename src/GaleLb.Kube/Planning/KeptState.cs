@@ -79,5 +79,6 @@ internal sealed record KeptState(
         BackupNodes = service.BackupNodes,
         Nodes = service.Policy?.Nodes ?? [],
         FlowGrace = service.Policy?.FlowGrace,
+        Note = service.Note,
     };
 }

@@ -114,7 +114,7 @@ internal sealed record ServiceAnnotations
         if (_unclear.Contains("syn-cookies"))
             kept = kept with { SynCookies = present.Max(service => service.SynCookies) };
         if (_unclear.Contains("forwarding"))
-            kept = kept with { WantsL2 = present[0].Forwarding == "l2" || !hasNodePorts };
+            kept = kept with { WantsL2 = ForwardingChoice.IsForL2(ForwardingChoice.FindRecorded(present[0])) || !hasNodePorts };
         return kept is { ProxyProtocol: true, WantsL2: true } ? kept with { WantsL2 = null } : kept;
     }
 

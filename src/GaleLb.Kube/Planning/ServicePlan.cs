@@ -24,7 +24,7 @@ internal sealed record ServicePlan(Service Service, ImmutableArray<IPAddress> Ad
     /// <summary>Node ports at which connections show whether kube-proxy knows the Service. Empty without TCP, pods or L4.</summary>
     public ImmutableArray<IPEndPoint> NodePorts { get; init; } = [];
 
-    /// <summary>The end of each message while the Service has L4 in place of L2. <see cref="ForwardingChoice"/> reads it again.</summary>
+    /// <summary>As <see cref="ForwardingTexts.AdviceFor"/>.</summary>
     public string? Advice { get; init; }
 
     /// <summary>Those of the addresses that belong to another Service. With the ipMode VIP, kube-proxy would divert its traffic.</summary>

@@ -30,12 +30,12 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     {
         AddressFamily[] families = [.. addresses.Select(address => address.AddressFamily)];
         Pods pods = new(slices[desired.Key], families);
-        ServiceDocument? present = _present[desired.Key].FirstOrDefault();
         bool wantsL2 = ForwardingChoice.WantsL2(desired, options);
+        ForwardingDecision last = ForwardingChoice.Recall(desired, _present[desired.Key].FirstOrDefault(), wantsL2);
         Worker? distant = wantsL2 ? FindDistant(desired, pods, families) : null;
         // Without node ports, the other nodes are all that a served Service can keep.
-        bool skipsDistant = distant is not null && !desired.HasNodePorts && present?.Forwarding == "l2";
-        bool canUseL2 = distant is null ? !ForwardingChoice.KeepsL4(desired, present) : skipsDistant;
+        bool skipsDistant = distant is not null && !desired.HasNodePorts && ForwardingChoice.IsForL2(last);
+        bool canUseL2 = distant is null ? !ForwardingChoice.KeepsL4(desired, last) : skipsDistant;
         bool wantsVip = wantsL2 && canUseL2, fallsBack = wantsL2 && !canUseL2;
         if (skipsDistant)
         {
@@ -55,13 +55,10 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         if (desired.Ports.IsEmpty)
             return new ServicePlan(desired.Service, [.. addresses.Intersect(desired.Published)], desired.Fault!) { WantsVip = wantsVip };
 
-        // Until kube-proxy knows the address, a node would route the packets back to the replica.
-        IReadOnlyList<Ingress> ingress = desired.Service.Status.LoadBalancer.Ingress;
-        bool awaitsStatus = wantsVip
-            && (facts.Unsettled.Contains(desired.Key) || !ServicePlan.IngressOf(desired.Service, addresses, true).All(ingress.Contains));
-        bool bridgesWithL4 = awaitsStatus && desired.HasNodePorts
-            && ServiceStatusPatch.FindCondition(desired.Service) is { Status: "True" } or { Reason: nameof(Reason.Outage) };
-        bool isL2 = wantsVip && !bridgesWithL4;
+        (ForwardingDecision decision, ImmutableArray<IPAddress> served, bool awaitsStatus) = wantsVip
+            ? ApproachL2(desired, addresses)
+            : (ForwardingChoice.WithoutL2(desired, last, wantsL2), addresses, false);
+        bool isL2 = decision == ForwardingDecision.L2;
         List<ServiceRequest> services = [], withNodes = [];
         ImmutableArray<IPEndPoint> nodePorts = [];
         Verdict? nodesFault = null;
@@ -72,9 +69,9 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
             if (!choices.TryGetValue(found, out Choice? choice))
                 choices[found] = choice = found.Length == 0 ? WithoutPods(port) : Choose(desired, found, families, isL2, listCostMax);
             choice = KeepList(desired, port) ?? choice;
-            bool hasNodes = choice.Usable.Length > 0 && !(awaitsStatus && isL2);
-            ServiceRequest service = Define(desired, port, addresses, isL2);
-            service = awaitsStatus && isL2 ? service : service with { Nodes = choice.Nodes, BackupNodes = choice.Backups };
+            bool hasNodes = choice.Usable.Length > 0 && !awaitsStatus;
+            ServiceRequest service = Define(desired, port, served, decision);
+            service = awaitsStatus ? service : service with { Nodes = choice.Nodes, BackupNodes = choice.Backups };
             if (facts.Rejections.Of(service) is { } why)
             {
                 desired = desired.Without([port], new(Reason.Rejected, $"GaleLB refuses port {DesiredService.Describe([port])}: {why}."));
@@ -93,19 +90,41 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         // Instances of two releases must not replace each other's message all the time.
         Verdict? fault = desired.Fault ?? nodesFault;
         Verdict? said = fallsBack && fault is null && families.SelectMany(workers.Usable).Any(IsDistant)
-            ? ForwardingChoice.FindVerdictWithoutAdvice(desired.Service)
+            ? ForwardingTexts.FindVerdictWithoutAdvice(desired.Service)
             : null;
         return new ServicePlan(
             desired.Service, services.Count > 0 ? addresses : [.. addresses.Intersect(desired.Published)],
             fault ?? said ?? (fallsBack ? ServedWithL4(desired, distant) : Served(desired, isL2)))
         {
-            Advice = fallsBack && said is null ? ForwardingChoice.AdviceFor(desired) : ForwardingChoice.FindKeptAdvice(desired, wantsL2),
+            Advice = said is null ? ForwardingTexts.AdviceFor(decision) : null,
             Services = [.. services],
             WithNodes = [.. withNodes],
             WantsVip = wantsVip,
-            AwaitsStatus = awaitsStatus && isL2,
+            AwaitsStatus = awaitsStatus,
             NodePorts = nodePorts,
         };
+    }
+
+    /// <summary>Until kube-proxy knows an address, a node would route the packets of L2 back to the replica.</summary>
+    /// <returns>The addresses to serve now, and whether their services must stay without nodes.</returns>
+    private (ForwardingDecision, ImmutableArray<IPAddress>, bool) ApproachL2(DesiredService desired, ImmutableArray<IPAddress> addresses)
+    {
+        IReadOnlyList<Ingress> ingress = desired.Service.Status.LoadBalancer.Ingress;
+        IPAddress[] published = [.. addresses.Where(one => ServicePlan.IngressOf(desired.Service, [one], true).All(ingress.Contains))];
+        if (published.Length == addresses.Length && !facts.Unsettled.Contains(desired.Key))
+            return (ForwardingDecision.L2, addresses, false);
+        // An address that works with L2 keeps its connections, and a new one follows when kube-proxy knows it.
+        IEnumerable<ServiceDocument> working = _present[desired.Key].Where(one => one.Forwarding == "l2" && HasNodes(one));
+        ImmutableArray<IPAddress> known = [.. published.Intersect(working.SelectMany(one => one.Addresses).Select(IPAddress.Parse))];
+        if (!known.IsEmpty)
+            return (ForwardingDecision.L2, known, false);
+        bool hasClients = ServiceStatusPatch.FindCondition(desired.Service) is { Status: "True" } or { Reason: nameof(Reason.Outage) };
+        return hasClients && desired.HasNodePorts
+            ? (ForwardingDecision.ChangingToL2, addresses, false)
+            : (ForwardingDecision.L2, addresses, true);
+
+        static bool HasNodes(ServiceDocument service) =>
+            service.BackupNodes is { Count: > 0 } || service.Policy?.Nodes is not [{ Name: ListedNode.NoNode }];
     }
 
     private static string WhyNoL2(Worker distant) =>
@@ -130,10 +149,17 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         return FindDistant(desired, Array.FindAll(usable, worker => used.Contains(worker.Name)));
     }
 
-    /// <summary>A change to L4 ends all connections. A node with the excluding label causes that only if no node is near.</summary>
-    private Worker? FindDistant(DesiredService desired, Worker[] nodes) => nodes.All(IsDistant)
-        ? nodes.FirstOrDefault()
-        : nodes.FirstOrDefault(worker => IsDistant(worker) && !worker.For(desired).HasFlag(Standing.Labelled));
+    /// <summary>
+    /// A change to L4 ends all connections. A node with the excluding label causes that only if no node is near. One near address of a
+    /// node is enough for both IP versions.
+    /// </summary>
+    private Worker? FindDistant(DesiredService desired, Worker[] nodes)
+    {
+        HashSet<string> near = [.. nodes.Where(worker => !IsDistant(worker)).Select(worker => worker.Node)];
+        return near.Count == 0
+            ? nodes.FirstOrDefault()
+            : nodes.FirstOrDefault(worker => !near.Contains(worker.Node) && !worker.For(desired).HasFlag(Standing.Labelled));
+    }
 
     private static Verdict ServedWithL4(DesiredService desired, Worker? distant)
     {
@@ -145,31 +171,37 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     private Verdict Served(DesiredService desired, bool isL2)
     {
         string header = desired.Annotations.ProxyProtocol ? " TCP connections begin with a PROXY protocol header." : "";
-        string forwarding = isL2 ? ForwardingChoice.ServedWithL2 : ", with L4.";
+        string forwarding = isL2 ? ForwardingTexts.ServedWithL2 : ", with L4.";
         return new(Reason.Served, $"GaleLB serves the Service in the group {options.Group}{forwarding}{header}");
     }
 
     /// <summary>Returns the service without nodes.</summary>
-    private ServiceRequest Define(DesiredService desired, ServicePort port, ImmutableArray<IPAddress> addresses, bool isL2) => new()
+    private ServiceRequest Define(
+        DesiredService desired, ServicePort port, ImmutableArray<IPAddress> addresses, ForwardingDecision decision)
     {
-        Name = _names.Of(desired.Key, port),
-        Addresses = [.. addresses.Select(address => address.ToString())],
-        Port = new PortRequest(port.Port, null),
-        Protocol = port.Protocol.ToLowerInvariant(),
-        Forwarding = isL2 ? "l2" : "l4",
-        Hash = desired.HasAffinity ? "source" : "five_tuple",
-        TargetPort = isL2 ? null : port.NodePort,
-        ProxyProtocol = desired.Annotations.ProxyProtocol && port.Protocol == "TCP",
-        // An earlier state version refuses the key, and has no cookies.
-        SynCookies = port.Protocol == "TCP" && !isL2 && facts.StateVersion >= StateVersions.SynCookies
-            ? desired.Annotations.SynCookies
-            : null,
-        Check = WithFallback(CheckOf(desired), desired, port),
-        Allow = desired.Allow,
-        Nodes = NoNodes,
-        // Datagrams have no end of their own. They must leave a node that has no pod anymore.
-        FlowGrace = port.Protocol == "UDP" ? "0s" : null,
-    };
+        bool isL2 = decision == ForwardingDecision.L2;
+        return new()
+        {
+            Name = _names.Of(desired.Key, port),
+            Addresses = [.. addresses.Select(address => address.ToString())],
+            Port = new PortRequest(port.Port, null),
+            Protocol = port.Protocol.ToLowerInvariant(),
+            Forwarding = isL2 ? "l2" : "l4",
+            Hash = desired.HasAffinity ? "source" : "five_tuple",
+            TargetPort = isL2 ? null : port.NodePort,
+            ProxyProtocol = desired.Annotations.ProxyProtocol && port.Protocol == "TCP",
+            // An earlier state version refuses the key, and has no cookies.
+            SynCookies = port.Protocol == "TCP" && !isL2 && facts.StateVersion >= StateVersions.SynCookies
+                ? desired.Annotations.SynCookies
+                : null,
+            Check = WithFallback(CheckOf(desired), desired, port),
+            Allow = desired.Allow,
+            Nodes = NoNodes,
+            Note = facts.StateVersion >= StateVersions.Notes ? ForwardingChoice.NoteOf(decision) : null,
+            // Datagrams have no end of their own. They must leave a node that has no pod anymore.
+            FlowGrace = port.Protocol == "UDP" ? "0s" : null,
+        };
+    }
 
     /// <summary>kube-proxy answers 503 without a ready pod on the node, or when the node is to be deleted. Neither is a failure.</summary>
     private CheckFields CheckOf(DesiredService desired)

@@ -32,7 +32,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     /// <summary>The ETag that the group had after the last write; null before the first one.</summary>
     public ulong? GroupIndex => _written?.GroupIndex;
 
-    /// <summary>As in <see cref="PlanFacts"/>. Dry runs leave it out: a missing fallback of a check is no reason to take over.</summary>
+    /// <summary>As in <see cref="PlanFacts"/>.</summary>
     public uint StateVersion { get; set; }
 
     public async Task<GroupPlan> WriteAsync(
@@ -89,7 +89,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     {
         (Admitted admitted, KeptState kept) = await AdmitAsync(cluster, view, cancellation);
         AddressClaims claims = new(await client.ClaimAsync(Serialize(admitted), isDryRun: true, cancellation));
-        PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services };
+        PlanFacts facts = FactsOfDryRun(view, segment, kept);
         for (int attempt = 1; ; attempt++)
         {
             GroupRequest group = GroupPlan.Of(options, cluster, admitted.Services, claims, facts).Group;
@@ -106,7 +106,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     {
         (Admitted admitted, KeptState kept) = await AdmitAsync(cluster, view, cancellation);
         AddressClaims claims = new(await client.ClaimAsync(Serialize(admitted), isDryRun: true, cancellation));
-        PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services };
+        PlanFacts facts = FactsOfDryRun(view, segment, kept);
         facts = facts with { Nodes = GroupPlan.Of(options, cluster, [], claims, facts).Group.Nodes!.Select(n => n.Name!).ToHashSet() };
         for (int attempt = 1; ; attempt++)
         {
@@ -118,6 +118,9 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
             facts = facts with { Rejections = facts.Rejections.With(plan.Group, rejected) };
         }
     }
+
+    private PlanFacts FactsOfDryRun(BalancerView view, IReadOnlyList<IPNetwork> segment, KeptState kept) =>
+        new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services, StateVersion = StateVersion };
 
     /// <summary>A token that names pools admits only assigned addresses, and a dry run of the claims has assigned none.</summary>
     private static bool LacksAssignment(RejectionDocument rejection) =>

@@ -46,7 +46,7 @@ internal sealed class Outages(GroupNames names, TimeProvider time)
     /// <summary>Returns the services or addresses of a finding. A replica of 0.3.0 names only five, in its message.</summary>
     private static IReadOnlyList<string> SubjectsOf(FindingDocument finding) => finding.Subjects ?? finding.Message.Split(' ', ',', ';');
 
-    /// <summary>The message ends with the ordinary one, which <see cref="ForwardingChoice"/> reads again.</summary>
+    /// <summary>The message ends with the ordinary one, which <see cref="ForwardingTexts"/> reads again.</summary>
     private static Verdict Describe(FindingDocument finding, Verdict served)
     {
         string place = string.Join(", ", new[] { finding.Code, finding.Node, finding.Replica }.OfType<string>());

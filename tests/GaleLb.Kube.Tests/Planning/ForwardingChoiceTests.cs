@@ -3,13 +3,16 @@ using GaleLb.Configuration.Options;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
 using GaleLb.Kube.Tests.Reconciling;
+using GaleLb.State;
 
 namespace GaleLb.Kube.Tests.Planning;
 
 /// <summary>The cluster has the node "far" on another segment.</summary>
 public sealed class ForwardingChoiceTests : IDisposable
 {
-    private readonly ReconcilerFixture _test = new();
+    private const uint WithoutNotes = StateVersions.Notes - 1;
+
+    private readonly ReconcilerFixture _test = new() { Balancer = { StateVersion = StateVersions.Notes } };
 
     public ForwardingChoiceTests() => Cluster.AddNode("far", "10.9.0.1");
 
@@ -20,10 +23,13 @@ public sealed class ForwardingChoiceTests : IDisposable
     public void Dispose() => _test.Dispose();
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Round_PodVisitsADistantNode_KeepsL4UntilTheOwnerAsks(bool isAnnotated)
+    [InlineData(false, StateVersions.Notes)]
+    [InlineData(true, StateVersions.Notes)]
+    [InlineData(false, WithoutNotes)]
+    [InlineData(true, WithoutNotes)]
+    public async Task Round_PodVisitsADistantNode_KeepsL4UntilTheOwnerAsks(bool isAnnotated, uint stateVersion)
     {
+        _test.Balancer.StateVersion = stateVersion;
         Cluster.Add("web", Local, isAnnotated ? ["forwarding=l2"] : []);
         (await WithPodsAsync("w1", "far starting")).Should().Be("l2 Served");
         (await WithPodsAsync("w1", "far")).Should().Be("l4 ServedWithL4");
@@ -40,9 +46,12 @@ public sealed class ForwardingChoiceTests : IDisposable
         (await AnnotateAsync("l2")).Should().Be("l2 Served");
     }
 
-    [Fact]
-    public async Task Round_AnnotationIsWrongForAWhile_KeepsL4()
+    [Theory]
+    [InlineData(StateVersions.Notes)]
+    [InlineData(WithoutNotes)]
+    public async Task Round_AnnotationIsWrongForAWhile_KeepsL4(uint stateVersion)
     {
+        _test.Balancer.StateVersion = stateVersion;
         Cluster.Add("web", Local, "forwarding=l2");
         await WithPodsAsync("far");
 
@@ -50,9 +59,12 @@ public sealed class ForwardingChoiceTests : IDisposable
         (await AnnotateAsync("l2")).Should().Be("l4 ServedWithL4");
     }
 
-    [Fact]
-    public async Task Round_FallbackHasNotReachedTheStatus_KeepsL4()
+    [Theory]
+    [InlineData(StateVersions.Notes)]
+    [InlineData(WithoutNotes)]
+    public async Task Round_FallbackHasNotReachedTheStatus_KeepsL4(uint stateVersion)
     {
+        _test.Balancer.StateVersion = stateVersion;
         Cluster.Add("web", Local);
         await WithPodsAsync("w1");
         Service before = Cluster["web"];
@@ -68,13 +80,12 @@ public sealed class ForwardingChoiceTests : IDisposable
     [InlineData("NoNodes")]
     public async Task Round_FallbackOfAnEarlierRelease_KeepsL4(string reason)
     {
-        Cluster.Add("web", Local);
-        await WithPodsAsync("far");
-        (Said.Reason, Said.Message) = (reason, "an earlier text");
+        await FallBackInAnEarlierReleaseAsync(reason);
 
         (await WithPodsAsync("w1")).Should().Be("l4 ServedWithL4");
 
         (Said.Message == "an earlier text").Should().Be(reason == "ServedWithL4");
+        Defined.Note.Should().Be("l4=fallback");
     }
 
     [Theory]
@@ -134,9 +145,7 @@ public sealed class ForwardingChoiceTests : IDisposable
     [Fact]
     public async Task Round_OwnerAsksForL2AfterAFallbackOfAnEarlierRelease_GetsIt()
     {
-        Cluster.Add("web", Local);
-        await WithPodsAsync("far");
-        (Said.Reason, Said.Message) = ("NoNodes", "an earlier text");
+        await FallBackInAnEarlierReleaseAsync("NoNodes");
 
         (await AnnotateAsync("l2")).Should().Be("l2 Served");
     }
@@ -165,7 +174,60 @@ public sealed class ForwardingChoiceTests : IDisposable
         plan.Ingress.Should().Equal(Cluster["web"].Status.LoadBalancer.Ingress);
     }
 
+    [Theory]
+    [InlineData("fd00::/64")]
+    [InlineData("fd99::/64")]
+    public async Task Round_ServiceWithL2GainsAndLosesIPv6_KeepsL2AndItsNodesForIPv4(string segment)
+    {
+        _test.Balancer.Networks = ["10.0.0.0/24", segment];
+        Cluster.Add("web", Local);
+        await WithPodsAsync("w1");
+        List<string> seen = [];
+
+        foreach (string[] families in (string[][])[["IPv4", "IPv6"], ["IPv4"]])
+        {
+            Cluster.Put(Cluster["web"] with { Spec = Cluster["web"].Spec with { IpFamilies = families } });
+            Cluster.SetPods("web", "w1");
+            for (int round = 0; round < 30; round++)
+            {
+                await _test.RunAsync(0.1);
+                seen.Add($"{Defined.Forwarding} {Defined.Nodes![0].Name} {Defined.Addresses!.Count} {Said.Reason}");
+            }
+        }
+
+        seen.Where((state, i) => i == 0 || state != seen[i - 1]).Should()
+            .Equal("l2 prod.ipv4.w1 1 Served", "l2 prod.ipv4.w1 2 Served", "l2 prod.ipv4.w1 1 Served");
+    }
+
+    [Fact]
+    public async Task Round_ServiceWithL2GetsAnotherAddress_HasL4UntilKubeProxyKnowsIt()
+    {
+        Cluster.Add("web", Local);
+        await WithPodsAsync("w1");
+        List<string> writes = [];
+
+        Cluster.Annotate("web", "addresses=203.0.113.77");
+        for (int round = 0; round < 5; round++)
+        {
+            // Each claim gets the address that it asks for now.
+            Cluster.Answers.Clear();
+            writes.AddRange(await _test.RunAsync(1));
+        }
+
+        writes.Where(write => write.StartsWith("group", StringComparison.Ordinal))
+            .Should().Equal("group prod.default.web.80-tcp l4 prod.ipv4.w1", "group prod.default.web.80-tcp l2 prod.ipv4.w1");
+    }
+
     private static void Local(ServiceSpec spec) => (spec.ExternalTrafficPolicy, spec.HealthCheckNodePort) = ("Local", 32000);
+
+    private async Task FallBackInAnEarlierReleaseAsync(string reason)
+    {
+        _test.Balancer.StateVersion = WithoutNotes;
+        Cluster.Add("web", Local);
+        await WithPodsAsync("far");
+        (Said.Reason, Said.Message) = (reason, "an earlier text");
+        _test.Balancer.StateVersion = StateVersions.Notes;
+    }
 
     private Task<string> AnnotateAsync(string forwarding)
     {

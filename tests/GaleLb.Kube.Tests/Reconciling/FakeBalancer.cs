@@ -18,6 +18,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
 
     public GroupRequest Group { get; private set; } = new([], []);
     public bool IsLeader { get; set; } = true;
+    public uint? StateVersion { get; set; }
     public string[] Networks { get; set; } = ["10.0.0.0/24", "fd00::/64"];
 
     /// <summary>The status of all writes; null if they work.</summary>
@@ -82,6 +83,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
             "GET /status" => Ok(new StatusDocument
             {
                 Raft = new() { Role = IsLeader ? "leader" : "follower", AppliedIndex = _index, LeaderContact = HasLeader },
+                Replica = new() { StateVersion = StateVersion },
                 Health = new() { Findings = Findings },
                 DataPlane = new()
                 {
@@ -134,6 +136,8 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
         TargetPort = service.TargetPort ?? service.Port.Value.Number,
         TargetPortSet = service.TargetPort is not null,
         ProxyProtocol = service.ProxyProtocol == true,
+        SynCookies = service.SynCookies,
+        Note = service.Note,
         Allow = service.Allow!,
         Check = service.Check,
         BackupNodes = service.BackupNodes ?? [],

@@ -22,6 +22,19 @@ public sealed class StandbyTests : IDisposable
         (await _test.RunAsync(0.1)).Should().Equal("group");
     }
 
+    [Fact]
+    public async Task Round_GroupHasKeysOfTheNewestStateVersion_FindsNoWork()
+    {
+        _test.Balancer.StateVersion = State.ClusterState.StateVersionMax;
+        _test.Cluster.Add("web", change: null, "syn-cookies=false");
+        await _test.RunAsync(2);
+        _test.Balancer.IsLeader = false;
+
+        (await _test.RunAsync(60)).Should().BeEmpty();
+
+        _test.Log.Should().NotContain(line => line.Contains("no other one does"));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
