@@ -32,7 +32,8 @@ public sealed class RoutedAddresses : IDisposable
     private volatile string? _failure;
 
     /// <param name="limit">The time after which the packet programs open no connections without their process; null for never.</param>
-    internal RoutedAddresses(TimeSpan? limit) => _present = new TemporaryAddresses(limit < Lifetime ? limit.Value : Lifetime);
+    internal RoutedAddresses(TimeSpan? limit) =>
+        _present = new TemporaryAddresses(limit < Lifetime ? limit.Value : Lifetime, isAnnounced: true);
 
     /// <summary>Why an address could not be added or removed; null if that worked the last time.</summary>
     internal string? Failure => _failure;
@@ -52,7 +53,7 @@ public sealed class RoutedAddresses : IDisposable
     {
         try
         {
-            using TemporaryAddresses left = new(Lifetime);
+            using TemporaryAddresses left = new(Lifetime, isAnnounced: true);
             if (left.RemoveAll(Link.LoopbackIfindex))
                 Task.Delay(Withdrawal, time).GetAwaiter().GetResult();
         }

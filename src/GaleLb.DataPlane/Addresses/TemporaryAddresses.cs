@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 
@@ -22,7 +23,10 @@ public enum KeptAddress
 /// program removes return within a second. Not thread-safe.
 /// </summary>
 /// <param name="isHostOnly">The kernel must not choose the addresses as the source of its own connections.</param>
-public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = false) : IDisposable
+/// <param name="isAnnounced">
+/// A routing daemon is to find the addresses. FRR 10 counts an IPv6 address as connected only if it has a prefix route.
+/// </param>
+public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = false, bool isAnnounced = false) : IDisposable
 {
     private static readonly TimeSpan ReadInterval = TimeSpan.FromSeconds(1);
 
@@ -52,7 +56,7 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
         if (!isPresent || !_renewed.TryGetValue((ifindex, address), out TimeSpan last) || IsDue(last, now))
         {
             _requests.Request(
-                NetlinkRequests.PutAddress(ifindex, address, lifetime, isHostOnly), Ignore,
+                NetlinkRequests.PutAddress(ifindex, address, lifetime, isHostOnly, hasPrefixRoute: isAnnounced), Ignore,
                 $"add the address {address} to interface {ifindex}");
             _renewed[(ifindex, address)] = now;
             _present[(ifindex, address)] = true;
@@ -71,16 +75,11 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
         if (!_present.GetValueOrDefault((ifindex, address)))
             return false;
         _present.Remove((ifindex, address));
-        try
-        {
-            _requests.Request(
-                NetlinkRequests.RemoveAddress(ifindex, address), Ignore, $"remove the address {address} from interface {ifindex}");
-            return true;
-        }
-        catch (BpfException e) when (e.Errno is Errno.EADDRNOTAVAIL or Errno.ENODEV)
-        {
-            return false; // It is gone already, or its interface is.
-        }
+        bool wasThere = Delete(NetlinkRequests.RemoveAddress(ifindex, address), $"remove the address {address} from interface {ifindex}");
+        // Older kernels keep the route for the rest of the lifetime. This machine could not reach the address at other replicas meanwhile.
+        if (isAnnounced && address.AddressFamily == AddressFamily.InterNetworkV6)
+            Delete(NetlinkRequests.RemovePrefixRoute(ifindex, address), $"remove the route to {address} from interface {ifindex}");
+        return wasThere;
     }
 
     /// <summary>Removes all addresses of an interface that have a lifetime. Returns whether there were any.</summary>
@@ -103,6 +102,19 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
     {
         TimeSpan due = renewedAt + (lifetime / 4);
         return now >= due || (_readAt > renewedAt && _readAt + ReadInterval > due);
+    }
+
+    private bool Delete(byte[] request, string what)
+    {
+        try
+        {
+            _requests.Request(request, Ignore, what);
+            return true;
+        }
+        catch (BpfException e) when (e.Errno is Errno.EADDRNOTAVAIL or Errno.ESRCH or Errno.ENODEV)
+        {
+            return false; // It is gone already, or its interface is.
+        }
     }
 
     private void Read(TimeSpan now)

@@ -109,7 +109,8 @@ public static class NetlinkRequests
     /// <param name="isHostOnly">
     /// The kernel does not choose an IPv4 address as a source either, because it has the scope of the host.
     /// </param>
-    public static byte[] PutAddress(int ifindex, IPAddress address, TimeSpan lifetime, bool isHostOnly = false)
+    /// <param name="hasPrefixRoute">The kernel also adds a route to an IPv6 address to its main table.</param>
+    public static byte[] PutAddress(int ifindex, IPAddress address, TimeSpan lifetime, bool isHostOnly = false, bool hasPrefixRoute = false)
     {
         const byte ScopeHost = 254;
         const int Replace = 0x100;
@@ -117,7 +118,8 @@ public static class NetlinkRequests
         bool isV4 = address.AddressFamily == AddressFamily.InterNetwork;
         uint seconds = (uint)lifetime.TotalSeconds;
         byte[] flags = new byte[4];
-        BinaryPrimitives.WriteUInt32LittleEndian(flags, isV4 ? 0 : WithoutDuplicateDetection | WithoutPrefixRoute);
+        if (!isV4)
+            BinaryPrimitives.WriteUInt32LittleEndian(flags, WithoutDuplicateDetection | (hasPrefixRoute ? 0 : WithoutPrefixRoute));
         byte[] payload = AddressPayload(ifindex, address);
         if (isHostOnly && isV4)
             payload[3] = ScopeHost;
@@ -139,14 +141,18 @@ public static class NetlinkRequests
     public static byte[] RemoveHostRoute(int ifindex, IPAddress address) =>
         Message(NetlinkType.DeleteRoute, Request | Acknowledge, HostRoutePayload(ifindex, address));
 
+    /// <summary>Removes the route that the kernel has added with an IPv6 address.</summary>
+    public static byte[] RemovePrefixRoute(int ifindex, IPAddress address) =>
+        Message(NetlinkType.DeleteRoute, Request | Acknowledge, HostRoutePayload(ifindex, address, RouteEntry.KernelProtocol));
+
     /// <summary>struct rtmsg, RTA_DST and RTA_OIF.</summary>
-    private static byte[] HostRoutePayload(int ifindex, IPAddress address)
+    private static byte[] HostRoutePayload(int ifindex, IPAddress address, byte protocol = RouteEntry.StaticProtocol)
     {
-        const byte MainTable = 254, StaticProtocol = 4, ScopeLink = 253;
+        const byte MainTable = 254, ScopeLink = 253;
         byte[] bytes = address.GetAddressBytes();
         return
         [
-            Family(address), (byte)(bytes.Length * 8), 0, 0, MainTable, StaticProtocol, ScopeLink, (byte)RouteType.Unicast, 0, 0, 0, 0,
+            Family(address), (byte)(bytes.Length * 8), 0, 0, MainTable, protocol, ScopeLink, (byte)RouteType.Unicast, 0, 0, 0, 0,
             .. Attribute(1, bytes), .. Attribute(4, BitConverter.GetBytes(ifindex)),
         ];
     }

@@ -10,6 +10,7 @@ internal readonly record struct RouteHop(int Ifindex, IPAddress? Gateway, int We
 internal sealed record RouteEntry(bool IsIPv6, uint Table, Prefix Destination, RouteType Type, ImmutableArray<RouteHop> Hops)
 {
     public const uint MainTable = 254;
+    public const byte KernelProtocol = 2, StaticProtocol = 4; // RTPROT_KERNEL, RTPROT_STATIC
     private const int HeadSize = 12, HopHeadSize = 8;
     private const uint Dead = 1, Cloned = 0x200; // RTNH_F_DEAD, RTM_F_CLONED
 

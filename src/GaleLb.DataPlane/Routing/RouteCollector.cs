@@ -27,6 +27,9 @@ internal sealed class RouteCollector
         Count++;
         if (route.Type is not (RouteType.Unicast or (>= RouteType.Blackhole and <= RouteType.Throw)))
             return;
+        // Each IPv6 service address on lo has such a route. It leads to no client, and would only take room in the map.
+        if (route is { Protocol: RouteEntry.KernelProtocol, Destination.Length: 128, Hops: [{ Ifindex: Link.LoopbackIfindex }] })
+            return;
         if (!_groups.TryGetValue(KeyOf(route), out Group? group))
             _groups[KeyOf(route)] = group = new Group();
         if (IsRemote(route))

@@ -81,6 +81,39 @@ public sealed class TemporaryAddressesTests : IDisposable
         Show().Should().Be(before);
     }
 
+    [RootFact]
+    public void Keep_LeftWithoutAPrefixRoute_GetsOneOnlyForARoutingDaemon()
+    {
+        using TemporaryAddresses plain = Open(), announced = OpenAnnounced();
+        plain.Keep(Loopback, Six, _now);
+        Show().Should().Contain("noprefixroute");
+
+        announced.Keep(Loopback, Six, _now).Should().Be(KeptAddress.Present);
+
+        Show().Should().Contain($"{Six}/").And.NotContain("noprefixroute");
+        ShowRoutes().Should().Contain($"{Six} dev lo");
+    }
+
+    [RootTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Remove_AnnouncedAddress_LeavesNoRoute(bool kernelKeepsIt)
+    {
+        using TemporaryAddresses announced = OpenAnnounced();
+        announced.Keep(Loopback, Six, _now);
+        // With this flag, every kernel keeps the route when the address goes.
+        if (kernelKeepsIt)
+            _space.Ip($"addr change {Six}/128 dev lo valid_lft 600 preferred_lft 0 noprefixroute");
+
+        announced.Remove(Loopback, Six).Should().BeTrue();
+
+        ShowRoutes().Should().NotContain($"{Six}");
+    }
+
+    private TemporaryAddresses OpenAnnounced() => _space.Do(() => new TemporaryAddresses(TimeSpan.FromMinutes(10), isAnnounced: true));
+
+    private string ShowRoutes() => _space.Run("ip", "-6", "route", "show");
+
     private TemporaryAddresses Open() => _space.Do(() => new TemporaryAddresses(TimeSpan.FromSeconds(30), isHostOnly: true));
 
     private string Show() => _space.Run("ip", "addr", "show", "dev", "lo");

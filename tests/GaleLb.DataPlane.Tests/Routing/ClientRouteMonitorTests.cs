@@ -111,6 +111,15 @@ public sealed class ClientRouteMonitorTests : IDisposable
     }
 
     [RootFact]
+    public void Start_ServiceAddressOnLoopback_TakesNoEntry()
+    {
+        using ClientRouteMonitor monitor = Start(
+            $"{Defaults}; route add 2001:db8::/64 via fd02::2; link set lo up; addr add 2001:db8:100::10/128 dev lo");
+
+        _plan.Entries.Keys.Should().NotBeEmpty().And.NotContain(key => key.PrefixLength == GaleRouteLimit.HeadBits + 128);
+    }
+
+    [RootFact]
     public void Start_TooManyRulesAndRoutes_WarnsAndUsesNoMap()
     {
         using ClientRouteMonitor monitor = Start(
