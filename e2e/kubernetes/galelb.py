@@ -151,6 +151,12 @@ class Replicas(Program):
     def findings(self, n: int) -> list[tuple[str, str | None]]:
         return [(finding["code"], finding.get("subject")) for finding in self.api(n).get("/api/v1/status")["findings"]]
 
+    def wait_for_controller(self) -> None:
+        """A gale-kube reports only 2 s after its start. Until then, controller_silent can begin, and would fail the next case."""
+        for n in REPLICAS:
+            becomes(f"gale-kube, as lb-{n} sees it", lambda: self.api(n).get("/api/v1/groups/prod/controller")["state"], "following")
+            becomes(f"controller_silent on lb-{n}", lambda: ("controller_silent", "prod") in self.findings(n), False)
+
     def new_findings(self, expected: set[str]) -> list[str]:
         """Returns the unexpected findings that have begun since the last call."""
         offsets, self.log_offsets = self.log_offsets, {n: self.log(n).stat().st_size for n in REPLICAS}

@@ -147,6 +147,8 @@ def run_case(lab: Lab, selected: Case) -> tuple[bool, bool]:
         for n in run.unplugged_replicas:
             becomes(f"public_side_silent on lb-{n}", lambda: any(code == "public_side_silent" for code, _ in lab.gale.findings(n)), False)
         lab.controllers.require_running()
+        if "controller_silent" in run.expected_findings:
+            lab.gale.wait_for_controller()
         run.remove_services(lab.prod)
     except PROBLEMS as problem:
         run.failures.append(describe(problem))
