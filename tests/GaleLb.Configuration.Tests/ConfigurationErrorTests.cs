@@ -51,6 +51,8 @@ public sealed class ConfigurationErrorTests
         { "private_interface", "net_interface_private", "''", "\"\" is not one; expected an interface name" },
         { "private_interface", "net_interface_private", "'sixteen_letters_'", "is not one; expected an interface name" },
         { "private_interface", "net_interface_private", "'a/b'", "is not one; expected an interface name" },
+        { "private_interface", "net_interface_private", "['eth0', 'eth2']", "only one; expected one name. Join them in a bond" },
+        { "private_interface", "net_interface_private", "['eth0']", "is an array of 1; expected an interface name" },
         { "public_interface", "clients_port", "[8080]", $"is an array of 1; {Port}" },
         { "public_interface", "net_interface_public", "'eth 0'", "is not one; expected an interface name" },
         { "public_interface", "addresses", "'10.0.0.9'", "\"10.0.0.9\" is a string; expected a list of IP addresses" },

@@ -20,8 +20,8 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<ushort> LoadBalancerPort = Section.Key("load_balancer_port", ValueKinds.Port, "9090",
             "Port for connections of other replicas.");
 
-        public static readonly ConfigurationKey<string> InterfaceName = Section.Key("net_interface_private", TextKinds.InterfaceName, null,
-            "Interface to nodes, operators and other replicas.");
+        public static readonly ConfigurationKey<string> InterfaceName = Section.Key("net_interface_private",
+            TextKinds.PrivateInterfaceName, null, "Interface to nodes, operators and other replicas.");
     }
 
     public static class PublicInterface
@@ -77,8 +77,8 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<ushort> ClientsPort = Section.Key("clients_port", ValueKinds.Port, "8080",
             "See clients_port in [public_interface].", change: KeyChange.Api, inDigest: true);
 
-        public static readonly ConfigurationKey<string> NodesInterfaceName = Section.Key("net_interface_nodes", TextKinds.InterfaceName,
-            null, "See net_interface_private in [private_interface].");
+        public static readonly ConfigurationKey<string> NodesInterfaceName = Section.Key("net_interface_nodes",
+            TextKinds.PrivateInterfaceName, null, "See net_interface_private in [private_interface].");
 
         public static readonly ConfigurationKey<ImmutableArray<string>> ClientsInterfaceName = Section.Key("net_interface_clients",
             TextKinds.InterfaceNames, null, "See net_interface_public in [public_interface].");

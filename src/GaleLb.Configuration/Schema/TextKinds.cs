@@ -17,6 +17,8 @@ internal static class TextKinds
     public static readonly ValueKind<string> InterfaceName = Text(
         "an interface name of 1 to 15 characters such as \"eth0\"", IsInterfaceName);
 
+    public static readonly ValueKind<string> PrivateInterfaceName = new(InterfaceName.Name, ReadPrivateInterfaceName) { Empty = "" };
+
     public static readonly ValueKind<ImmutableArray<string>> InterfaceNames =
         new($"{InterfaceName.Name}, or a list of up to {PublicInterfaceOptions.NamesMax} names", ReadInterfaceNames) { Empty = [""] };
 
@@ -73,6 +75,21 @@ internal static class TextKinds
         }
 
         return IsPath(result) || ValueKinds.Fail(value, path, report, FilePath.Name, value is TomlString ? "is not one" : null);
+    }
+
+    private static bool ReadPrivateInterfaceName(
+        TomlValue value, string path, ConfigurationReport report, [MaybeNullWhen(false)] out string name)
+    {
+        if (value is not TomlArray { Items.Count: > 1 })
+        {
+            return InterfaceName.TryRead(value, path, report, out name);
+        }
+
+        name = "";
+        report.Error(
+            value.Position, path,
+            "names several interfaces, but the private side takes only one; expected one name. Join them in a bond, and name that");
+        return false;
     }
 
     private static bool ReadInterfaceNames(TomlValue value, string path, ConfigurationReport report, out ImmutableArray<string> names)

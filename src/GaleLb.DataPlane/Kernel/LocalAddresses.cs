@@ -20,7 +20,7 @@ internal sealed class LocalAddresses
     private readonly TimeProvider _time;
     private volatile LocalBinding _binding;
 
-    /// <exception cref="DataPlaneException">No public interface has an address.</exception>
+    /// <exception cref="DataPlaneException">No public interface has an address, and no router is told of any.</exception>
     public LocalAddresses(DataPlaneOptions options, ForwardingLinks links, NetworkSnapshot network, TimeProvider time)
     {
         _options = options;
@@ -28,7 +28,7 @@ internal sealed class LocalAddresses
         _time = time;
         PrivateSources = ConfigValue.OwnSources(links.Private, network);
         _binding = Bind(network, moving: null);
-        if (_binding.SelfAddresses.IsEmpty)
+        if (_binding.SelfAddresses.IsEmpty && !options.RoutesAddresses)
         {
             throw new DataPlaneException(
                 $"interface {string.Join(" or ", options.PublicInterfaces)} has no address for clients to connect to; add one to it. "

@@ -17,8 +17,7 @@ internal static class OfflineRestore
         {
             using FileStream file = File.OpenRead(path);
             Backup backup = Backup.Decode(Backup.ReadFile(file));
-            ReplicaIdentity identity = ReplicaIdentity.Find(
-                options, LocalInterface.Find("private_interface.net_interface_private", options.PrivateInterface.InterfaceName));
+            ReplicaIdentity identity = ReplicaIdentity.Find(options, LocalInterface.FindPrivate(options));
             string directory = options.Quorum.DataDirectory;
             ClusterState state = new Recovery(directory, identity, time).FromBackup(backup, new FileSettings(options).Cluster);
             output.WriteLine(

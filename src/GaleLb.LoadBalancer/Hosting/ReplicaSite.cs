@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Configuration.Options;
+using GaleLb.DataPlane.Native;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
 
@@ -13,11 +14,9 @@ internal sealed record ReplicaSite(
     /// <exception cref="StartException">The configuration does not fit this machine.</exception>
     public static ReplicaSite Find(LoadBalancerOptions options)
     {
-        LocalInterface privateSide = LocalInterface.Find("private_interface.net_interface_private", options.PrivateInterface.InterfaceName);
+        LocalInterface privateSide = LocalInterface.FindPrivate(options);
         options = OwnEntry.Apply(options, privateSide);
-        LocalInterface publicSide = options.Quorum.IsWitness
-            ? LocalInterface.None
-            : LocalInterface.Find("public_interface.net_interface_public", options.PublicInterface.InterfaceNames);
+        LocalInterface publicSide = LocalInterface.FindPublic(options);
         if (options.PublicInterface.Failover != AddressFailover.None)
         {
             IPAddress[] moving = options.MovingAddresses();
@@ -28,6 +27,28 @@ internal sealed record ReplicaSite(
 
         ReplicaIdentity identity = ReplicaIdentity.Find(options, privateSide);
         return new ReplicaSite(options, privateSide, publicSide, identity, Endpoints.Of(options, privateSide, identity.Endpoint));
+    }
+
+    /// <summary>Returns why <see cref="Find"/> would fail. It ends at its first fault, so each interface is also tried alone.</summary>
+    public static IEnumerable<string> FindFaults(LoadBalancerOptions options)
+    {
+        if (Try(Find) is not { } first)
+            return [];
+        string[] ofInterfaces = [.. new[] { Try(LocalInterface.FindPrivate), Try(LocalInterface.FindPublic) }.OfType<string>()];
+        return ofInterfaces.Length > 0 ? ofInterfaces : [first];
+
+        string? Try(Func<LoadBalancerOptions, object> find)
+        {
+            try
+            {
+                find(options);
+                return null;
+            }
+            catch (Exception error) when (error is StartException or BpfException)
+            {
+                return error.Message;
+            }
+        }
     }
 
     /// <exception cref="StartException">Another program has one of the ports.</exception>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.LoadBalancer.Runtime;
 
@@ -11,28 +12,34 @@ internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> 
     /// <summary>For a witness, which has no public interface.</summary>
     public static LocalInterface None { get; } = new("", []);
 
-    /// <summary>
-    /// Finds the interfaces, and returns their addresses together. All must exist, and one must have an address that is not link-local.
-    /// </summary>
-    /// <exception cref="StartException">There is no such interface, or no such address. The message names the key, the value and the
-    /// existing interfaces.</exception>
-    public static LocalInterface Find(string key, params ImmutableArray<string> names) => Find(ReadNetwork(), key, names);
+    /// <exception cref="StartException">There is no such interface, or it has only link-local addresses.</exception>
+    public static LocalInterface FindPrivate(LoadBalancerOptions options) =>
+        FindPrivate(ReadNetwork(), options.PrivateInterface.InterfaceName);
 
-    internal static LocalInterface Find(NetworkSnapshot network, string key, ImmutableArray<string> names)
+    /// <summary>Returns the addresses of all public interfaces together. With BGP there may be none, because routers need none.</summary>
+    /// <exception cref="StartException">An interface is missing, or clients could reach none of them.</exception>
+    public static LocalInterface FindPublic(LoadBalancerOptions options) => options.Quorum.IsWitness
+        ? None
+        : FindPublic(ReadNetwork(), options.PublicInterface.InterfaceNames, options.PublicInterface.Failover);
+
+    internal static LocalInterface FindPrivate(NetworkSnapshot network, string name)
     {
-        if (names.FirstOrDefault(name => network.Find(name) is null) is { } missing)
-        {
-            throw new StartException(
-                $"{key} = \"{missing}\": this machine has no such interface; expected one of: "
-                + $"{string.Join(", ", network.Links.Select(l => l.Name).Order(StringComparer.Ordinal))}.");
-        }
+        const string Key = "private_interface.net_interface_private";
+        LocalInterface found = Find(network, Key, [name]);
+        return found.Addresses.IsEmpty ? throw new StartException($"{DescribeLack(Key, [name])}; add one before gale-lb starts.") : found;
+    }
 
-        LocalInterface all = new(string.Join(" or ", names), [.. names.SelectMany(name => Of(network, name)!.Addresses).Distinct()]);
-        if (!all.Addresses.IsEmpty)
-            return all;
-        throw new StartException(names is [var only]
-            ? $"{key} = \"{only}\": the interface has no address; add one before gale-lb starts."
-            : $"{key}: there is no address on {all.Name}; add one before gale-lb starts.");
+    internal static LocalInterface FindPublic(NetworkSnapshot network, ImmutableArray<string> names, AddressFailover failover)
+    {
+        const string Key = "public_interface.net_interface_public";
+        LocalInterface found = Find(network, Key, names);
+        bool mayBeUnnumbered = failover == AddressFailover.Bgp;
+        // An uplink gets its link-local address only with a carrier. The replica must not wait for that, since the others need its vote.
+        if (!found.Addresses.IsEmpty || (mayBeUnnumbered && names.Any(name => network.Find(name)!.IsUp)))
+            return found;
+        throw new StartException(mayBeUnnumbered
+            ? $"{DescribeLack(Key, names)}; add one before gale-lb starts, or set the interface up for BGP unnumbered."
+            : $"{DescribeLack(Key, names)}; add one before gale-lb starts. A link-local one is enough only with failover = \"bgp\".");
     }
 
     /// <summary>Returns null if there is no such interface, or if it has no address.</summary>
@@ -84,6 +91,22 @@ internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> 
 
     /// <summary>The subnets that are on this interface's link.</summary>
     public IEnumerable<IPNetwork> Subnets => Addresses.Select(a => a.Subnet);
+
+    private static LocalInterface Find(NetworkSnapshot network, string key, ImmutableArray<string> names)
+    {
+        if (names.FirstOrDefault(name => network.Find(name) is null) is { } missing)
+        {
+            throw new StartException(
+                $"{key} = \"{missing}\": this machine has no such interface; expected one of: "
+                + $"{string.Join(", ", network.Links.Select(l => l.Name).Order(StringComparer.Ordinal))}.");
+        }
+
+        return new(string.Join(" or ", names), [.. names.SelectMany(name => Of(network, name)!.Addresses).Distinct()]);
+    }
+
+    private static string DescribeLack(string key, ImmutableArray<string> names) => names is [var only]
+        ? $"{key} = \"{only}\": the interface has no address"
+        : $"{key}: there is no address on {string.Join(" or ", names)}";
 }
 
 internal readonly record struct LocalAddress(IPAddress Address, int PrefixLength)

@@ -30,6 +30,26 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Theory]
+    [InlineData("ip = '127.0.0.1'", "lo", "^$")]
+    [InlineData("ip = '127.0.0.1', role = 'witness'", "gale-none", "^$")]
+    [InlineData("ip = '192.0.2.1'", "lo", "^warning: .*: load_balancer_quorum.addresses: none of .* belongs to this machine")]
+    public async Task RunAsync_CheckConfig_WarnsOfWhatWouldPreventTheStart(string entry, string publicInterface, string warning)
+    {
+        string file = Path.Combine(_directory, "lb.toml");
+        await File.WriteAllTextAsync(file, $$"""
+            private_interface.net_interface_private = "lo"
+            public_interface.net_interface_public = "{{publicInterface}}"
+            [load_balancer_quorum]
+            addresses = [{ {{entry}}, port = 9090 }, { ip = "192.0.2.2", port = 9090 }, { ip = "192.0.2.3", port = 9090 }]
+            """);
+
+        (int code, _, string errors) = await RunAsync($"--config {file} --check-config");
+
+        code.Should().Be(0, errors);
+        errors.Should().MatchRegex(warning);
+    }
+
+    [Theory]
     [InlineData("", "--config")]
     [InlineData("--config", "--config")]
     [InlineData("--config=", "--config")]

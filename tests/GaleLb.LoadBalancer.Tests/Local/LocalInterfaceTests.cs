@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
@@ -10,25 +11,36 @@ public sealed class LocalInterfaceTests
 {
     private static readonly IPAddress Own = IPAddress.Parse("203.0.113.1"), Service = IPAddress.Parse("203.0.113.10");
 
-    [Fact]
-    public void Find_NoSuchInterface_NamesTheOthers() =>
-        FluentActions.Invoking(() => LocalInterface.Find("private_interface.net_interface_private", "eth99")).Should()
-            .Throw<StartException>()
-            .WithMessage("private_interface.net_interface_private = \"eth99\": *no such interface*expected one of: *lo*");
+    /// <summary>Only eth2 has an address. eth1 has a link-local one, eth3 is up without any, and eth4 is down.</summary>
+    private static readonly NetworkSnapshot Network = new(
+        [.. Enumerable.Range(1, 4).Select(n => new Link(n, $"eth{n}", default, 1500, IsUp: n < 4, 0, 0, 0))],
+        [new InterfaceAddress(1, IPAddress.Parse("fe80::1"), 64, false), new InterfaceAddress(2, Own, 24, true)]);
+
+    [Theory]
+    [InlineData("eth99", "*no such interface; expected one of: eth1, eth2, eth3, eth4.")]
+    [InlineData("eth1", "the interface has no address; *")]
+    public void FindPrivate_NoInterfaceOrNoAddress_IsRefused(string name, string message) =>
+        FluentActions.Invoking(() => LocalInterface.FindPrivate(Network, name)).Should().Throw<StartException>()
+            .WithMessage($"private_interface.net_interface_private = \"{name}\": {message}");
 
     [Fact]
-    public void Find_SeveralInterfaces_NeedsAllOfThemAndOneAddress()
-    {
-        NetworkSnapshot network = new(
-            [.. Enumerable.Range(1, 3).Select(n => new Link(n, $"eth{n}", default, 1500, IsUp: true, 0, 0, 0))],
-            [new InterfaceAddress(2, Own, 24, true)]);
+    public void FindPublic_SeveralInterfaces_NeedsOneAddress() =>
+        LocalInterface.FindPublic(Network, ["eth1", "eth2"], AddressFailover.Arp).Addresses.Should().Equal(new LocalAddress(Own, 24));
 
-        LocalInterface.Find(network, "key", ["eth1", "eth2"]).Addresses.Should().Equal(new LocalAddress(Own, 24));
-        FluentActions.Invoking(() => LocalInterface.Find(network, "key", ["eth1", "eth3"])).Should().Throw<StartException>()
-            .WithMessage("*no address on eth1 or eth3*");
-        FluentActions.Invoking(() => LocalInterface.Find(network, "key", ["eth2", "eth9"])).Should().Throw<StartException>()
-            .WithMessage("*eth9*no such interface*");
-    }
+    [Theory]
+    [InlineData("eth1")]
+    [InlineData("eth4 eth3")]
+    public void FindPublic_BgpWithAnInterfaceThatIsUp_NeedsNoAddress(string names) =>
+        LocalInterface.FindPublic(Network, [.. names.Split(' ')], AddressFailover.Bgp).Addresses.Should().BeEmpty();
+
+    [Theory]
+    [InlineData("eth1 eth3", AddressFailover.None, "*no address on eth1 or eth3*")]
+    [InlineData("eth1", AddressFailover.Arp, "*has no address*only with failover = \"bgp\".")]
+    [InlineData("eth4", AddressFailover.Bgp, "*has no address*set the interface up*")]
+    [InlineData("eth2 eth9", AddressFailover.Bgp, "*eth9*no such interface*")]
+    public void FindPublic_ClientsCannotArrive_IsRefused(string names, AddressFailover failover, string message) =>
+        FluentActions.Invoking(() => LocalInterface.FindPublic(Network, [.. names.Split(' ')], failover)).Should().Throw<StartException>()
+            .WithMessage(message);
 
     [Fact]
     public void Of_AddressExpiresWithinSeconds_IsLeftOut()
