@@ -1,4 +1,3 @@
-using System.Text;
 using GaleLb.Configuration.Options;
 
 namespace GaleLb.Configuration.Tests;
@@ -53,6 +52,30 @@ public sealed class ExampleTests
         FindFaults(Blocks($"operations/{page}")[number]).Should().BeEmpty();
 
     [Theory]
+    [MemberData(nameof(OperatorExamples))]
+    public void OperatorExample_AfterTheEarlierOnesOfItsPage_PassesWithoutWarning(string page, int number)
+    {
+        ReadersFiles files = NewReader();
+
+        string[][] faults = [.. Blocks($"operations/{page}").Take(number + 1).Select(files.Apply)];
+
+        faults[^1].Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("add this to", true)]
+    [InlineData("set this in", false)]
+    public void OperatorExample_WithAKeyOfAnEarlierOne_HasAFaultUnlessItReplacesIt(string how, bool hasFault)
+    {
+        ReadersFiles files = NewReader();
+        files.Apply("# lb.toml: add this to the service\nslow_start = \"1m\"\n").Should().BeEmpty();
+
+        (files.Apply($"# lb.toml: {how} the service\nslow_start = \"2m\"\n").Length > 0).Should().Be(hasFault);
+    }
+
+    [Theory]
+    [InlineData("# lb.toml: set this in the service")]
+    [InlineData("# node.toml: set these keys\n[node]")]
     [InlineData("# lb.toml: add this\n[data_plane]")]
     [InlineData("# lb.toml: add this to the service")]
     [InlineData("# lb.toml: replace these sections\n[security]")]
@@ -62,32 +85,9 @@ public sealed class ExampleTests
     public void OperatorExample_WithAnUnknownKey_HasAFault(string start) =>
         string.Join('\n', FindFaults($"{start}\nmistyped = 1\n")).Should().Contain("mistyped");
 
-    /// <summary>Makes a whole file of an example, as a reader with the tutorial's cluster would, and checks it.</summary>
-    private static string[] FindFaults(string example)
-    {
-        const string NodeFile = "[load_balancer]\naddresses = [{ ip = \"10.0.0.1\", port = 7070 }]\n";
-        string tutorial = Blocks("tutorial.md")[^1];
-        int endOfService = tutorial.IndexOf("[[nodes]]", StringComparison.Ordinal);
-        string[] lines = example.Split('\n');
-        string[] otherSections = [.. tutorial.Split("\n\n").Where(part => !lines.Contains(part.Split('\n')[0], StringComparer.Ordinal))];
-        return lines[0] switch
-        {
-            "# lb.toml: add this" => Messages(Read(tutorial + example)),
-            "# lb.toml: add this to the service" => Messages(Read(tutorial.Insert(endOfService, example))),
-            "# lb.toml: replace these sections" => Messages(Read(example + string.Join('\n', otherSections))),
-            "# node.toml: add this" => Messages(ConfigurationFile.ReadNode("node.toml", Encoding.UTF8.GetBytes(NodeFile + example))),
-            "# node.toml" => Messages(ConfigurationFile.ReadNode("node.toml", Encoding.UTF8.GetBytes(example))),
-            "# shop.toml" => Messages(
-                ConfigurationFile.ReadSettings("shop.toml", Encoding.UTF8.GetBytes(example), Read(tutorial).Options!, isOfGroup: true)),
-            _ => [$"the first line must say where the example belongs, such as '# lb.toml: add this', but is '{lines[0]}'"],
-        };
-    }
+    private static string[] FindFaults(string example) => NewReader().Apply(example);
 
-    private static ConfigurationResult<LoadBalancerOptions> Read(string file) =>
-        ConfigurationFile.ReadLoadBalancer("lb.toml", Encoding.UTF8.GetBytes(file));
-
-    private static string[] Messages<T>(ConfigurationResult<T> result)
-        where T : class => [.. result.Errors.Concat(result.Warnings).Select(message => message.ToString())];
+    private static ReadersFiles NewReader() => new(Blocks("tutorial.md")[^1]);
 
     private static string[] Blocks(string page) =>
     [
