@@ -65,13 +65,6 @@ manual_of_keys() { # PROGRAM FILE
 	awk -v "program=$1" -v "file=$2" -f "$here/config-man.awk" "$root/docs/reference/configuration.md" | manual "man5/$1.toml.5"
 }
 
-pages() { # NAME : the manual, whose pages messages, help texts and configuration files name
-	local page
-	for page in "$root"/{README.md,docs/*.md,docs/*/*.md}; do
-		put 644 "$page" "usr/share/doc/$1/${page#"$root"/}"
-	done
-}
-
 gale_lb() {
 	put 755 "$bin/gale-lb" usr/bin/gale-lb
 	put 644 "$root/configs/lb.toml" etc/gale-lb/lb.toml
@@ -178,7 +171,7 @@ package() { # NAME
 	tree=$work/$name
 	mkdir -p "$tree"
 	"${name//-/_}"
-	pages "$name"
+	"$here/manual.py" "$tree/usr/share/doc/$name" # messages, help texts and configuration files name its pages
 	cp -a "$tree/." "$work/all/"
 	put 644 "$here/copyright" "usr/share/doc/$name/copyright"
 	mkdir -p "$tree/DEBIAN"

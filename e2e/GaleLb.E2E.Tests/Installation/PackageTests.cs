@@ -85,7 +85,8 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
 
         listed.Should().OnlyContain(line => line.Contains(" root/root ", StringComparison.Ordinal));
         listed.Where(line => line[0] == '-').Select(line => line[line.IndexOf("./", StringComparison.Ordinal)..][1..])
-            .Where(path => !path.EndsWith(".md", StringComparison.Ordinal)).Should().BeEquivalentTo(Contents[name]);
+            .Where(path => !path.EndsWith(".md", StringComparison.Ordinal) && !path.Contains("/docs/images/", StringComparison.Ordinal))
+            .Should().BeEquivalentTo(Contents[name]);
         listed.Where(line => line.Contains("/usr/bin/gale", StringComparison.Ordinal))
             .Should().OnlyContain(line => line.StartsWith("-rwxr-xr-x"));
     }
@@ -170,6 +171,19 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
 
         named.Should().Contain("docs/operations/checks.md");
         named.Should().OnlyContain(page => File.Exists(Path.Combine(packages.Tree, "usr/share/doc", name, page)));
+    }
+
+    [Fact]
+    public void Manual_AsInstalled_HasTheTargetOfEveryLinkAndPicture()
+    {
+        var pages = Directory.GetFiles(Path.Combine(packages.Tree, "usr/share/doc/galectl"), "*.md", SearchOption.AllDirectories);
+
+        var targets = pages.SelectMany(
+            page => File.ReadAllText(page).Split("](").Skip(1).Select(rest => rest.Split(')', '#')[0]).Where(link => !link.Contains(':')),
+            (page, link) => Path.GetFullPath(link.Length == 0 ? page : link, Path.GetDirectoryName(page)!)).ToList();
+
+        targets.Should().Contain(target => target.EndsWith(".png", StringComparison.Ordinal));
+        targets.Where(target => !Path.Exists(target)).Should().BeEmpty();
     }
 
     [Fact]

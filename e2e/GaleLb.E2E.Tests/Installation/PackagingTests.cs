@@ -21,7 +21,7 @@ public sealed class PackagingTests : IAsyncLifetime
             "sh", "-c", """
             set -e
             cd "$0"
-            cp -r --parents .gitignore Directory.Build.props LICENSE configs eng README.md docs "$1"
+            cp -r --parents .gitignore Directory.Build.props LICENSE configs eng README.md CONTRIBUTING.md docs "$1"
             cd "$1"
             mkdir bin
             for name in gale-lb gale-node gale-kube galectl; do echo '#!/bin/sh' >bin/$name; done
