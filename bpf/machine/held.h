@@ -25,14 +25,20 @@ static __noinline int_bool held_is_for_service(struct __sk_buff *skb, struct pac
 	return service_lookup(&quoted->key) != NULL;
 }
 
-/* Answers pings of a source address. The public side has answered those of service addresses. */
+/*
+ * Drops errors that concern no service, and answers pings of a source address. The public side has answered those of service addresses.
+ * Any other message may answer a question that gale-lb has sent from the address. As a frame for another host, it reaches packet sockets,
+ * but the kernel does not route it.
+ */
 static __always_inline int held_icmp(struct __sk_buff *skb, struct packet *packet)
 {
 	__u8 type;
 
-	if (bpf_skb_load_bytes(skb, packet->l4_offset, &type, sizeof(type)) || !icmp_is_echo_request(packet, type))
+	if (bpf_skb_load_bytes(skb, packet->l4_offset, &type, sizeof(type)) || icmp_is_error(packet, type))
 		return TC_ACT_SHOT;
-	return answer_echo(skb, packet);
+	if (icmp_is_echo_request(packet, type))
+		return answer_echo(skb, packet);
+	return bpf_skb_change_type(skb, PACKET_OTHERHOST) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 }
 
 /* Refuses packets for a port without a service, and packets of nodes without a flow. */

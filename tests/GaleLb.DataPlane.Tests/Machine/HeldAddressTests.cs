@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Probes;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
 
@@ -101,6 +102,21 @@ public sealed class HeldAddressTests
         lab.Lab.Client.Ip($"addr add {lab.Addresses[1]}/64 dev eth0");
 
         Wait.Until(() => lab.Lab.Client.Run("ip", "address", "show", "dadfailed").Length > 0, "the client finds the address in use");
+    }
+
+    [RootTheory]
+    [InlineData(XdpMode.Tc)]
+    [InlineData(XdpMode.Native)]
+    public void Questions_FromAddressesOnNoInterface_GetAnswersThatAreNotRouted(XdpMode mode)
+    {
+        using SharedLab lab = new(mode);
+        lab.Start();
+        lab.Machine.Do(lab.Plane.Public.ReadNeighbours);
+        NeighbourQuestion[] questions = [new("pub0", lab.Addresses[0], Lab.ClientOne), new("pub0", lab.Addresses[1], Lab.ClientOneSix)];
+
+        Wait.Until(() => lab.Plane.Public.AskAsync(questions).GetAwaiter().GetResult().IsSupersetOf(questions), "the client answers both");
+
+        lab.Machine.Run("cat", "/proc/net/snmp6").Should().MatchRegex(@"Ip6OutForwDatagrams\s+0\n");
     }
 
     [RootFact]
