@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
-/* At the ingress of a shared machine, after the other programs: does for moving addresses what the kernel does for its own. */
+/*
+ * At ingress, after the other programs, so that forwarded packets never get here. On a shared machine, it does for moving addresses what
+ * the kernel does for its own. With refuse_other_ports, it keeps the machine's servers from the service addresses on lo.
+ */
 #ifndef GALELB_HELD_H
 #define GALELB_HELD_H
 
@@ -62,24 +65,57 @@ static __always_inline int held_parse(void *l4, void *end, struct packet *packet
 	return packet->traits & PACKET_FRAGMENT_LATER ? fragment_recall(packet) : parse_ports(l4, end, packet);
 }
 
+/* Whether gale-lb has put the destination on lo: the machine has it, and the entry for its pings says that it is not the machine's own. */
+static __noinline int_bool is_routed_address(const struct packet *packet)
+{
+	struct gale_service *pings;
+
+	if (!packet || !machine_has(&packet->key.destination))
+		return false;
+	pings = service_find(&packet->key.destination, 0, packet->traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP);
+	return pings && pings->flags & GALE_SERVICE_CONTROL_PORTS;
+}
+
+/* The kernel has this address. It gets ICMP, packets of services, and those of connections that the machine has opened or had before. */
+static __always_inline int held_routed(struct __sk_buff *skb, void *l4, void *end, struct packet *packet, int is_icmp)
+{
+	/* Later fragments are of no use without the first one. */
+	if (is_icmp || packet->traits & PACKET_FRAGMENT_LATER)
+		return TC_ACT_UNSPEC;
+	if (skb->pkt_type != PACKET_HOST || held_parse(l4, end, packet, false))
+		return TC_ACT_SHOT;
+	if (held_is_for_service(skb, packet, false) || (!is_syn(packet) && host_has_socket(skb, packet, 0)))
+		return TC_ACT_UNSPEC;
+	return held_refuse(skb, packet);
+}
+
 static __always_inline int held_packet(struct __sk_buff *skb)
 {
-	void *cursor = (void *)(long)skb->data, *end = (void *)(long)skb->data_end, *l3;
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
 	struct gale_config *settings = config_lookup();
+	int protocol, is_shared, is_silent, is_icmp;
 	struct gale_lease *lease;
-	int protocol, is_silent, is_icmp;
+	void *cursor, *end, *l3;
 	__u8 type;
 
-	if (!packet || !settings || !(settings->flags & GALE_CONFIG_SHARED))
+	if (!packet || !settings || skb->pkt_type == PACKET_OTHERHOST)
 		return TC_ACT_UNSPEC;
-	if (skb->pkt_type == PACKET_OTHERHOST || skb_is_tagged(skb))
-		return TC_ACT_UNSPEC;
+	is_shared = settings->flags & GALE_CONFIG_SHARED && !skb_is_tagged(skb);
 	if (skb->protocol == bpf_htons(ETH_P_ARP))
-		return answer_arp(skb, settings);
+		return is_shared ? answer_arp(skb, settings) : TC_ACT_UNSPEC;
+	/* Behind XDP, no program may have made the headers readable. */
+	if (skb_pull_headers(skb, 0))
+		return TC_ACT_UNSPEC;
+	cursor = (void *)(long)skb->data;
+	end = (void *)(long)skb->data_end;
 	packet->traits = 0;
 	protocol = parse_headers(&cursor, &l3, end, packet, 0);
 	if (protocol < 0)
+		return TC_ACT_UNSPEC;
+	is_icmp = protocol == (packet->traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP);
+	if (settings->flags & GALE_CONFIG_ONLY_SERVICES && is_routed_address(packet) && !has_stopped(settings))
+		return held_routed(skb, cursor, end, packet, is_icmp);
+	if (!is_shared)
 		return TC_ACT_UNSPEC;
 	if (protocol == IPPROTO_ICMPV6 && !bpf_skb_load_bytes(skb, packet->l4_offset, &type, 1) && type == ICMPV6_NEIGHBOUR_SOLICITATION)
 		return answer_solicitation(skb, settings);
@@ -95,7 +131,6 @@ static __always_inline int held_packet(struct __sk_buff *skb)
 	if (is_silent && !skb_is_local(skb))
 		return TC_ACT_UNSPEC;
 	/* From here on, a machine that routes packets would send the frame to itself again. */
-	is_icmp = protocol == (packet->traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP);
 	if (held_parse(cursor, end, packet, is_icmp))
 		return TC_ACT_SHOT;
 	if (held_is_for_service(skb, packet, is_icmp))

@@ -32,6 +32,8 @@ enum gale_config_flag {
 	GALE_CONFIG_RELEASED = 65536,	  /* some leases have GALE_LEASE_RELEASED */
 	GALE_CONFIG_PERSISTENCE = 131072, /* some services have GALE_EXTRA_PERSISTENCE */
 
+	GALE_CONFIG_ONLY_SERVICES = 2097152, /* refuse_other_ports: the service addresses on lo offer only their services */
+
 	GALE_CONFIG_ROUTES_V4 = 0x1000000,   /* answers to IPv4 clients follow client_routes */
 	GALE_CONFIG_ROUTES_ULA = 0x2000000,  /* so do those to fc00::/7 */
 	GALE_CONFIG_ROUTES_V6 = 0x4000000,   /* so do those to other IPv6 clients */

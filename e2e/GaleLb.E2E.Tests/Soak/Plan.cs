@@ -161,6 +161,12 @@ internal sealed record Plan(string Title, Definitions Definitions, ImmutableArra
             drawn.Insert(0, new(Rollout.UpgradeReplicas, Value: random.Next(40, 200)));
             definitions = definitions with { Catalog = [.. definitions.Catalog.Select(service => service.WithoutNewKeys())] };
         }
+        else if (definitions.SetUp is { Failover: Failover.Bgp } routed)
+        {
+            // The last release lacks this key.
+            var keys = routed.Keys.Draw(random, "public_interface.refuse_other_ports", "true");
+            definitions = definitions with { SetUp = routed with { Keys = keys } };
+        }
 
         return new($"seed-{seed}", definitions, [.. drawn, .. drawn.Select(step => step.Reverse()).OfType<Step>()]);
     }

@@ -21,7 +21,10 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
         PublicNames[0],
         publicSide.Get(LoadBalancerSchema.PublicInterface.Failover),
         publicSide.Get(LoadBalancerSchema.PublicInterface.WithoutQuorum))
-    { FurtherNames = PublicNames[1..] };
+    {
+        FurtherNames = PublicNames[1..],
+        RefusesOtherPorts = publicSide.Get(LoadBalancerSchema.PublicInterface.RefuseOtherPorts),
+    };
 
     /// <summary>Whether the section of the public interface has a key of its own service.</summary>
     public bool NamesService => ServiceKeys.Any(publicSide.IsWritten);
@@ -117,6 +120,12 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
         {
             publicSide.Error(LoadBalancerSchema.PublicInterface.WithoutQuorum,
                 $"applies to {publicSide.PathOf(key)} = \"arp\" only; expected that, or no without_quorum");
+        }
+
+        if (failover != AddressFailover.Bgp && publicSide.Get(LoadBalancerSchema.PublicInterface.RefuseOtherPorts)
+            && !publicSide.IsWrong(key))
+        {
+            publicSide.Warn(LoadBalancerSchema.PublicInterface.RefuseOtherPorts, "closes no port, because failover is not \"bgp\"");
         }
 
         if (failover == AddressFailover.None)

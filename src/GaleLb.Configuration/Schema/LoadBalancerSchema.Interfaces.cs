@@ -62,6 +62,10 @@ internal static partial class LoadBalancerSchema
             "Behavior of a replica with service addresses after the cluster has lost its quorum, with failover \"arp\". \"stop\": the "
             + "replica removes them, so that two replicas never have the same address. \"keep\": it keeps each address until another "
             + "machine claims it.");
+
+        public static readonly ConfigurationKey<bool> RefuseOtherPorts = Section.Key("refuse_other_ports", ValueKinds.Boolean, "false",
+            "For failover \"bgp\": whether the service addresses on lo offer only their services and ICMP. Without it, clients also reach "
+            + "the machine's other ports there, such as SSH (docs/operations/security.md). The machine's own addresses stay open.");
     }
 
     /// <summary>The old format of the file, with both interfaces in one section.</summary>

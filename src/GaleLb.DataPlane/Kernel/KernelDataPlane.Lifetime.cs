@@ -198,8 +198,9 @@ public sealed partial class KernelDataPlane
             ProgramOrder.LeaveFilters(_machine.Placements(opened), _machineRequests);
     }
 
-    private MachineFilters CreateMachineFilters(NetworkSnapshot network) =>
-        new(_setup.Programs.Machine, _setup.Pins, network.Find(Link.LoopbackIfindex)!, _setup.Links.Public, _setup.Links.Private);
+    private MachineFilters CreateMachineFilters(NetworkSnapshot network) => new(
+        _setup.Programs.Machine, _setup.Pins, network.Find(Link.LoopbackIfindex)!, _setup.Links.Public, _setup.Links.Private,
+        _setup.Options.RefusesOtherPorts);
 
     /// <summary>Opens the monitor of next hops. Its thread also drives two parts that are built later, so lambdas name them.</summary>
     private NextHopMonitor OpenNextHops(Takeover takeover, MapImage image)

@@ -87,11 +87,13 @@ internal sealed class MachineAttachments(
         if (_shouldFence || leased.Moving is { HasFloating: true })
             AttachFence();
         string? unbalanced = KernelStep.Attempt("clients on this machine are not balanced", () => filters.AttachLoopback(requests));
+        string? open = KernelStep.Attempt("the other ports of service addresses are open", () => filters.CloseOtherPorts(requests));
         ArrangePrograms();
         string?[] warnings =
         [
             unshared,
             unbalanced,
+            open,
             KernelStep.Attempt("the change of shared_machines is incomplete", ApplySharing),
             KernelStep.Attempt("nodes on this machine cannot answer", RouteFixedSources),
         ];

@@ -894,6 +894,8 @@ public enum GaleConfigFlag : uint
     Released = 65536,
     /// <summary>some services have GALE_EXTRA_PERSISTENCE</summary>
     Persistence = 131072,
+    /// <summary>refuse_other_ports: the service addresses on lo offer only their services</summary>
+    OnlyServices = 2097152,
     /// <summary>answers to IPv4 clients follow client_routes</summary>
     RoutesV4 = 16777216,
     /// <summary>so do those to fc00::/7</summary>

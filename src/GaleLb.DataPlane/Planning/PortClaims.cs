@@ -58,14 +58,14 @@ internal sealed class PortClaims
                 }
 
                 GaleService value = valueOf(row, address.AddressFamily);
-                keys.Add(row, address, value with { Flags = value.Flags | flags });
+                keys.Add(row, address, value with { Flags = value.Flags | flags }, binding.IsOwn(address));
             }
         }
 
         return keys;
     }
 
-    private void Add(ServiceRow row, IPAddress address, GaleService value)
+    private void Add(ServiceRow row, IPAddress address, GaleService value, bool isOwn)
     {
         GaleAddress mapped = GaleAddress.From(address);
         if (!_taken.TryGetValue((mapped, (byte)row.Protocol), out TakenPorts? taken))
@@ -109,7 +109,14 @@ internal sealed class PortClaims
         {
             Services.TryAdd(
                 new GaleServiceKey { Address = mapped, Protocol = mapped.IsIPv4 ? Icmp : IcmpV6 },
-                new GaleService { Ring = GaleLimit.RingNone, ServiceId = value.ServiceId, Forwarding = value.Forwarding });
+                new GaleService
+                {
+                    Ring = GaleLimit.RingNone,
+                    ServiceId = value.ServiceId,
+                    Forwarding = value.Forwarding,
+                    // With refuse_other_ports, this tells the addresses that gale-lb has put on lo from the machine's own.
+                    Flags = isOwn ? GaleServiceFlag.None : GaleServiceFlag.ControlPorts,
+                });
         }
     }
 

@@ -12,7 +12,7 @@ namespace GaleLb.DataPlane.Programs;
 /// the lowest index of a public interface, because several replicas on one machine share the loopback interface. Not thread-safe.
 /// </summary>
 internal sealed class MachineFilters(
-    MachinePrograms programs, PinDirectory pins, Link loopback, ImmutableArray<Link> publicLinks, Link privateLink)
+    MachinePrograms programs, PinDirectory pins, Link loopback, ImmutableArray<Link> publicLinks, Link privateLink, bool refusesOtherPorts)
 {
     private const string MarkPrefix = "filter-";
 
@@ -54,6 +54,9 @@ internal sealed class MachineFilters(
     private IEnumerable<Placement> OfSharedMachine => LinksWithHeaders
         .SelectMany(side => new[] { At(side, TcAttachPoint.Ingress, programs.Held), At(side, TcAttachPoint.Egress, programs.Turn) });
 
+    private IEnumerable<Placement> OfOtherPorts =>
+        refusesOtherPorts ? LinksWithHeaders.Select(side => At(side, TcAttachPoint.Ingress, programs.Held)) : [];
+
     private IEnumerable<Link> LinksWithHeaders =>
         PublicLinks.WithoutDeleted(publicLinks).Append(privateLink).Where(side => !side.IsHeaderless).DistinctBy(side => side.Ifindex);
 
@@ -91,11 +94,14 @@ internal sealed class MachineFilters(
     public void AttachShared(NetlinkSocket netlink) => Attach(OfSharedMachine, netlink);
 
     /// <inheritdoc cref="Attach"/>
+    public void CloseOtherPorts(NetlinkSocket netlink) => Attach(OfOtherPorts, netlink, needsEgress: false);
+
+    /// <inheritdoc cref="Attach"/>
     public void AttachFence(NetlinkSocket netlink) => Attach(OfFence, netlink);
 
     public IEnumerable<TcPlacement> Placements(bool isShared, bool hasFence)
     {
-        Placement[] wanted = [OfLoopback, .. isShared ? OfSharedMachine : [], .. hasFence ? OfFence : []];
+        Placement[] wanted = [OfLoopback, .. isShared ? OfSharedMachine : OfOtherPorts, .. hasFence ? OfFence : []];
         return wanted.Select(one => new TcPlacement(one.Device, one.Filter.Slot(pins), one.Program));
     }
 
@@ -118,7 +124,7 @@ internal sealed class MachineFilters(
     /// <summary>Attaches what is missing, and replaces the programs of an earlier process.</summary>
     /// <exception cref="DataPlaneException">An interface has an unfit qdisc.</exception>
     /// <exception cref="BpfException">The kernel refused.</exception>
-    private void Attach(IEnumerable<Placement> placements, NetlinkSocket netlink)
+    private void Attach(IEnumerable<Placement> placements, NetlinkSocket netlink, bool needsEgress = true)
     {
         foreach ((Link device, Filter filter, BpfProgram program) in placements)
         {
@@ -126,7 +132,7 @@ internal sealed class MachineFilters(
                 continue;
             using Rollback rollback = new();
             ClsactQdisc.Make(pins, device, rollback);
-            if (!ClsactQdisc.HasEgress(device, netlink))
+            if (needsEgress && !ClsactQdisc.HasEgress(device, netlink))
             {
                 throw new DataPlaneException(
                     $"{device.Name} has the qdisc ingress, which takes no filters at egress; gale-lb adds clsact after: "

@@ -91,6 +91,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
             CopyFlows = CopiesFlows(options),
             FailoverTime = options.Quorum.FailoverTime,
             RoutesAddresses = options.PublicInterface.Failover == AddressFailover.Bgp,
+            RefusesOtherPorts = options.PublicInterface is { Failover: AddressFailover.Bgp, RefusesOtherPorts: true },
             // With "bgp", only source addresses move. Two replicas with the same one do little harm, since only its owner opens connections
             // from it.
             KeepsAddresses = options.PublicInterface is { WithoutQuorum: QuorumLoss.Keep } or { Failover: AddressFailover.Bgp },

@@ -43,7 +43,9 @@ internal sealed class SharedLab : IDisposable
     private KernelDataPlane? _plane;
     private bool _holds = true;
 
-    public SharedLab(XdpMode mode = XdpMode.Tc, bool oneInterface = false, bool movingSources = false, bool bridged = false)
+    /// <param name="routed">The service addresses are on lo, as with BGP, and the client has routes to them.</param>
+    public SharedLab(
+        XdpMode mode = XdpMode.Tc, bool oneInterface = false, bool movingSources = false, bool bridged = false, bool routed = false)
     {
         _renewals = new Thread(() =>
         {
@@ -59,11 +61,19 @@ internal sealed class SharedLab : IDisposable
             if (oneInterface)
                 Lab.MoveClientToTheNodes();
             Addresses = oneInterface ? Both("10.72.0.80", "fd72::80") : Both("10.71.0.80", "fd71::80");
+            if (routed)
+            {
+                Addresses = Both("10.79.0.80", "fd79::80");
+                IPAddress[] gateways = oneInterface ? [Lab.PrivateOne, Lab.PrivateOneSix] : [Lab.VipOne, Lab.VipSix];
+                Lab.Client.Ip([.. Addresses.Zip(gateways, (address, gateway) => $"route add {address} via {gateway}")]);
+            }
+
             _options = Lab.Options(mode) with
             {
                 PublicInterface = oneInterface ? side : "pub0",
                 PrivateInterface = side,
-                MovesAddresses = true,
+                MovesAddresses = !routed || movingSources,
+                RoutesAddresses = routed,
                 CopyFlows = movingSources,
                 SourceAddresses = movingSources ? [.. Sources] : [],
             };
@@ -94,6 +104,9 @@ internal sealed class SharedLab : IDisposable
 
     public TimeSpan ForwardAfterStop { get; init; }
 
+    /// <summary>For the next start.</summary>
+    public bool RefusesOtherPorts { get; set; }
+
     public KernelDataPlane Plane => _plane!;
 
     public DataPlaneStatus Status => Machine.Do(() => Plane.Status);
@@ -106,7 +119,8 @@ internal sealed class SharedLab : IDisposable
         {
             _plane?.Dispose();
             _plane = null;
-            _plane = Lab.StartDataPlane(_options with { SharedMachines = isShared, ForwardAfterStop = ForwardAfterStop });
+            _plane = Lab.StartDataPlane(
+                _options with { SharedMachines = isShared, ForwardAfterStop = ForwardAfterStop, RefusesOtherPorts = RefusesOtherPorts });
         }
 
         IEnumerable<(IPAddress Address, Protocol Protocol, ushort Port, uint? Ring)> services =
@@ -164,8 +178,9 @@ internal sealed class SharedLab : IDisposable
     private void AwaitAddresses()
     {
         using BpfMap own = BpfMap.OpenPinned($"{Lab.PinDirectory}/own_addresses");
+        bool AreOnMachine() => _options.RoutesAddresses || !Status.IsMachineShared;
         Wait.Until(
-            () => Addresses.All(address => own.TryLookUp(DataPlane.Layout.GaleAddress.From(address), out uint _) != Status.IsMachineShared),
+            () => Addresses.All(address => own.TryLookUp(DataPlane.Layout.GaleAddress.From(address), out uint _) == AreOnMachine()),
             "the programs know where the addresses are");
     }
 
@@ -176,8 +191,10 @@ internal sealed class SharedLab : IDisposable
             if (_plane is not { } plane)
                 return;
             TimeSpan until = _holds ? plane.LeaseClock + TimeSpan.FromMinutes(10) : TimeSpan.Zero;
+            ServiceAddressLease[] ofServices = [.. Addresses.Select(address => new ServiceAddressLease(address, until))];
+            Machine.Do(() => plane.RouteAddresses(ofServices));
             Machine.Do(() => plane.HoldAddresses([
-                .. Addresses.Select(address => new ServiceAddressLease(address, until)),
+                .. _options.RoutesAddresses ? [] : ofServices,
                 .. _options.SourceAddresses.Select(address => new ServiceAddressLease(address, until, IsSource: true)),
             ]));
         }
