@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# network.sh PREFIX REPLICAS NODE-RACK - makes the network of docs/operations/bgp.md. "topology.sh -p PREFIX down" removes it.
+# network.sh PREFIX REPLICAS NODE-RACK [unnumbered] - makes the network of docs/operations/bgp.md.
+# "topology.sh -p PREFIX down" removes it.
 #
 # Each network is a bridge of the router, which has the address .1 there. Its ports are named HOST-INTERFACE.
 #
@@ -7,8 +8,10 @@
 #   uplink1   203.0.113.0/24  2001:db8::/64     eth1 of the replicas (.2 to .4)
 #   uplink2   198.18.0.0/24   2001:db8:2::/64   eth2 of the replicas (.2 to .4)
 #   rackN     10.0.N.0/24     fd00:N::/64       eth0 of lb-N (.2), and node-1 (.11) in its rack
+#
+# With "unnumbered", each uplink is a cable to the router with link-local addresses only, and the replicas have no default route.
 set -euo pipefail
-prefix=$1 replicas=$2 node_rack=$3
+prefix=$1 replicas=$2 node_rack=$3 uplinks=${4:-numbered}
 declare -A four six
 
 on() { nsenter --net="/run/netns/$prefix$1" "${@:2}"; }
@@ -37,6 +40,14 @@ cable() { # HOST INTERFACE NETWORK NUMBER
 	start "$@"
 }
 
+unnumbered_cable() { # HOST INTERFACE
+	ip link add "$2" netns "$prefix$1" type veth peer name "$1-$2" netns "${prefix}router"
+	on "$1" ethtool -K "$2" tx off >/dev/null
+	on router ethtool -K "$1-$2" tx off >/dev/null
+	on router ip link set "$1-$2" up
+	on "$1" ip link set "$2" up
+}
+
 route() { # HOST NETWORK [IPV4-DESTINATION IPV6-DESTINATION]
 	on "$1" ip route add "${3:-default}" via "${four[$2]}1"
 	on "$1" ip -6 route add "${4:-default}" via "${six[$2]}1"
@@ -60,8 +71,13 @@ route node-1 "rack$node_rack"
 for ((n = 1; n <= replicas; n++)); do
 	host "lb-$n"
 	cable "lb-$n" eth0 "rack$n" 2
-	cable "lb-$n" eth1 uplink1 $((n + 1))
-	cable "lb-$n" eth2 uplink2 $((n + 1))
-	route "lb-$n" uplink1
+	if [[ $uplinks == unnumbered ]]; then
+		unnumbered_cable "lb-$n" eth1
+		unnumbered_cable "lb-$n" eth2
+	else
+		cable "lb-$n" eth1 uplink1 $((n + 1))
+		cable "lb-$n" eth2 uplink2 $((n + 1))
+		route "lb-$n" uplink1
+	fi
 	route "lb-$n" "rack$n" 10.0.0.0/16 fd00::/16
 done

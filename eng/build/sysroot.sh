@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# sysroot.sh amd64|arm64 DIRECTORY PACKAGE... - unpacks packages of Debian 12, with all that they depend on, into DIRECTORY.
-# dpkg-query --admindir DIRECTORY/var/lib/dpkg knows their versions and files.
+# sysroot.sh [--suite NAME] amd64|arm64 DIRECTORY PACKAGE... - unpacks packages of Debian 12, or of that suite, with all that they depend
+# on, into DIRECTORY. dpkg-query --admindir DIRECTORY/var/lib/dpkg knows their versions and files.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck disable=SC2034 # for debian.sh
-architecture=$1 suites=(bookworm)
-cache=$root/.build/debian/$architecture tree=$(realpath -m "$2")
+suites=(bookworm)
+if [[ $1 == --suite ]]; then suites=("$2") && shift 2; fi
+architecture=$1
+cache=$root/.build/debian/${suites[0]}-$architecture tree=$(realpath -m "$2")
 die() { echo "sysroot: $*" >&2 && exit 1; }
 source "$root/eng/build/debian.sh"
 

@@ -45,10 +45,14 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
 
     public Daemon Server(IPEndPoint service) => _servers[service];
 
+    /// <summary>The uplinks have only link-local addresses, and the replicas have no default route.</summary>
+    public bool IsUnnumbered { get; init; }
+
     /// <param name="file">Returns what the page has in the file of a replica.</param>
     public async Task StartAsync(Func<int, string> file)
     {
-        await Command.SucceedAsync(Repository.Script("bgp/network.sh"), Topology.Prefix, $"{replicas}", $"{nodeRack}");
+        await Command.SucceedAsync(
+            Repository.Script("bgp/network.sh"), Topology.Prefix, $"{replicas}", $"{nodeRack}", IsUnnumbered ? "unnumbered" : "numbered");
         StartServer(Four);
         StartServer(Six);
         var key = await ClusterKey.CreateAsync(_directory);
@@ -90,12 +94,13 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
             """);
     }
 
-    public async Task<Daemon> StartFrrAsync(NetworkNamespace space, string file)
+    /// <param name="version">8 or 10.</param>
+    public async Task<Daemon> StartFrrAsync(int version, NetworkNamespace space, string file)
     {
         var home = Directory.CreateDirectory($"{_directory}/frr-{space.Name}").FullName;
         await File.WriteAllTextAsync($"{home}/frr.conf", file);
-        await Command.SucceedAsync(Repository.Script("bgp/frr.sh"), "unpack");
-        return Start(space, $"frr-{space.Name}", "unshare", "--mount", Repository.Script("bgp/frr.sh"), "run", home);
+        await Command.SucceedAsync(Repository.Script("bgp/frr.sh"), $"{version}", "unpack");
+        return Start(space, $"frr-{space.Name}", "unshare", "--mount", Repository.Script("bgp/frr.sh"), $"{version}", "run", home);
     }
 
     public static Task<string> GalectlAsync(string command) => Command.SucceedAsync(

@@ -138,3 +138,10 @@ public sealed class RoutingFactAttribute : FactAttribute
     public RoutingFactAttribute() =>
         Skip = new RootFactAttribute().Skip ?? (RoutingDaemons.Executable is null ? "BIRD is not installed: ./build.sh deps" : null);
 }
+
+/// <inheritdoc cref="RoutingFactAttribute"/>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class RoutingTheoryAttribute : TheoryAttribute
+{
+    public RoutingTheoryAttribute() => Skip = new RoutingFactAttribute().Skip;
+}

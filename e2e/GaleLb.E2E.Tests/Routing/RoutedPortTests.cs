@@ -12,17 +12,7 @@ public sealed class RoutedPortTests
     public async Task RoutingDaemon_OfAReplicaWithTheKey_IsReachableOnlyAtItsOwnAddress()
     {
         await using var site = new BgpSite("ports", replicas: 1, nodeRack: 1);
-        await site.StartAsync(_ => $"""
-            [public_interface]
-            net_interface_public = "eth1"
-            failover = "bgp"
-            refuse_other_ports = true
-            [[services]]
-            name = "web"
-            port = 80
-            addresses = ["{Four.Address}", "{Six.Address}"]
-
-            """);
+        await site.StartAsync(_ => BgpPage.Block("# /etc/gale-lb/lb.toml"));
         await site.StartBirdAsync(1, BgpPage.Bird());
         await site.StartRouterAsync();
         await WaitForPathsAsync(1, 1);
