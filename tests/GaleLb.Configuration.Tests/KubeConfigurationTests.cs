@@ -25,6 +25,7 @@ public sealed class KubeConfigurationTests
             without_class = true
             ignore_exclude_label = true
             local_ignores_exclude_label = true
+            ip_mode = "vip"
             forwarding = "l4"
             node_check_port = 4240
             node_check_path = ""
@@ -42,6 +43,7 @@ public sealed class KubeConfigurationTests
                 WithoutClass = true,
                 IgnoreExcludeLabel = true,
                 LocalIgnoresExcludeLabel = true,
+                PrefersVip = true,
                 Forwarding = KubeForwarding.L4,
                 NodeCheckPort = 4240,
                 NodeCheckPath = "",

@@ -16,6 +16,7 @@ public sealed class SharedMachineTests
 
     [Theory]
     [InlineData(Arp + Node)]
+    [InlineData(Address + "failover = 'bgp'" + Node)]
     [InlineData(Node + "port = 81")]
     [InlineData(Address + "forwarding = 'l2'\n[data_plane]\nsource_nat = 'off'" + Node)]
     [InlineData(Service + "port = '80-89'\ntarget_port = 90" + Node)]
@@ -24,7 +25,7 @@ public sealed class SharedMachineTests
 
     [Theory]
     [InlineData(Address + "forwarding = 'l3'", "expected forwarding = \"l4\" or \"l2\"")]
-    [InlineData(Address + "failover = 'bgp'", "expected failover = \"arp\"")]
+    [InlineData(Address + "failover = 'bgp'\nforwarding = 'l2'", "expected failover = \"arp\", forwarding = \"l4\"")]
     [InlineData(Address + "[data_plane]\nsource_nat = 'off'", "expected source_nat = \"on\"")]
     [InlineData("clients_port = 80", "port 80, so the service would be its own node")]
     [InlineData(Service + "addresses = ['10.0.0.1']\nport = '80-89'\ntarget_port = 89", "port 89, so the service would be its own node")]
@@ -38,6 +39,11 @@ public sealed class SharedMachineTests
         Messages(Read(rest + Node)).Should().ContainSingle().Which.Should().Contain("unless 10.0.0.1 is a witness");
         Messages(Read(rest + Node, Witness)).Should().BeEmpty();
     }
+
+    [Fact]
+    public void Read_NodeOnABalancerThatAnnouncesItsSources_IsAnError() =>
+        Read(Address + "failover = 'bgp'\n[data_plane]\nannounce_source_addresses = true" + Node, First, Second, Witness)
+            .Errors.Should().ContainSingle().Which.ToString().Should().Contain("has the source addresses itself");
 
     [Theory]
     [InlineData("127.0.0.1")]

@@ -36,6 +36,7 @@ kube:
 
 # Sections and keys of lb.toml, such as public_interface: {net_interface_public: eth1}.
 # Both interfaces default to the one that has the replica's address.
+# For public_interface: {failover: bgp}, see docs/guides/metallb.md.
 # In a list of public interfaces, _INTERFACE_ stands for that one: [_INTERFACE_, vlan20].
 lb:
   # These ports must be free on the nodes. They differ from those of the packages, because Prometheus and Cockpit use 9090.

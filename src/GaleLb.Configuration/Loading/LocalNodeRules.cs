@@ -16,7 +16,10 @@ internal sealed class LocalNodeRules(InterfaceSections interfaces, SectionValues
     {
         ImmutableArray<ReplicaAddress> replicas = quorum.Get(LoadBalancerSchema.Quorum.Addresses);
         LocalNodeLimits limits =
-            new(interfaces.Public.Failover == AddressFailover.Bgp, dataPlane.Get(LoadBalancerSchema.DataPlane.SourceNat));
+            new(interfaces.Public.Failover == AddressFailover.Bgp, dataPlane.Get(LoadBalancerSchema.DataPlane.SourceNat))
+            {
+                AnnouncesSources = dataPlane.Get(LoadBalancerSchema.DataPlane.AnnounceSourceAddresses),
+            };
         bool isPublic = interfaces.Public.InterfaceNames.Contains(interfaces.Private.InterfaceName);
         List<(ReplicaAddress Replica, SectionValues Section, string Conflict)> found = [];
         foreach ((NodeDefinition node, SectionValues section) in nodes)

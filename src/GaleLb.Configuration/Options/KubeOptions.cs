@@ -33,6 +33,9 @@ public sealed record KubeOptions
     /// <summary>For Services without an annotation for it.</summary>
     public KubeForwarding Forwarding { get; init; }
 
+    /// <summary>Whether Services with L4 get the ipMode VIP too, unless they have a PROXY header.</summary>
+    public bool PrefersVip { get; init; }
+
     public ushort NodeCheckPort { get; init; } = KubeProxyPort;
 
     /// <summary>Empty if the check only connects.</summary>

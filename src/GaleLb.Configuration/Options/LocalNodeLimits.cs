@@ -8,6 +8,9 @@ namespace GaleLb.Configuration.Options;
 /// <summary>Says what cannot work with a node on the machine of a balancer.</summary>
 public sealed record LocalNodeLimits(bool UsesBgp, bool SourceNat)
 {
+    /// <summary>The key announce_source_addresses.</summary>
+    public bool AnnouncesSources { get; init; }
+
     /// <summary>Returns why a node cannot be at a loopback address.</summary>
     /// <param name="replicas">The addresses that the operator may have meant.</param>
     public static string ExplainLoopback(IPAddress address, IEnumerable<IPAddress> replicas)
@@ -22,12 +25,6 @@ public sealed record LocalNodeLimits(bool UsesBgp, bool SourceNat)
     public IEnumerable<string> FindConflicts(NodeDefinition node, IEnumerable<ServiceDefinition> services, bool isPublic)
     {
         string subject = $"node '{node.Name}' at {node.Address} is on a balancer's machine";
-        if (UsesBgp)
-        {
-            yield return $"{subject}, but with failover \"bgp\" that machine has the service addresses itself; expected failover = "
-                + "\"arp\", or a node on another machine";
-        }
-
         ServiceDefinition[] all = [.. services];
         ServiceDefinition[] atNode = [.. all.Where(other => other.Addresses.IsEmpty ? isPublic : other.Addresses.Contains(node.Address))];
         foreach (ServiceDefinition service in all.Where(service => service.Includes(node)))
@@ -47,6 +44,13 @@ public sealed record LocalNodeLimits(bool UsesBgp, bool SourceNat)
         ForwardingMode.L4 when !SourceNat =>
             $"so with source_nat \"off\" its answers for service '{service.Name}' would bypass the balancer; expected source_nat = "
             + "\"on\", forwarding = \"l2\", or a node on another machine",
+        ForwardingMode.L4 when UsesBgp && AnnouncesSources =>
+            "but with announce_source_addresses that machine has the source addresses itself, and drops the packets of service "
+            + $"'{service.Name}' from them; expected a node on another machine, or no such key",
+        // The nodes of a Kubernetes cluster take such packets without having the address.
+        ForwardingMode.L2 when UsesBgp && service.Group.Length == 0 =>
+            $"so for service '{service.Name}' with forwarding \"l2\" it needs the address on lo, which failover \"bgp\" would announce "
+            + "also while the balancer is down; expected failover = \"arp\", forwarding = \"l4\", or a node on another machine",
         _ => null,
     };
 

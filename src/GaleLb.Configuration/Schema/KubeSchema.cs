@@ -47,6 +47,11 @@ internal static class KubeSchema
         "Forwarding of Services without the annotation `galelb.io/forwarding`. With \"auto\", their fields decide. A change ends the "
         + "connections of the Services that it affects.");
 
+    public static readonly ConfigurationKey<bool> IpMode = Section.Key("ip_mode", ValueKinds.Choice(("auto", false), ("vip", true)),
+        "\"auto\"", (o, v) => o with { PrefersVip = v },
+        "With \"vip\", kube-proxy serves pods and nodes that call the address of a Service with L4, as it does with L2. Set it if replicas "
+        + "with failover \"bgp\" run on nodes. It does not apply to Services with a PROXY header.");
+
     public static readonly ConfigurationKey<bool?> IgnoreExcludeLabel = Section.Key("ignore_exclude_label", ValueKinds.OptionalBoolean,
         "only if no other node can", (o, v) => o with { IgnoreExcludeLabel = v },
         "Whether nodes with the label `node.kubernetes.io/exclude-from-external-load-balancers` get connections.");

@@ -39,6 +39,8 @@ internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan>
             if (costs[i] > share)
                 plans[i] = planner.Plan(claimed[i].Desired, claimed[i].Addresses, share / plans[i].Services.Length);
             plans[i] = AddNotice(KeepPublished(plans[i], claimed[i].Desired), claimed[i].Desired.Notice);
+            // Only the replicas write the PROXY header that the pods expect.
+            plans[i] = plans[i] with { PrefersVip = options.PrefersVip && !claimed[i].Desired.Annotations.ProxyProtocol };
         }
 
         IEnumerable<ServiceRequest> kept = facts.Kept.Services.SelectMany(services => services);

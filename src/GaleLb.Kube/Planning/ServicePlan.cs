@@ -30,8 +30,11 @@ internal sealed record ServicePlan(Service Service, ImmutableArray<IPAddress> Ad
     /// <summary>Those of the addresses that belong to another Service. With the ipMode VIP, kube-proxy would divert its traffic.</summary>
     public ImmutableArray<IPAddress> Taken { get; init; } = [];
 
+    /// <summary>Whether kube-proxy is to serve the clients in the cluster also with L4.</summary>
+    public bool PrefersVip { get; init; }
+
     public IReadOnlyList<Ingress> Ingress =>
-        [.. Addresses.SelectMany(address => IngressOf(Service, [address], WantsVip && !Taken.Contains(address)))];
+        [.. Addresses.SelectMany(address => IngressOf(Service, [address], (WantsVip || PrefersVip) && !Taken.Contains(address)))];
 
     /// <summary>Before Kubernetes 1.30, the API server drops ipMode, and kube-proxy treats each address as with "VIP".</summary>
     public static IReadOnlyList<Ingress> IngressOf(Service service, IEnumerable<IPAddress> addresses, bool isVip)

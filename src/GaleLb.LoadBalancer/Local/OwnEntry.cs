@@ -50,7 +50,10 @@ internal static class OwnEntry
 
     private static void CheckNodes(LoadBalancerOptions options, ReplicaAddress own)
     {
-        LocalNodeLimits limits = new(options.PublicInterface.Failover == AddressFailover.Bgp, options.DataPlane.SourceNat);
+        LocalNodeLimits limits = new(options.PublicInterface.Failover == AddressFailover.Bgp, options.DataPlane.SourceNat)
+        {
+            AnnouncesSources = options.DataPlane.AnnounceSourceAddresses,
+        };
         foreach (NodeDefinition node in options.Nodes.Where(node => node.Address.Equals(own.Ip)))
         {
             if (limits.FindConflicts(node, options.Services, options.OneInterface).FirstOrDefault() is { } conflict)

@@ -18,7 +18,8 @@ internal sealed class LocalNodes(
 {
     private const int WarningsMax = 3;
 
-    private readonly LocalNodeLimits _limits = new(options.RoutesAddresses, options.SourceNat);
+    private readonly LocalNodeLimits _limits =
+        new(options.RoutesAddresses, options.SourceNat) { AnnouncesSources = options.AnnounceSourceAddresses };
 
     /// <summary>Returns why a node without gale-node cannot be at an address; null if it can.</summary>
     /// <param name="isOfOperator">Whether the operator's file or command defines it, and not a group or a source.</param>

@@ -18,10 +18,19 @@
   {{- end -}}
 {{- end -}}
 
+{{- define "galelb.usesBgp" -}}
+  {{- if eq (toString (.values.lb.public_interface).failover) "bgp" }}true{{ end -}}
+{{- end -}}
+
 {{/* A stopping replica hands its connections to the others. So it can detach its programs, and a removal needs no further step. */}}
 {{- define "galelb.lbDefaults" -}}
 private_interface: {net_interface_private: _INTERFACE_}
-public_interface: {net_interface_public: _INTERFACE_, failover: arp}
+public_interface:
+  net_interface_public: _INTERFACE_
+  failover: arp
+  {{- if include "galelb.usesBgp" . }}
+  refuse_other_ports: true # such as the kubelet's
+  {{- end }}
 load_balancer_quorum: {data_directory: /var/lib/gale-lb/_INSTALLATION_, auto_join: true, auto_reload: true}
 data_plane: {shared_machines: true, on_exit: detach, pin_path: /run/pins}
 security:
@@ -79,6 +88,8 @@ security:
   {{- if not .values.controllerOnly -}}
     {{- $_ := set $file "api" (printf "http://127.0.0.1:%v" .values.lb.private_interface.api_port) -}}
   {{- end -}}
+  {{- /* A replica's node has the addresses on lo, so its pods reach them only through kube-proxy. */ -}}
+  {{- if include "galelb.usesBgp" . }}{{ $_ := set $file "ip_mode" "vip" }}{{ end -}}
   {{- if .hasToken }}{{ $_ := set $file "token_file" "/run/credentials/kube-token" }}{{ end -}}
   {{- include "galelb.keys" (mergeOverwrite $file .values.kube) -}}
 {{- end -}}
