@@ -73,6 +73,8 @@ class Program:
 class Replicas(Program):
     """They have failover by ARP, copies of connections, a key, tokens and pools. All else has its default, or comes from a base file."""
 
+    group = "prod"  # of the first cluster's gale-kube
+
     def __init__(self, files: pathlib.Path, base: Mapping[str, Json], one_file: bool) -> None:
         super().__init__("gale-lb", files)
         self.base = base
@@ -153,9 +155,10 @@ class Replicas(Program):
 
     def wait_for_controller(self) -> None:
         """A gale-kube reports only 2 s after its start. Until then, controller_silent can begin, and would fail the next case."""
+        path = f"/api/v1/groups/{self.group}/controller"
         for n in REPLICAS:
-            becomes(f"gale-kube, as lb-{n} sees it", lambda: self.api(n).get("/api/v1/groups/prod/controller")["state"], "following")
-            becomes(f"controller_silent on lb-{n}", lambda: ("controller_silent", "prod") in self.findings(n), False)
+            becomes(f"gale-kube, as lb-{n} sees it", lambda: self.api(n).get(path)["state"], "following")
+            becomes(f"controller_silent on lb-{n}", lambda: ("controller_silent", self.group) in self.findings(n), False)
 
     def new_findings(self, expected: set[str]) -> list[str]:
         """Returns the unexpected findings that have begun since the last call."""

@@ -7,11 +7,12 @@ import pathlib
 import shutil
 import tomllib
 
+import routing
 from cluster import API_SERVICE_ADDRESS, Cluster
 from galelb import Controllers, Replicas
 from harness import ROOT
 from harness.processes import call
-from network import HERE, PREFIX, network
+from network import HERE, PREFIX, REPLICAS, network
 from release import Release
 
 FILES = ROOT / ".build/kubernetes" / PREFIX[:-1]
@@ -25,6 +26,7 @@ class Layout:
     api_behind_galelb: bool = False
     shared: bool = False  # the machines of the replicas are the control machines and the workers
     chart: bool = False  # GaleLB runs in pods on the workers
+    routed: bool = False  # the chart has failover = "bgp", and BIRD runs on the replicas' workers and on the router
 
 
 PLAIN = Layout("plain")
@@ -32,6 +34,7 @@ API_SERVERS = Layout("api-servers", api_behind_galelb=True)
 SHARED = Layout("shared", workers=3, api_behind_galelb=True, shared=True)
 KUBELETS = Layout("kubelets", kubelets=True)
 CHART = Layout("chart", workers=5, kubelets=True, chart=True)
+ROUTED = Layout("routed", kubelets=True, chart=True, routed=True)
 LARGE = Layout("large", workers=20)
 
 
@@ -87,7 +90,12 @@ class Lab:
         release.import_image()
         for worker in self.prod.workers:
             call(HERE / "box.sh", "prefer", worker.cgroup)
-        release.install()
+        if self.layout.routed:
+            workers = [self.prod.worker(n) for n in REPLICAS]
+            routing.start_daemons(self.files, workers)
+            release.install_file(routing.chart_values(workers))
+        else:
+            release.install()
 
     def save_state(self, name: str) -> None:
         """Writes what GaleLB and the cluster have now, as far as they answer."""

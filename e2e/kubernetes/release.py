@@ -23,6 +23,8 @@ API_PORT = 7561
 class Release(Replicas):
     """Replica n is the pod on worker n."""
 
+    group = "kubernetes"
+
     def __init__(self, files: pathlib.Path, cluster: Cluster) -> None:
         super().__init__(files, {}, one_file=True)
         self.cluster = cluster
@@ -47,6 +49,10 @@ class Release(Replicas):
     def install(self, workers: Sequence[int] = REPLICAS, pool: str = POOL) -> None:
         replicas = ",".join(self.addresses(workers))
         self.helm("install", "galelb", CONFIGS / "chart", "--set", f"replicas={{{replicas}}}", "--set", f"pool={pool}")
+        self.wait_until_ready()
+
+    def install_file(self, values: str) -> None:
+        self.helm("install", "galelb", CONFIGS / "chart", "--values=-", text=values)
         self.wait_until_ready()
 
     def upgrade(self, **values: Json) -> None:

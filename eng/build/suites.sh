@@ -275,6 +275,7 @@ verb_kubernetes() {
 		e2e/kubernetes/run.sh test --list "$@" >/dev/null # rejects wrong arguments before the build
 		need_root kubernetes
 		install_deps suites
+		install_bird
 		build_all release
 	fi
 	use_bpftool
