@@ -109,10 +109,15 @@ public static class ApiEndpoints
         "/api/v1/events",
         "Events, newest last.",
         Consistency,
-        new("after", "Only events of later log indices.", ParameterType.WholeNumber) { Refusals = [400] },
+        new("after", "Only events of later log indices. 404 if the log has not reached it, as after a restore.", ParameterType.WholeNumber)
+        {
+            Refusals = [400, 404],
+        },
         Patterns("kind", "Only events of these kinds, such as node_down."),
         Patterns("node", "Only events about these nodes."),
         Patterns("service", "Only events about these services."),
+        Offset,
+        Limit,
         Watch,
         From,
         LastEventId) with

@@ -3,6 +3,12 @@ namespace GaleLb.Api;
 [MayLack(nameof(TableDigest), nameof(AgeMs))]
 public sealed record EventsDocument : AnswerDocument
 {
+    /// <summary>The cluster whose log the indexes belong to. A new cluster has another id, also if a backup was restored into it.</summary>
+    public string ClusterId { get; set; } = "";
+
+    /// <summary>The number of events that match the filters, also those outside of offset and limit.</summary>
+    public int Total { get; set; }
+
     public IReadOnlyList<EventDocument> Events { get; set; } = [];
 }
 

@@ -36,6 +36,9 @@ internal sealed class Problem(
     /// <summary>The header that RFC 9110 requires with this status, such as WWW-Authenticate with 401; null if none.</summary>
     public (string Name, string Value)? Header { get; init; }
 
+    /// <summary>Whether the request names an index that this replica has not applied.</summary>
+    public bool IsAheadOfLog { get; private init; }
+
     /// <summary>Returns the same problem for a part of a larger request, such as "services.web".</summary>
     public Problem At(string part) => new(Status, Document.Title, Message, Document.Field is { } own ? $"{part}.{own}" : part);
 
@@ -78,10 +81,13 @@ internal sealed class Problem(
         retryAfter: TimeSpan.FromSeconds(1));
 
     /// <summary>The log index does not exist yet.</summary>
-    public static Problem NotYet(LogIndex index, LogIndex newest, string field) =>
+    public static Problem NotYet(LogIndex index, LogIndex newest, string field, string advice = "") =>
         new(
-            StatusCodes.Status404NotFound, "Not found", $"This replica has not applied index {index} yet; the newest one is {newest}.",
-            field);
+            StatusCodes.Status404NotFound, "Not found",
+            $"This replica has not applied index {index} yet; the newest one is {newest}. {advice}".TrimEnd(), field)
+        {
+            IsAheadOfLog = true,
+        };
 
     /// <summary>The state at this log index is no longer kept.</summary>
     public static Problem Gone(LogIndex index, LogIndex oldest, string field) =>

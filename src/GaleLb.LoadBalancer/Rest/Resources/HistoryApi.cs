@@ -30,10 +30,17 @@ internal sealed class HistoryApi(StateStore store, StateReader states, EventStre
         LogIndex after = IndexQuery.Read(request, "after") ?? LogIndex.Zero;
         Func<StateEvent, bool> selects = ListFilter.OfEvents(request);
         ClusterState state = store.State;
-        EventDocuments documents = new(state.Events, states.Members);
-        return Results.Json(
-            states.Describe(state, new EventsDocument { Events = [.. state.EventsAfter(after).Where(selects).Select(documents.Of)] }),
-            RestJson.Answers.EventsDocument);
+        ListPage page = ListPage.Read(request);
+        if (after > state.AppliedIndex)
+            throw Problem.NotYet(after, state.AppliedIndex, "after", "After a restore into a new cluster, begin again at index 0.");
+        StateEvent[] found = [.. state.EventsAfter(after).Where(selects)];
+        EventsDocument answer = new()
+        {
+            ClusterId = state.ClusterId.ToString(),
+            Total = found.Length,
+            Events = [.. page.Of(found).Select(new EventDocuments(state.Events, states.Members).Of)],
+        };
+        return Results.Json(states.Describe(state, answer), RestJson.Answers.EventsDocument);
     }
 
     /// <summary>A new stream begins with the same events as a single read. A resumed one continues after the last index.</summary>

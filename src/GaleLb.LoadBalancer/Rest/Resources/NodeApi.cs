@@ -22,9 +22,6 @@ internal sealed class NodeApi(
     StateStore store, NodeRequestParser definitions, LeaderHeartbeats heartbeats, IDataPlane dataPlane, StateReader states,
     EventStreamEndpoints watches, CommandRunner runner, ClusterTraffic traffic, NodeConnections connections)
 {
-    /// <summary>Query parameters that a stream of changes cannot follow.</summary>
-    private static readonly string[] OfSingleReads = ["sort", "rates", "open", "offset", "limit"];
-
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Nodes, async request =>
@@ -96,8 +93,6 @@ internal sealed class NodeApi(
 
     private NodeFeed BeginNodes(HttpRequest request, LogIndex? after)
     {
-        if (OfSingleReads.FirstOrDefault(request.Query.ContainsKey) is { } key)
-            throw Problem.Invalid(key, $"{key} cannot be combined with watch=true");
         Func<NodeRecord, bool> selects = ListFilter.OfNodes(request, () => states.State);
         ClusterState? sent = after is { } index ? IndexQuery.Find(index, "from", store) : null;
         return new NodeFeed(store, sent, selects, heartbeats.RefreshAsync, Nodes, NodeChanges);

@@ -43,7 +43,7 @@ internal sealed class EventFeed(StateReader states, LogIndex after, Func<StateEv
         {
             if (change.Index != index && entry.Count > 0)
             {
-                yield return Message(index, entry);
+                yield return Message(state, index, entry);
                 _sent = index;
                 entry = [];
             }
@@ -53,11 +53,13 @@ internal sealed class EventFeed(StateReader states, LogIndex after, Func<StateEv
         }
 
         if (entry.Count > 0)
-            yield return Message(index, entry);
+            yield return Message(state, index, entry);
         _sent = state.AppliedIndex;
     }
 
-    private static WatchMessage Message(LogIndex index, List<EventDocument> events) =>
+    private static WatchMessage Message(ClusterState state, LogIndex index, List<EventDocument> events) =>
         WatchMessage.Of(
-            "events", index, new EventsDocument { Events = events, AppliedIndex = index.Value }, RestJson.Answers.EventsDocument);
+            "events", index,
+            new EventsDocument { AppliedIndex = index.Value, ClusterId = $"{state.ClusterId}", Total = events.Count, Events = events },
+            RestJson.Answers.EventsDocument);
 }

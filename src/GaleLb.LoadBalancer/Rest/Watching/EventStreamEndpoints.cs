@@ -14,13 +14,16 @@ internal sealed class EventStreamEndpoints(
     /// </summary>
     internal delegate IWatchFeed Begin(LogIndex? after);
 
+    /// <summary>Query parameters that a stream of changes cannot follow.</summary>
+    private static readonly string[] OfSingleReads = ["sort", "rates", "open", "offset", "limit"];
+
     public WatchHub Hub => hub;
 
     /// <summary>Answers reads that are linearizable by default. Their streams end if there is no leader for too long.</summary>
     public async Task<IResult> ReadAsync(HttpRequest request, Func<IResult> once, Begin begin)
     {
         if (!IsAsked(request))
-            return await Consistency.ReadAsync(replica, time, request, once);
+            return await ReadOnceAsync(request, once);
         bool local = Consistency.IsLocal(request);
         Problem noLeader = NoLeader;
         if (local)
@@ -38,6 +41,21 @@ internal sealed class EventStreamEndpoints(
         return await ReadBarrier.PassAsync(replica, time, request.HttpContext.RequestAborted)
             ? Open(request, begin, local)
             : Ended(noLeader);
+    }
+
+    private async Task<IResult> ReadOnceAsync(HttpRequest request, Func<IResult> once)
+    {
+        try
+        {
+            return await Consistency.ReadAsync(replica, time, request, once);
+        }
+        catch (Problem ahead) when (ahead.IsAheadOfLog && Consistency.IsLocal(request))
+        {
+            // A client that has last asked another replica must not conclude that the log has begun anew.
+            return await ReadBarrier.PassAsync(replica, time, request.HttpContext.RequestAborted)
+                ? once()
+                : Problem.NoLeader($"No leader can say whether this replica is only behind. {ahead.Message}");
+        }
     }
 
     /// <summary>Answers reads that are always local.</summary>
@@ -62,6 +80,8 @@ internal sealed class EventStreamEndpoints(
 
     private IResult Open(HttpRequest request, Begin begin, bool local)
     {
+        if (OfSingleReads.FirstOrDefault(request.Query.ContainsKey) is { } key)
+            throw Problem.Invalid(key, $"{key} cannot be combined with watch=true");
         // A browser that reconnects repeats its first query and adds this header, which is newer.
         string last = request.Headers["Last-Event-ID"].ToString();
         IWatchFeed feed = begin(last.Length > 0 ? IndexQuery.Parse("Last-Event-ID", last) : IndexQuery.Read(request, "from"));
