@@ -20,4 +20,8 @@ public abstract record AnswerDocument
     /// <summary>For how long the state can have been out of date, at most, in ms.</summary>
     [JsonPropertyOrder(-1), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? AgeMs { get; set; }
+
+    /// <summary>The query parameters that had no effect, if there are any. The header Gale-Ignored names them too.</summary>
+    [JsonPropertyOrder(-1), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Ignored { get; set; }
 }

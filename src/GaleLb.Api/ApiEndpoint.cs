@@ -34,11 +34,14 @@ public sealed record ApiEndpoint(string Method, string Path, string Summary)
 
     public bool IsWrite => Method != "GET";
 
+    /// <summary>False for the probes, the metrics and the OpenAPI document.</summary>
+    public bool IsBelowApiRoot => Path.StartsWith(ApiRoot, StringComparison.Ordinal);
+
     /// <summary>All status codes of the endpoint, except general ones such as 405.</summary>
     public IEnumerable<int> StatusCodes => new SortedSet<int>(
     [
         200, .. OtherProblems, .. Parameters.SelectMany(p => p.Refusals),
-        .. CodesIf(Path.StartsWith(ApiRoot, StringComparison.Ordinal), 401, 403),
+        .. CodesIf(IsBelowApiRoot, 400, 401, 403),
         .. CodesIf(PathParameter is not null, 404),
         .. CodesIf(Body is not null, 400, 415),
         .. CodesIf(IsWrite, 409, 422, 503),

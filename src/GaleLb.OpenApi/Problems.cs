@@ -12,7 +12,9 @@ internal static class Problems
 
     private static readonly Dictionary<int, (string Name, string Description, (string Name, string Description)? Header)> ByStatus = new()
     {
-        [400] = ("BadRequest", "The body is not JSON or has unknown fields, or the query has an invalid log index or flag.", null),
+        [400] = (
+            "BadRequest",
+            "The body is not JSON or has unknown fields, or the query has an unknown filter, or an invalid log index or flag.", null),
         [401] = (
             "Unauthorized", "The token or certificate is missing or unknown.",
             ("WWW-Authenticate", "The expected authentication (RFC 6750).")),

@@ -63,7 +63,8 @@ internal static class SchemaDescription
     }
 
     private static bool IsAlwaysThere(JsonPropertyInfo property, Type answer) =>
-        property.AttributeProvider is PropertyInfo { DeclaringType: var declaring, Name: var name } && declaring == typeof(AnswerDocument)
+        property.AttributeProvider is PropertyInfo { DeclaringType: var declaring, Name: not nameof(AnswerDocument.Ignored) and var name }
+        && declaring == typeof(AnswerDocument)
             ? answer.GetCustomAttribute<MayLackAttribute>()?.Properties.Contains(name) != true
             : !IsLeftOutWhereNull(property);
 

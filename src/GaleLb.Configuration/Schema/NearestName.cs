@@ -1,7 +1,7 @@
 namespace GaleLb.Configuration.Schema;
 
 /// <summary>Finds the known name that is most similar to a misspelled one.</summary>
-internal static class NearestName
+public static class NearestName
 {
     /// <summary>
     /// Returns the candidate with the fewest edits from <paramref name="written"/>, if they concern at most a third of its letters.

@@ -78,7 +78,7 @@ public sealed class OpenApiTests
         ApiEndpoint read = new("GET", "/api/v1/nodes", "");
 
         ApiEndpoint.Text("/healthz", "").StatusCodes.Should().Equal(200);
-        read.StatusCodes.Should().Equal(200, 401, 403);
+        read.StatusCodes.Should().Equal(200, 400, 401, 403);
         (read with { Parameters = [ApiParameter.IfNoneMatch] }).StatusCodes.Should().Contain(304);
         (read with { Method = "PUT", Path = "/api/v1/nodes/{id}", Body = typeof(NodeRequest) }).StatusCodes
             .Should().Equal(200, 400, 401, 403, 404, 409, 415, 422, 503);

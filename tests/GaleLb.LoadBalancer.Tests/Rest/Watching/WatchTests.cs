@@ -64,7 +64,7 @@ public sealed class WatchTests : IAsyncLifetime
         (await _api.GetAsync($"{what}?watch=true&from=x")).Being(400)["field"].Should().Be("from");
         (await _api.GetAsync($"{what}?watch=maybe")).Being(400)["field"].Should().Be("watch");
         (await _api.GetAsync($"{what}?watch=true&consistency=eventual")).Being(422);
-        (await _api.GetAsync($"{what}?watch=false&from=x")).Being(200);
+        (await _api.GetAsync($"{what}?watch=false&from=x")).Being(400)["detail"].Should().Contain("from needs watch=true");
     }
 
     [Fact]
