@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 [MayLack(nameof(TableDigest), nameof(AgeMs))]
@@ -26,6 +28,10 @@ public sealed record EventDocument
 
     /// <summary>Who caused the event, such as the caller of a write request.</summary>
     public string Origin { get; set; } = "";
+
+    /// <summary>The name of the caller's token, if galectl tokens has created it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Token { get; set; }
     public string Cause { get; set; } = "";
 
     /// <summary>The whole event as a sentence for people. Its wording can change in any release.</summary>

@@ -1,6 +1,5 @@
 using GaleLb.Api;
 using GaleLb.Configuration;
-using GaleLb.LoadBalancer.Access;
 using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Rest.Requests;
@@ -57,7 +56,7 @@ internal sealed record RequestOptions(
         string? key = request.Headers["Idempotency-Key"].FirstOrDefault();
         if (key is { Length: 0 or > CommandEnvelope.IdempotencyKeyMax })
             throw Problem.Invalid("Idempotency-Key", $"1 to {CommandEnvelope.IdempotencyKeyMax} characters expected");
-        string origin = $"rest {CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress)}";
+        string origin = RequestOrigin.Of(request);
         return new RequestOptions(conditions, key, force, dryRun, wait, origin) { RequiresChecks = requiresChecks, Overrides = overrides };
     }
 

@@ -1,7 +1,6 @@
 using GaleLb.Api;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Flows;
-using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Rest.Requests;
@@ -63,7 +62,7 @@ internal sealed class ClusterConnectionApi(StateReader states, ClusterConnection
         ForwardingTable table = states.TableOf(states.State);
         ConnectionQuery query = Query(request, table);
         bool isDryRun = TableQuery.Flag(request, "dry_run");
-        string origin = $"rest {CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress)}";
+        string origin = RequestOrigin.Of(request);
         if (TableQuery.Flag(request, "surplus"))
             return Results.Json(await surplus.AnswerAsync(request, query, isDryRun, origin), RestJson.Answers.EndedConnectionsDocument);
         if (request.Query.ContainsKey("over"))

@@ -1,5 +1,6 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Documents;
+using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
 
@@ -12,18 +13,24 @@ internal sealed class EventDocuments(EventList history, Membership members)
     private HashSet<LogIndex>? _elections;
     private ILookup<string, string?>? _requested;
 
-    public EventDocument Of(StateEvent source) => new()
+    public EventDocument Of(StateEvent source)
     {
-        Index = source.Index.Value,
-        LogTimeMs = source.LogTime.Milliseconds,
-        Time = source.WallTimeMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(source.WallTimeMs),
-        Kind = StateDocuments.Word(source.Kind),
-        Subject = source.Subject,
-        Origin = source.Origin,
-        Cause = source.Cause,
-        Text = IsEmptyEntry(source) ? $"The leader wrote an empty entry in {source.Cause}" : EventSentence.Of(source, AddressOf),
-        Routine = source.Kind == EventKind.PlaceReleased || IsEmptyEntry(source),
-    };
+        (string origin, string? token) = RequestOrigin.Split(source.Origin);
+        string text = IsEmptyEntry(source) ? $"The leader wrote an empty entry in {source.Cause}" : EventSentence.Of(source, AddressOf);
+        return new()
+        {
+            Index = source.Index.Value,
+            LogTimeMs = source.LogTime.Milliseconds,
+            Time = source.WallTimeMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(source.WallTimeMs),
+            Kind = StateDocuments.Word(source.Kind),
+            Subject = source.Subject,
+            Origin = origin,
+            Token = token,
+            Cause = source.Cause,
+            Text = token is null ? text : $"{text} (by token {token})",
+            Routine = source.Kind == EventKind.PlaceReleased || IsEmptyEntry(source),
+        };
+    }
 
     /// <summary>The state records each empty entry as an election, but only the first one of a term follows one.</summary>
     private bool IsEmptyEntry(StateEvent source) =>

@@ -28,7 +28,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     private const string NotCaughtUp = "Until this replica has caught up with a leader, it takes only the tokens in its own log, and only "
         + "for metrics, health and status; sudo galectl works on it.";
 
-    private static readonly object GroupKey = new();
+    private static readonly object GroupKey = new(), TokenKey = new();
 
     /// <summary>Null without a cluster key.</summary>
     public required ClusterTokens? Tokens { get; init; }
@@ -43,6 +43,9 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
 
     /// <summary>The group of the caller's token, which limits its changes and the records that it sees; null for none.</summary>
     public static GroupScope? GroupOf(HttpRequest request) => request.HttpContext.Items[GroupKey] as GroupScope;
+
+    /// <summary>The name of the caller's token; null without one. The local token and those of api_token_file have no names.</summary>
+    public static string? TokenNameOf(HttpRequest request) => request.HttpContext.Items[TokenKey] as string;
 
     /// <summary>Whether <see cref="Refuse(HttpRequest)"/> may have to replay the log, which is too slow for the thread pool.</summary>
     public bool NeedsLog(HttpRequest request) => Tokens is { HasCaughtUp: false } && IsMonitoring(request) && HasClusterToken(request);
@@ -77,6 +80,8 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         GroupScope? group = record is null ? tokens?.GroupOf(token ?? "") : TokenRoles.GroupOf(record.Role);
         if (role is not null)
             Callers?.Admit(request.HttpContext, ListenerKind.Api, record);
+        if (record is not null)
+            request.HttpContext.Items[TokenKey] = record.Name;
         if (group is not null)
             request.HttpContext.Items[GroupKey] = group;
         if (!reads && group is not null)

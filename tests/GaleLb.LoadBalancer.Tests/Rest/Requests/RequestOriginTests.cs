@@ -1,0 +1,33 @@
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
+
+namespace GaleLb.LoadBalancer.Tests.Rest.Requests;
+
+public sealed class RequestOriginTests
+{
+    [Fact]
+    public async Task Events_OfCallersAtOneAddress_NameTheirTokensAndKeepTheOrigin()
+    {
+        await using KeyedReplica replica = new();
+        await replica.StartAsync(new() { ClusterKeyFile = replica.Key("cluster.key") });
+        ApiHarness api = replica.Api.WithRoutable(4);
+        string longest = new('n', NameRules.ShortNameMax);
+        string?[] tokens =
+        [
+            await replica.CreateAsync("deploy", "operator"), await replica.CreateAsync(longest, "operator"), replica.Security.Tokens!.Local,
+        ];
+
+        foreach ((int number, string? token) in tokens.Index())
+        {
+            api.Authorize(token);
+            (await api.SendAsync("POST", $"nodes/node-{number + 1}/drain")).Being(200);
+        }
+
+        ApiAnswer drains = (await api.GetAsync("events?kind=node_drained")).Being(200);
+        drains.Json.GetProperty("events").EnumerateArray().Select(one => one.TryGetProperty("token", out var name) ? $"{name}" : null)
+            .Should().Equal("deploy", longest, null);
+        drains.Column("events", "origin").Should().AllBe("rest 127.0.0.1");
+        drains.Column("events", "text")[0].Should().EndWith(" (by token deploy)");
+        drains.Column("events", "text")[2].Should().NotContain("token");
+    }
+}
