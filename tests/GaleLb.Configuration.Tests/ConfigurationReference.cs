@@ -21,8 +21,8 @@ internal static class ConfigurationReference
             most 1 MiB. [configs](../../configs) has commented samples.
 
             `--check-config` checks the file without starting anything. The exit code is 0 for a valid file and 2 for an invalid
-            one. It warns if the interfaces or addresses of this machine would prevent the start. It reports all errors at once,
-            also unknown keys:
+            one. It warns of interfaces, addresses, programs and password files that this machine lacks. It reports all errors at
+            once, also unknown keys:
 
                 FILE:LINE:COLUMN: KEY: what is wrong; what was expected
 

@@ -78,7 +78,7 @@ internal static partial class LoadBalancerSchema
     public static class Security
     {
         public static readonly ConfigurationSection<LoadBalancerSecurityOptions> Section = new("security",
-            "Access to the control ports. `--check-config` does not read the files.");
+            "Access to the control ports. `--check-config` reads only the files in secrets_directory that checks name.");
 
         public static readonly ConfigurationKey<string?> ClusterKey = Section.Key("cluster_key", TextKinds.OptionalFilePath, "none",
             (o, v) => o with { ClusterKeyFile = v },

@@ -50,6 +50,41 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Theory]
+    [InlineData("present", "balancer", 0)]
+    [InlineData("Winter2027", "balancer", 2)]
+    [InlineData("Winter2027", "witness", 0)]
+    public async Task RunAsync_CheckConfig_WarnsOfMissingPasswordFilesWithoutTheirNames(string name, string role, int warnings)
+    {
+        string file = Path.Combine(_directory, "lb.toml");
+        string check = $"check = {{ type = 'postgresql', port = 5432, user = 'lb', password_file = '{name}' }}";
+        await File.WriteAllTextAsync(Path.Combine(_directory, "present"), "password\n");
+        await File.WriteAllTextAsync(file, $$"""
+            private_interface.net_interface_private = "lo"
+            public_interface = { net_interface_public = "lo", failover = "arp" }
+            security.secrets_directory = "{{_directory}}"
+            [load_balancer_quorum]
+            role = "{{role}}"
+            addresses = [{ ip = "127.0.0.1", port = 9090 }, { ip = "10.0.0.2", port = 9090 }, { ip = "10.0.0.3", port = 9090 }]
+            [[services]]
+            name = "db"
+            addresses = ["192.0.2.8"]
+            port = 5432
+            {{check}}
+            [[floating]]
+            name = "primary"
+            addresses = ["192.0.2.9"]
+            {{check}}
+            """);
+
+        (int code, string output, string errors) = await RunAsync($"--config {file} --check-config");
+
+        (code, output).Should().Be((0, $"{file}: ok\n"), errors);
+        string[] owners = ["services.db", "floating.primary"];
+        errors.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(',')[0]).Should().Equal(
+            owners[..warnings].Select(owner => $"warning: {file}: {owner}.check: password_file {_directory}/… is missing"));
+    }
+
+    [Theory]
     [InlineData("", "--config")]
     [InlineData("--config", "--config")]
     [InlineData("--config=", "--config")]
