@@ -19,22 +19,24 @@ public static class ConfigurationFile
     public const int AppliedBytesMax = 64 * 1024 * 1024;
 
     /// <summary>Reads gale-lb's file. Never throws because of the file or its content: the result contains the errors.</summary>
-    public static ConfigurationResult<LoadBalancerOptions> LoadLoadBalancer(string path) => Load(path, LoadBalancerReader.Read, out _);
+    public static ConfigurationResult<LoadBalancerOptions> LoadLoadBalancer(string path) => LoadLoadBalancer(path, out _);
 
     /// <summary>Like <see cref="LoadLoadBalancer(string)"/>, and returns the content, which a pipe provides only once.</summary>
     /// <param name="content">The bytes that were read; empty on failure.</param>
     public static ConfigurationResult<LoadBalancerOptions> LoadLoadBalancer(string path, out byte[] content) =>
-        Load(path, LoadBalancerReader.Read, out content);
+        Load(path, WhereToFind("/etc/gale-lb/lb.toml", "lb.toml"), LoadBalancerReader.Read, out content);
 
     /// <summary>Reads a file that is to be applied, without checking its content. Returns why it cannot be read; null if it can.</summary>
-    public static ConfigurationMessage? LoadApplied(string path, out byte[] content) => LoadBytes(path, AppliedBytesMax, out content);
+    public static ConfigurationMessage? LoadApplied(string path, out byte[] content) =>
+        LoadBytes(path, AppliedBytesMax, ifMissing: "", out content);
 
     /// <summary>Reads gale-node's file. Never throws because of the file or its content: the result contains the errors.</summary>
-    public static ConfigurationResult<NodeOptions> LoadNode(string path) => Load(path, NodeReader.Read, out _);
+    public static ConfigurationResult<NodeOptions> LoadNode(string path) =>
+        Load(path, WhereToFind("/etc/gale-node/node.toml", "node.toml"), NodeReader.Read, out _);
 
     /// <summary>Reads gale-kube's file. Never throws because of the file or its content: the result contains the errors.</summary>
     public static ConfigurationResult<KubeOptions> LoadKube(string path) =>
-        Load(path, (root, report) => KubeReader.Read(root, report, path), out _);
+        Load(path, WhereToFind("/etc/gale-kube/example.toml", "kube.toml"), (root, report) => KubeReader.Read(root, report, path), out _);
 
     /// <summary>Checks the content of gale-kube's file as if it were at <paramref name="path"/>.</summary>
     public static ConfigurationResult<KubeOptions> ReadKube(string path, ReadOnlySpan<byte> utf8) =>
@@ -64,11 +66,15 @@ public static class ConfigurationFile
     /// <summary>Checks the content of gale-node's file. Messages refer to the file as <paramref name="name"/>.</summary>
     public static ConfigurationResult<NodeOptions> ReadNode(string name, ReadOnlySpan<byte> utf8) => Read(name, utf8, NodeReader.Read);
 
-    private static ConfigurationResult<T> Load<T>(string path, Func<TomlTable, ConfigurationReport, T?> reader, out byte[] content)
-        where T : class =>
-        LoadBytes(path, BytesMax, out content) is { } unreadable ? new(null, [unreadable], []) : Read(path, content, reader);
+    private static string WhereToFind(string installed, string sample) =>
+        $" (--config FILE). The package installs {installed}, and the sources have the sample configs/{sample}";
 
-    private static ConfigurationMessage? LoadBytes(string path, int bytesMax, out byte[] content)
+    private static ConfigurationResult<T> Load<T>(
+        string path, string ifMissing, Func<TomlTable, ConfigurationReport, T?> reader, out byte[] content)
+        where T : class =>
+        LoadBytes(path, BytesMax, ifMissing, out content) is { } unreadable ? new(null, [unreadable], []) : Read(path, content, reader);
+
+    private static ConfigurationMessage? LoadBytes(string path, int bytesMax, string ifMissing, out byte[] content)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         content = [];
@@ -84,13 +90,13 @@ public static class ConfigurationFile
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
-            return Unreadable("no such file; expected a configuration file (--config FILE)");
+            return Unreadable($"no such file; expected a configuration file{ifMissing}");
         }
         catch (UnauthorizedAccessException)
         {
             return Unreadable(Directory.Exists(path)
                 ? "is a directory; expected a configuration file"
-                : "cannot be read, permission denied; expected a file that this user may read");
+                : $"cannot be read, permission denied. {AccessAdvice.Remedy}");
         }
         catch (IOException e)
         {

@@ -39,7 +39,12 @@ public sealed class FileDisk : IDisk
 
         SafeFileHandle directory = Posix.open(location, Posix.O_RDONLY | Posix.O_DIRECTORY | Posix.O_CLOEXEC);
         if (directory.IsInvalid)
-            throw new StorageException(StorageFault.Unreadable, $"Data directory {location} cannot be opened: {LastError()}");
+        {
+            bool isDenied = Marshal.GetLastPInvokeError() == Posix.EACCES;
+            Exception cause = isDenied ? new UnauthorizedAccessException(LastError()) : new IOException(LastError());
+            throw new StorageException(StorageFault.Unreadable, $"Data directory {location} cannot be opened: {cause.Message}", cause);
+        }
+
         return new FileDisk(location, TakeLock(location), directory);
     }
 

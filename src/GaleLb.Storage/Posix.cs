@@ -11,6 +11,7 @@ namespace GaleLb.Storage;
 internal static partial class Posix
 {
     public const int EINTR = 4;
+    public const int EACCES = 13;
     public const int EIO = 5;
     public const int ENXIO = 6;
     public const int ENOSPC = 28;

@@ -479,7 +479,9 @@ public sealed class ConfigurationRuleTests
             File.WriteAllText(large, new string('#', ConfigurationFile.BytesMax + 1));
 
             ConfigurationFile.LoadLoadBalancer(missing).Errors.Should().ContainSingle()
-                .Which.ToString().Should().Be($"{missing}: no such file; expected a configuration file (--config FILE)");
+                .Which.ToString().Should().Match($"{missing}: no such file; *(--config FILE)* /etc/gale-lb/lb.toml, * configs/lb.toml");
+            ConfigurationFile.LoadNode(missing).Errors.Should().ContainSingle()
+                .Which.ToString().Should().Match($"{missing}: no such file; * /etc/gale-node/node.toml, * configs/node.toml");
             ConfigurationFile.LoadLoadBalancer(directory).Errors.Should().ContainSingle()
                 .Which.ToString().Should().Be($"{directory}: is a directory; expected a configuration file");
             ConfigurationFile.LoadLoadBalancer(large).Errors.Should().ContainSingle()

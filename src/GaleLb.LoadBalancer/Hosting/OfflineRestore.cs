@@ -2,6 +2,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Backups;
 
@@ -27,7 +28,7 @@ internal static class OfflineRestore
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or InvalidDataException or StartException)
         {
-            errors.WriteLine($"gale-lb: {path}: {error.Message}");
+            errors.WriteLine($"gale-lb: {path}: {AccessAdvice.MessageOf(error)}");
             return 1;
         }
     }

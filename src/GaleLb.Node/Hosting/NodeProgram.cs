@@ -55,7 +55,7 @@ internal static class NodeProgram
         }
         catch (InvalidDataException e)
         {
-            await errors.WriteLineAsync(Journal.Mark(Journal.Error, $"gale-node: {e.Message}"));
+            await errors.WriteLineAsync(Journal.Mark(Journal.Error, $"gale-node: {AccessAdvice.MessageOf(e)}"));
             return Failed;
         }
 
