@@ -140,7 +140,7 @@ install_dotnet() {
 	has_dotnet || die 1 "deps: $dotnet_script ran, but there is no .NET 10 SDK in $dotnet_home; its output is in .build/logs/deps-dotnet.log"
 }
 
-# What checks the OpenAPI document and the dashboard's scripts, as its lock file pins it.
+# What checks the OpenAPI document, a generated client and the dashboard's scripts, as its lock file pins it.
 install_validator() {
 	local now validator=$root/.build/openapi
 	now=$(digest validator tests/openapi)

@@ -23,8 +23,8 @@ internal static class DocumentDescription
         {
             Type = SecuritySchemeType.Http,
             Scheme = "bearer",
-            Description = "A token of [security] api_token_file, with the role read or order. "
-                + "Without that file changing calls are taken from loopback only.",
+            Description = "With a cluster key: a token of galectl tokens create, with the role reader, operator or group:NAME. "
+                + "Otherwise, a token of [security] api_token_file. Without both, write requests are accepted only from loopback.",
         });
         document.AddComponent("certificate", new OpenApiSecurityScheme
         {

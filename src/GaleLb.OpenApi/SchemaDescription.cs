@@ -47,7 +47,10 @@ internal static class SchemaDescription
         // Requests can omit any field and have no additional ones. Responses have all fields, except those that are omitted when null.
         bool isRequest = type.Type.Name.EndsWith("Request", StringComparison.Ordinal);
         schema.AdditionalPropertiesAllowed = !isRequest;
-        schema.Required = isRequest
+
+        // These are parts of both requests and responses.
+        bool isShared = type.Type.Name.EndsWith("Fields", StringComparison.Ordinal);
+        schema.Required = isRequest || isShared
             ? null
             : type.Properties.Where(property => IsAlwaysThere(property, type.Type)).Select(property => property.Name).ToHashSet();
     }

@@ -3,6 +3,7 @@ using GaleLb.Api;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using Microsoft.AspNetCore.Routing;
 
@@ -44,6 +45,59 @@ public sealed class OpenApiTests
 
         File.Delete(path);
         exitCode.Should().Be(0, verdict);
+    }
+
+    [Fact]
+    public void Document_RequiresNoFieldInAnyPartOfARequest()
+    {
+        JsonElement document = JsonDocument.Parse(OpenApiDocument.Open()).RootElement;
+        JsonElement schemas = document.GetProperty("components").GetProperty("schemas");
+
+        string[] parts = [.. document.GetProperty("paths").EnumerateObject().SelectMany(path => path.Value.EnumerateObject())
+            .SelectMany(operation => operation.Value.TryGetProperty("requestBody", out JsonElement body) ? PartsOf(body) : [])];
+
+        parts.Should().Contain(["ServiceRequest", "CheckFields", "CheckStepFields"]);
+        parts.Where(name => schemas.GetProperty(name).TryGetProperty("required", out _)).Should().BeEmpty();
+
+        IEnumerable<string> PartsOf(JsonElement schema) => schema.GetRawText().Split("#/components/schemas/").Skip(1)
+            .Select(rest => rest.Split('"')[0]).SelectMany(name => PartsOf(schemas.GetProperty(name)).Prepend(name));
+    }
+
+    [ToolFact("tsc")]
+    [Trait("Category", "Extended")]
+    public async Task GeneratedClient_WithAToken_ManagesAService()
+    {
+        await using KeyedReplica replica = new();
+        await replica.StartAsync(new() { ClusterKeyFile = replica.Key("cluster.key") });
+        replica.Api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        string root = Architecture.Tests.Repository.Root, client = Path.Combine(replica.Folder, "client");
+        string document = Path.Combine(replica.Folder, "api.json");
+        using HttpResponseMessage served = await replica.Api.SendRawAsync("GET", "/openapi/v1.json");
+        await File.WriteAllBytesAsync(document, await served.Content.ReadAsByteArrayAsync());
+        File.Copy(Path.Combine(root, "tests/openapi/client.mts"), $"{client}.mts");
+        Directory.CreateSymbolicLink(Path.Combine(replica.Folder, "node_modules"), Path.Combine(root, ".build/openapi/node_modules"));
+
+        await RunAsync("openapi-typescript", document, "--output", Path.Combine(replica.Folder, "generated.d.ts"));
+        await RunAsync("tsc", "--strict", "--skipDefaultLibCheck", "--module", "nodenext", "--target", "es2022", $"{client}.mts");
+        string steps = await RunAsync(
+            "node", $"{client}.mjs", $"{replica.Api.Address}".TrimEnd('/'), await replica.CreateAsync("generated", "operator"));
+
+        const string added = """{"allow":["10.8.0.0/16"],"scheduler":"round_robin","path":"/up","connections":10,"nodes":["a"]}""";
+        steps.TrimEnd().Split('\n').Should().Equal(
+            "try would_commit 404",
+            $"add committed {added}",
+            $"keep committed {added}",
+            $"outdated 412 {added}",
+            """reset committed {"allow":[],"scheduler":"round_robin","nodes":["a"]}""",
+            """replace committed {"allow":[],"scheduler":"maglev"}""",
+            "remove committed 404");
+
+        static async Task<string> RunAsync(string tool, params string[] arguments)
+        {
+            (int exitCode, string output) = await ToolFactAttribute.RunAsync(tool, arguments);
+            exitCode.Should().Be(0, "{0}", output);
+            return output;
+        }
     }
 
     [Fact]
