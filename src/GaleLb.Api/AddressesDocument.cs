@@ -40,6 +40,12 @@ public sealed record AddressDocument
     /// <summary>Whether the answering replica uses the address now.</summary>
     public bool IsHere { get; set; }
 
+    /// <summary>
+    /// True while the finding address_unserved applies to this service or floating address: no replica within reach answers for it,
+    /// whatever holder the log names.
+    /// </summary>
+    public bool Unserved { get; set; }
+
     /// <summary>How long ago a client last began a connection to it. Absent if none has since the running replicas started.</summary>
     public long? LastClientAgoMs { get; set; }
 

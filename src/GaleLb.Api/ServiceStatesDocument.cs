@@ -15,8 +15,9 @@ public sealed record ServiceSummaryDocument
     public string Name { get; set; } = "";
 
     /// <summary>
-    /// The first that applies. down: no node gets connections. failing: it has a finding. degraded: a node has failed, or backup nodes are
-    /// in use. draining: a node is drained. checking: the first results of checks are awaited.
+    /// The first that applies. down: no node gets connections, or no replica answers for its addresses. failing: it has a finding, also
+    /// one about an address. degraded: a node has failed, or backup nodes are in use. draining: a node is drained. checking: the first
+    /// results of checks are awaited.
     /// </summary>
     [OneOf("down", "failing", "degraded", "draining", "checking", "healthy")]
     public string State { get; set; } = "";
@@ -34,4 +35,7 @@ public sealed record ServiceSummaryDocument
 
     /// <summary>The number of the status's findings that are about this service.</summary>
     public int Findings { get; set; }
+
+    /// <summary>The number of its addresses for which no replica within reach answers.</summary>
+    public int UnservedAddresses { get; set; }
 }

@@ -154,8 +154,12 @@ internal static class AddressesCommand
         table.Write(output);
     }
 
-    private static string Reason(AddressDocument address) =>
-        address.Next is { } next ? $"moving to {next}" : Quantity.OrDash(address.Reason);
+    private static string Reason(AddressDocument address) => address switch
+    {
+        { Unserved: true, Holder: not null } => "unserved",
+        { Next: { } next } => $"moving to {next}",
+        _ => Quantity.OrDash(address.Reason),
+    };
 
     private static string LastClient(AddressDocument address) =>
         address.LastClientAgoMs is { } ago ? $"{Quantity.Milliseconds(ago)} ago" : "-";

@@ -17,8 +17,13 @@ internal static class BlockCommands
         yield return Unblock(globals);
     }
 
-    private static Command List(GlobalOptions globals) =>
-        globals.Handle(new Command("blocks", "Show blocked clients"), (call, _, cancellation) => call.ShowAsync("blocks", cancellation));
+    private static Command List(GlobalOptions globals)
+    {
+        Option<bool> local = LocalRead.Option();
+        return globals.Handle(
+            new Command("blocks", "Show blocked clients") { local },
+            (call, parsed, cancellation) => call.ShowAsync($"blocks{LocalRead.Query(parsed.GetValue(local))}", cancellation));
+    }
 
     private static Command Block(GlobalOptions globals)
     {

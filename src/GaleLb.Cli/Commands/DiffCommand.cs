@@ -12,11 +12,14 @@ internal static class DiffCommand
     {
         Argument<ulong> from = new("FROM") { Description = "First log index" };
         Argument<ulong> to = new("TO") { Description = "Second log index" };
+        Option<bool> local = LocalRead.Option();
         return globals.Handle(
-            new Command("diff", "Compare the states at two log indexes; for a file, use apply --dry-run") { from, to },
+            new Command("diff", "Compare the states at two log indexes; for a file, use apply --dry-run") { from, to, local },
             (call, parsed, cancellation) => call.ShowAsync(
-                $"diff?from={parsed.GetRequiredValue(from)}&to={parsed.GetRequiredValue(to)}", CliJson.Default.DifferencesDocument,
-                document => Write(document, call.Output), cancellation));
+                "diff" + QueryText.Of(
+                    ("from", $"{parsed.GetRequiredValue(from)}"), ("to", $"{parsed.GetRequiredValue(to)}"),
+                    LocalRead.Part(parsed.GetValue(local))),
+                CliJson.Default.DifferencesDocument, document => Write(document, call.Output), cancellation));
     }
 
     private static void Write(DifferencesDocument document, TextOutput output)

@@ -15,9 +15,13 @@ internal static class DocumentCommands
     private static Command State(GlobalOptions globals)
     {
         Option<ulong?> index = new("--index") { Description = "Log index (default: the current one)", HelpName = "INDEX" };
+        Option<bool> local = LocalRead.Option();
         return globals.Handle(
-            new Command("state", "Show the replicated state, now or at a log index") { index },
-            (call, parsed, cancellation) => call.ShowAsync(parsed.GetValue(index) is { } at ? $"state?index={at}" : "state", cancellation));
+            new Command("state", "Show the replicated state, now or at a log index") { index, local },
+            (call, parsed, cancellation) => call.ShowAsync(
+                "state" + QueryText.Of(
+                    ("index", parsed.GetValue(index) is { } at ? $"{at}" : null), LocalRead.Part(parsed.GetValue(local))),
+                cancellation));
     }
 
     private static Command Explain(GlobalOptions globals)

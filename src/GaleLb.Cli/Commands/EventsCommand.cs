@@ -28,12 +28,14 @@ internal static class EventsCommand
         };
         Option<string?> node = new("--node") { Description = "Only events of this node", HelpName = "NAME" };
         node.CompletionSources.Add(completions.NodeNames);
-        Command command = new("events", "Show events: index, time, subject, cause") { after, follow, kind, node };
+        Option<bool> local = LocalRead.Option();
+        Command command = new("events", "Show events: index, time, subject, cause") { after, follow, kind, node, local };
         globals.Handle(command, async (call, parsed, cancellation) =>
         {
             bool isComplete = !call.IsBrief || parsed.GetValue(kind) is not null;
             ulong index = parsed.GetValue(after);
-            (string, string?)[] filter = [("kind", parsed.GetValue(kind)), ("node", parsed.GetValue(node))];
+            (string, string?)[] filter =
+                [("kind", parsed.GetValue(kind)), ("node", parsed.GetValue(node)), LocalRead.Part(parsed.GetValue(local))];
             if (!parsed.GetValue(follow))
             {
                 Show(await call.Api.GetAsync("events" + QueryText.Of([("after", $"{index}"), .. filter]), cancellation), call, isComplete);

@@ -17,7 +17,7 @@ internal static class HolderSummary
         {
             byte[] body = await call.Api.GetAsync($"addresses{LocalRead.Query(isLocal: true)}", cancellation);
             IEnumerable<AddressDocument> moving = ApiClient.Parse(body, CliJson.Default.AddressesDocument).Addresses.Where(NeedsHolder);
-            return [.. moving.GroupBy(one => one.HolderAddress ?? one.Holder, one => one.Address)
+            return [.. moving.GroupBy(one => one.Unserved ? null : one.HolderAddress ?? one.Holder, one => one.Address)
                 .Select(held => Describe(held.Key, [.. held], status.Raft.LeaderContact))];
         }
         catch (ApiException) when (!status.Raft.LeaderContact)
@@ -38,8 +38,8 @@ internal static class HolderSummary
     {
         string more = addresses.Length > AddressesMax ? $" and {addresses.Length - AddressesMax} more" : "";
         string text = $"{holder ?? "no replica"} holds {string.Join(", ", addresses.Take(AddressesMax))}{more}";
-        if (!hasLeader)
-            return new Cell($"last known: {text}", Tone.Attention);
-        return new Cell(text, holder is null ? Tone.Bad : Tone.Plain);
+        if (holder is null)
+            return new Cell(hasLeader ? text : $"{text}, as far as this one can tell", Tone.Bad);
+        return hasLeader ? new Cell(text) : new Cell($"last known: {text}", Tone.Attention);
     }
 }

@@ -14,6 +14,9 @@ internal static class LocalRead
 
     public static string Query(bool isLocal) => isLocal ? Parameter : "";
 
+    /// <summary>Returns the parameter for <see cref="QueryText.Of"/>.</summary>
+    public static (string, string?) Part(bool isLocal) => ("consistency", isLocal ? "local" : null);
+
     /// <summary>A replica without a leader suggests its REST parameter. Names the option instead, if the command has it.</summary>
     public static string Reword(string error, Command command) => command.Options.Any(option => option.Name == Name)
         ? error.Replace($"With {Parameter}", $"With {Name}", StringComparison.Ordinal)

@@ -24,7 +24,7 @@ internal static class NodesCommand
         globals.Handle(command, (call, parsed, cancellation) =>
         {
             string query = QueryText.Of(
-                ("consistency", parsed.GetValue(local) ? "local" : null), ("state", parsed.GetValue(state)),
+                LocalRead.Part(parsed.GetValue(local)), ("state", parsed.GetValue(state)),
                 ("service", parsed.GetValue(service)), ("open", "true"));
             bool isFiltered = (parsed.GetValue(state) ?? parsed.GetValue(service)) is not null;
             if (isFiltered && parsed.GetValue(id) is { } name && !Spellings.IsReadVerb(name))

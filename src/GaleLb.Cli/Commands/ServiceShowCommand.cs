@@ -17,7 +17,7 @@ internal static class ServiceShowCommand
             new Command("show", "Show the nodes of a service: their state in it, open connections, checks") { service, state, local },
             (call, parsed, cancellation) => call.ShowAsync(
                 $"services/{Uri.EscapeDataString(parsed.GetRequiredValue(service))}/nodes"
-                + QueryText.Of(("consistency", parsed.GetValue(local) ? "local" : null), ("state", parsed.GetValue(state))),
+                + QueryText.Of(LocalRead.Part(parsed.GetValue(local)), ("state", parsed.GetValue(state))),
                 CliJson.Default.ServiceNodesDocument, document => Write(document, call.Output), cancellation));
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.Api;
 using GaleLb.Platform;
 using GaleLb.State;
@@ -29,12 +30,14 @@ internal sealed class ServiceStates(Func<NodeRecord, string, FailedCheck> lastFa
     private Tally[] _tallies = [];
 
     /// <param name="findings">The service of each finding.</param>
-    public ServiceStatesDocument Of(ClusterState state, IEnumerable<string> findings)
+    /// <param name="isUnserved">Whether no replica answers for an address.</param>
+    public ServiceStatesDocument Of(ClusterState state, IEnumerable<string> findings, Func<IPAddress, bool> isUnserved)
     {
         Dictionary<string, int> found = findings.CountBy(name => name, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
         ServiceSurvey survey = Survey(state);
         IEnumerable<ServiceSummaryDocument> services = survey.Services
             .Select(counts => counts with { Findings = found.GetValueOrDefault(counts.Name) })
+            .Select(counts => counts with { UnservedAddresses = state.Services[counts.Name].Definition.Addresses.Count(isUnserved) })
             .Select(counts => counts with { State = StateOf(state.Services[counts.Name], counts) });
         return new ServiceStatesDocument
         {
@@ -74,7 +77,8 @@ internal sealed class ServiceStates(Func<NodeRecord, string, FailedCheck> lastFa
     {
         _ when service.Pending is { IsNew: true } => "checking",
         _ when service.Input.Nodes == 0 => "down",
-        { Findings: > 0 } => "failing",
+        { UnservedAddresses: > 0 } when counts.UnservedAddresses == service.Definition.Addresses.Length => "down",
+        { Findings: > 0 } or { UnservedAddresses: > 0 } => "failing",
         _ when counts.Failed > 0 || service.IsOnBackup => "degraded",
         { Draining: > 0 } => "draining",
         _ when counts.Active + counts.Standby < counts.Nodes || service.Pending is not null => "checking",

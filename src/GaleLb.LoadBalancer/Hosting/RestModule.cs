@@ -85,7 +85,7 @@ internal sealed class RestModule : IAsyncDisposable
             new ServiceStateApi(states, findings.Services, nodes.Heartbeats, facts.Findings).Map,
             new ClusterConnectionApi(states, cluster.Connections, new SurplusRequests(states, surplus)).Map,
             new ConnectionLogApi(states, cluster.Survey, plane.Records.Search, slow).Map,
-            new AddressApi(context.Identity, replica, context.Network, plane.DataPlane, states, Runner, facts.Fitness)
+            new AddressApi(context.Identity, replica, context.Network, plane.DataPlane, states, Runner, facts.Fitness, facts.Findings)
             {
                 IsRouted = plane.Options.RoutesAddresses,
             }.Map,

@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Api;
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.FindingModel;
@@ -27,6 +28,25 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     }
 
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
+
+    [Theory]
+    [InlineData(0, "down", "failing", "healthy")]
+    [InlineData(1, "down", "down", "failing")]
+    public async Task Get_NoReplicaAnswersForAddresses_TheirServicesAreNotHealthy(int omitted, params string[] states)
+    {
+        await AddAsync("a", """ "addresses":["192.0.2.1"] """);
+        await AddAsync("b", """ "addresses":["192.0.2.1","192.0.2.2"] """);
+        await AddAsync("c", """ "addresses":["192.0.2.2","192.0.2.3"] """);
+        ReplicaFindings report = new("10.98.2.1:9090", Forwards: true, [], omitted, [])
+        {
+            Served = new HashSet<IPAddress> { IPAddress.Parse("192.0.2.3") },
+        };
+        _api.Findings = new([VisibleFinding.Of(new(FindingCode.AddressUnserved, "") { Subject = "192.0.2.1" }, "")], [report], 1);
+
+        (await _api.GetAsync("service-states")).Being(200).Column("services", "state").Should().Equal(states);
+        (await _api.GetAsync("addresses")).Being(200).Json.GetProperty("addresses").EnumerateArray()
+            .Select(address => address.GetProperty("unserved").GetBoolean()).Should().Equal(true, omitted > 0, false);
+    }
 
     [Fact]
     public async Task Get_NodesFail_ListsTheWorstFirst()
@@ -246,7 +266,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     public async Task Put_AnotherListOfNodes_SaysThatTheServiceKeepsTheFormerOne()
     {
         await AddAsync("web", """ "nodes":["node-1"] """);
-        Apply(new DefineNode(new("green", System.Net.IPAddress.Parse("10.98.2.200"), 0, 100, [])));
+        Apply(new DefineNode(new("green", IPAddress.Parse("10.98.2.200"), 0, 100, [])));
         Apply(new NodeRoutable("green", _api.State.Nodes["green"].LastChange));
         (await _api.GetAsync("nodes/green"))["reason"].Should().Be("unused");
 
@@ -261,7 +281,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     private IEnumerable<string> Find() => _faults.Find(_api.State).Select(f => $"{f.Severity} {f.Code} {f.Service}{f.Node}");
 
     private ServiceStatesDocument Read(string failure, params string[] findings) =>
-        new ServiceStates((_, _) => FromRelease030(failure)).Of(_api.State, findings);
+        new ServiceStates((_, _) => FromRelease030(failure)).Of(_api.State, findings, isUnserved: _ => false);
 
     private void Apply(Command command) => _api.Replica.Apply(command).IsOk.Should().BeTrue();
 

@@ -6,6 +6,7 @@ using GaleLb.Decisions.Leases;
 using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Rest.Requests;
@@ -23,7 +24,7 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 /// <summary>Service addresses and the replicas that hold them.</summary>
 internal sealed class AddressApi(
     ReplicaIdentity identity, IReplica replica, PeerNetwork network, IServiceAddresses dataPlane, StateReader states, CommandRunner runner,
-    LatestFitness fitness)
+    LatestFitness fitness, LatestFindings findings)
 {
     /// <summary>Whether all replicas serve all service addresses. The log may still name holders from a time with ARP.</summary>
     public bool IsRouted { get; init; }
@@ -42,6 +43,7 @@ internal sealed class AddressApi(
         HashSet<IPAddress> here = [.. dataPlane.HeldAddresses];
         ReplicaFitness[] all = [fitness.View.Own, .. fitness.View.Others.Values];
         ILookup<IpKey, string> services = ServiceAddresses.ServicesAt(state);
+        Func<IPAddress, bool> isUnserved = UnservedAddresses.In(findings.View);
         return Results.Json(
             states.Describe(state, new AddressesDocument
             {
@@ -66,6 +68,7 @@ internal sealed class AddressApi(
             Epoch = assigned?.Epoch.Value,
             Reason = assigned is null or { Holder.IsNone: true, IsSource: false } ? null : Word(assigned.Reason),
             IsHere = here.Contains(address),
+            Unserved = assigned is not { IsSource: true } && isUnserved(address),
             LastClientAgoMs = (long?)all.Min(one => one.Addresses.GetValueOrDefault(address).Idle)?.TotalMilliseconds,
             Index = assigned?.LastChange.Value,
         };

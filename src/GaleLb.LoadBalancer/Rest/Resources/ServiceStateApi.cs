@@ -17,7 +17,9 @@ internal sealed class ServiceStateApi(StateReader states, ServiceStates services
         ClusterState state = states.State;
         if (state.Services.Values.Any(service => service.Chosen is not null))
             await heartbeats.RefreshAsync(cancellation);
-        ServiceStatesDocument answer = services.Of(state, findings.View.BeyondChecks.Select(finding => finding.Key.Service));
+        FindingsView view = findings.View;
+        ServiceStatesDocument answer =
+            services.Of(state, view.BeyondChecks.Select(finding => finding.Key.Service), UnservedAddresses.In(view));
         return Results.Json(states.DescribeWithoutDigest(state, answer), RestJson.Answers.ServiceStatesDocument);
     }
 }

@@ -1,6 +1,6 @@
 /** Which replica holds each address. */
 import { h } from "./dom.js";
-import { compare, live, readLocal } from "./live.js";
+import { compare, hasLeader, live, readLocal } from "./live.js";
 import { badge, firstOf, table } from "./parts.js";
 
 /** @typedef {import("./live.js").Schemas["Address"]} Address */
@@ -9,16 +9,22 @@ import { badge, firstOf, table } from "./parts.js";
 let addresses = [];
 
 export async function readAddresses() {
-  addresses = (await readLocal("addresses")).addresses;
+  /** @type {Address[]} */
+  const all = (await readLocal("addresses")).addresses;
+  // The log still names a holder after that one has stopped answering.
+  addresses = all.map((one) => (one.unserved ? { ...one, holder: null, holder_address: null } : one));
 }
+
+const heldBy = () => (hasLeader() ? "held by" : "last held by");
 
 /** @param {string | null} id */
 const member = (id) => live.cluster?.members.find((one) => one.id === id);
 
 /** @param {string} address of a service */
 export function withHolder(address) {
-  const holder = addresses.find((one) => one.address === address)?.holder_address;
-  return holder ? `${address} (held by ${holder})` : address;
+  const found = addresses.find((one) => one.address === address);
+  if (found?.unserved) return `${address} (unserved)`;
+  return found?.holder_address ? `${address} (${heldBy()} ${found.holder_address})` : address;
 }
 
 /** The states of a floating address, the worst first. */
@@ -58,7 +64,7 @@ function floatingTile(section) {
     h("strong", null, floating),
     " ",
     badge(state, tones[state]),
-    h("small.line", null, address, section.length > 1 && ` and ${section.length - 1} more`, holder && `, held by ${holder}`),
+    h("small.line", null, address, section.length > 1 && ` and ${section.length - 1} more`, holder && `, ${heldBy()} ${holder}`),
     checks?.map(({ replica, detail }) => detail && h("p", { key: replica }, `${replica}: ${detail}`)),
   );
 }
@@ -73,7 +79,11 @@ export function addressSection() {
     { key: "addresses", "aria-labelledby": "addresses" },
     h("h2", { id: "addresses" }, "Addresses"),
     table(
-      ["Held by", assigned.some((one) => one.floating) ? "Service and floating addresses" : "Service addresses", "Source addresses"],
+      [
+        hasLeader() ? "Held by" : "Last held by",
+        assigned.some((one) => one.floating) ? "Service and floating addresses" : "Service addresses",
+        "Source addresses",
+      ],
       holders.map((holder) => row(holder, assigned.filter((one) => (one.holder_address ?? "") === holder))),
     ),
   );

@@ -3,7 +3,8 @@ import { askWith } from "./api.js";
 import { connectionsView, readConnections } from "./connections.js";
 import { h, render } from "./dom.js";
 import { eventsView, followEvents } from "./events.js";
-import { live, onRedraw, readWith, redraw, start } from "./live.js";
+import { healthLine, toneOf } from "./findings.js";
+import { hasLeader, live, onRedraw, readWith, redraw, start } from "./live.js";
 import { nodes, readNodes } from "./nodes.js";
 import { overview, readOverview } from "./overview.js";
 import { packetsView, readTargets, stopTrace } from "./packets.js";
@@ -79,19 +80,42 @@ function draw() {
     connection(),
   );
   const problem = live.problem ? h("p.finding.bad", { key: "problem", role: "alert" }, live.problem) : null;
-  render(main, live.lost && live.status ? lostReplica() : problem, h("div", { key: name }, view.draw(first, second)));
+  const alerts = live.lost && live.status ? lostReplica() : [problem, outage(name), noLeader()];
+  render(main, alerts, h(hasLeader() ? "div" : "div.leaderless", { key: name }, view.draw(first, second)));
+}
+
+/** Every view reports an outage. The overview always begins with that line. @param {string} view */
+const outage = (view) => view !== "overview" && live.status?.health?.state === "outage" && healthLine();
+
+function noLeader() {
+  if (!live.status || hasLeader()) return null;
+  return h(
+    "p.finding.warn",
+    { key: "no-leader", role: "alert" },
+    h("strong", null, "This replica has no leader."),
+    " Nodes, services and holders of addresses are shown as it last knew them, and you cannot change them.",
+  );
 }
 
 function connection() {
   if (!live.status) return h("p.connection", { role: "status" }, live.lost ?? "Connecting…");
-  const { replica, raft } = live.status;
-  const role = raft.role === "leader" ? "leads" : "follows";
+  const [text, tone] = conditionOf(live.status);
   return h(
-    live.lost ? "p.connection.lost" : "p.connection",
-    { role: "status" },
-    live.lost ? `${replica.address} is lost` : `${replica.address} ${role}`,
+    `p.connection.${tone}`,
+    { role: "status", title: live.status.health?.summary },
+    `${live.status.replica.address} ${text}`,
     live.previousReplica && h("small", null, `, in place of ${live.previousReplica}`),
   );
+}
+
+/**
+ * The replica's role, and the color of its dot, which follows the health of the cluster.
+ * @param {import("./live.js").Schemas["Status"]} status
+ */
+function conditionOf({ raft, health }) {
+  if (live.lost) return ["is lost", "bad"];
+  if (!hasLeader()) return ["has no leader", "bad"];
+  return [raft.role === "leader" ? "leads" : "follows", toneOf(health?.state ?? "ok")];
 }
 
 /** Names the other replicas without links, because a browser behind a tunnel or a proxy cannot reach their addresses. */

@@ -12,6 +12,12 @@ const tones = { ok: "good", note: "lead", outage: "bad" };
 /** @param {string} severity */
 export const toneOf = (severity) => tones[severity] ?? "warn";
 
+/** Says whether clients are served. */
+export function healthLine() {
+  const health = live.status?.health;
+  return health && h(`p.finding.${toneOf(health.state)}`, { key: "health", role: "status" }, sentence(health.summary));
+}
+
 export const allFindings = () => live.status?.health?.findings ?? [];
 
 /** @param {string} service */

@@ -21,6 +21,9 @@ export const live = {
   previousReplica: "",
 };
 
+/** Without a leader, the replica's state may be out of date. */
+export const hasLeader = () => live.status?.raft.leader_contact !== false;
+
 let draw = () => {};
 
 /** @param {() => void} listener draws the page */

@@ -2,8 +2,8 @@
 import { act } from "./actions.js";
 import { addressSection, floatingSection } from "./addresses.js";
 import { h } from "./dom.js";
-import { allFindings, findingList, toneOf } from "./findings.js";
-import { count, duration, percent, sentence } from "./format.js";
+import { allFindings, findingList, healthLine } from "./findings.js";
+import { count, duration, percent } from "./format.js";
 import { compare, live } from "./live.js";
 import { Pages } from "./pages.js";
 import { badge, table } from "./parts.js";
@@ -34,7 +34,7 @@ export function overview() {
   const { status, cluster } = live;
   if (!status || !cluster || !blocked) return h("p.empty", null, "Waiting for the replica…");
   return [
-    status.health && h(`p.finding.${toneOf(status.health.state)}`, { role: "status" }, sentence(status.health.summary)),
+    healthLine(),
     findingList(allFindings(), status.health?.findings_omitted),
     statesSection(),
     floatingSection(),

@@ -71,7 +71,8 @@ const tile = (one) =>
   );
 
 /** @param {Summary} summary */
-function nodesOf({ nodes, active, standby, failed, draining, findings }) {
+function nodesOf({ nodes, active, standby, failed, draining, findings, unserved_addresses: unserved }) {
+  if (unserved > 0) return `no replica answers for ${unserved === 1 ? "1 address" : `${count(unserved)} addresses`}`;
   const others = Object.entries({ standby, failed, draining, [findings === 1 ? "finding" : "findings"]: findings });
   const first = nodes === 0 ? "no nodes" : `${count(active)} of ${count(nodes)} routable`;
   return [first, ...others.filter(([, number]) => number > 0).map(([word, number]) => `${count(number)} ${word}`)].join(", ");
