@@ -159,7 +159,7 @@ public static class ApiEndpoints
 
     public static ApiEndpoint TopConnections { get; } = Read<TopConnectionsDocument>(
         "/api/v1/connections/top",
-        "The clients, services and nodes with most open connections through all replicas.",
+        "The clients, services and nodes with most open connections through all replicas, and those with most recent ones.",
         Value("client", "The client's address, or a range that contains it."),
         NameOf("service", "Name of a service."),
         NameOf("node", "Name of a node."),

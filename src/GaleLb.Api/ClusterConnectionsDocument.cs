@@ -16,6 +16,23 @@ public sealed record TopConnectionsDocument
 
     /// <summary>The services whose connections are never counted, and why; null if there are none.</summary>
     public string? Note { get; set; }
+
+    /// <summary>Absent with a filter by state.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RecentConnectionsDocument? Recent { get; set; }
+}
+
+/// <summary>The half-open and ended connections that replicas still track. They show who opens many short connections.</summary>
+public sealed record RecentConnectionsDocument
+{
+    public long Connections { get; set; }
+
+    /// <summary>By IPv4 address or IPv6 /64.</summary>
+    public IReadOnlyList<ConnectionCountDocument> Clients { get; set; } = [];
+    public IReadOnlyList<ConnectionCountDocument> Services { get; set; } = [];
+
+    /// <summary>The addresses of replicas that have answered without this count, because they run an earlier release.</summary>
+    public IReadOnlyList<string> WithoutReplicas { get; set; } = [];
 }
 
 /// <summary>The result of a request to end connections.</summary>

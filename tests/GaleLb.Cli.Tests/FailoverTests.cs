@@ -110,16 +110,16 @@ public sealed class FailoverTests
     }
 
     [Theory]
-    [InlineData("blocks")]
-    [InlineData("state")]
-    public async Task Document_AnswerIsNotJson_SaysSo(string command)
+    [InlineData("blocks", "expected JSON of gale-lb's API")]
+    [InlineData("state", "the answer is not JSON")]
+    public async Task Document_AnswerIsNotJson_SaysSo(string command, string message)
     {
         await using ReplicaDouble other = (await ReplicaDouble.StartAsync()).Answer($"GET /api/v1/{command}", "<html>hello</html>");
 
         GalectlRun run = await GalectlRun.OfAsync("--api", other.Url, command);
 
         run.ExitCode.Should().Be(1);
-        run.Error.Should().Contain("the answer is not JSON");
+        run.Error.Should().Contain(message);
     }
 
     [Theory]

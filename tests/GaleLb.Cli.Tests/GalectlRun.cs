@@ -66,6 +66,15 @@ internal sealed record GalectlRun(int ExitCode, string Output, string Error)
         };
     }
 
+    /// <summary>Runs a command on a terminal without colours, against a replica that answers one read.</summary>
+    public static async Task<GalectlRun> OnATerminalAsync(string command, string path, string body, int columns = 200)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"GET /api/v1/{path}", body);
+        using StringWriter output = new(), error = new();
+        GalectlEnvironment withoutColours = EnvironmentOf(new Dictionary<string, string>(), false, output, error);
+        return await OfAsync(withoutColours with { Columns = columns }, ["--api", replica.Url, .. command.Split(' ')]);
+    }
+
     /// <summary>The lines of the output, with each run of blanks replaced by one blank.</summary>
     public IReadOnlyList<string> Lines =>
     [

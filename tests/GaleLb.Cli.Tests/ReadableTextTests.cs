@@ -11,7 +11,7 @@ public sealed class ReadableTextTests
     [InlineData("events", "- 5 node_down Node a is down")]
     [InlineData("events -o wide", "- 5 node_down a Node a is down", "- 6 leader_elected An empty entry")]
     public async Task Events_OnATerminal_ShowsSentencesAndRoutineOnlyIfWide(string command, params string[] lines) =>
-        (await OnATerminalAsync(command, "events?after=0", Events)).Lines.Should().Equal(lines);
+        (await GalectlRun.OnATerminalAsync(command, "events?after=0", Events)).Lines.Should().Equal(lines);
 
     [Fact]
     public async Task Events_WithoutATime_AreAlignedOnlyOnATerminal()
@@ -19,7 +19,7 @@ public sealed class ReadableTextTests
         const string events = """{"events":[{"index":5,"kind":"k"},{"index":6,"kind":"k","time":"2026-01-02T03:04:05Z"}]}""";
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/events?after=0", events);
 
-        KindColumns(await OnATerminalAsync("events", "events?after=0", events)).Should().Equal(32, 32);
+        KindColumns(await GalectlRun.OnATerminalAsync("events", "events?after=0", events)).Should().Equal(32, 32);
         KindColumns(await GalectlRun.OfAsync("--api", replica.Url, "events")).Should().Equal(13, 32);
 
         static IEnumerable<int> KindColumns(GalectlRun run) =>
@@ -28,7 +28,7 @@ public sealed class ReadableTextTests
 
     [Fact]
     public async Task Events_OfOneKind_IncludeRoutine() =>
-        (await OnATerminalAsync("events --kind leader_elected", "events?after=0&kind=leader_elected", Events)).Lines
+        (await GalectlRun.OnATerminalAsync("events --kind leader_elected", "events?after=0&kind=leader_elected", Events)).Lines
             .Should().Contain("- 6 leader_elected An empty entry");
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class ReadableTextTests
         "services show s", "services/s/nodes", """{"nodes":[{"id":"a","state":"down","defined":true,"reason":"off","drained":true}]}""",
         "a - down 0 0.00 % - - off; it stays drained")]
     public async Task Command_OnATerminal_ShowsUnitsAndDrainsAndOnlyRealHeartbeats(string command, string path, string body, string line) =>
-        (await OnATerminalAsync(command, path, body)).Lines.Should().Contain(line);
+        (await GalectlRun.OnATerminalAsync(command, path, body)).Lines.Should().Contain(line);
 
     [Theory]
     [InlineData(80, false)]
@@ -100,13 +100,5 @@ public sealed class ReadableTextTests
         GalectlRun run = await GalectlRun.OfAsync(withColours with { Columns = 200 }, "--api", replica.Url, "status");
 
         run.Output.Should().Contain("\e[31mno replica holds 10.0.0.1, 10.0.0.2, 10.0.0.3, 10.0.0.4 and 1 more");
-    }
-
-    private static async Task<GalectlRun> OnATerminalAsync(string command, string path, string body)
-    {
-        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"GET /api/v1/{path}", body);
-        using StringWriter output = new(), error = new();
-        GalectlEnvironment withoutColours = GalectlRun.EnvironmentOf(new Dictionary<string, string>(), false, output, error);
-        return await GalectlRun.OfAsync(withoutColours with { Columns = 200 }, ["--api", replica.Url, .. command.Split(' ')]);
     }
 }

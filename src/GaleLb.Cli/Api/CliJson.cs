@@ -14,6 +14,7 @@ namespace GaleLb.Cli.Api;
 [JsonSerializable(typeof(NodesDocument))]
 [JsonSerializable(typeof(NodeDocument))]
 [JsonSerializable(typeof(BlacklistDocument))]
+[JsonSerializable(typeof(BlocksDocument))]
 [JsonSerializable(typeof(ServicesDocument))]
 [JsonSerializable(typeof(ConfigDocument))]
 [JsonSerializable(typeof(GroupsDocument))]

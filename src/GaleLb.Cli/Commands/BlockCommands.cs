@@ -12,17 +12,10 @@ internal static class BlockCommands
 {
     public static IEnumerable<Command> Create(GlobalOptions globals)
     {
-        yield return List(globals);
+        yield return globals.Show(
+            "blocks", "Show blocked clients and their dropped packets", CliJson.Default.BlocksDocument, BlocksView.Write);
         yield return Block(globals);
         yield return Unblock(globals);
-    }
-
-    private static Command List(GlobalOptions globals)
-    {
-        Option<bool> local = LocalRead.Option();
-        return globals.Handle(
-            new Command("blocks", "Show blocked clients") { local },
-            (call, parsed, cancellation) => call.ShowAsync($"blocks{LocalRead.Query(parsed.GetValue(local))}", cancellation));
     }
 
     private static Command Block(GlobalOptions globals)

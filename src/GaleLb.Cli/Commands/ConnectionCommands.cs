@@ -155,7 +155,7 @@ internal static class ConnectionCommands
     {
         if (top.Connections == 0)
         {
-            output.WriteLine("no connections");
+            output.WriteLine(top.Recent is { Connections: > 0 } ? "no open connections" : "no connections");
         }
         else
         {
@@ -170,12 +170,33 @@ internal static class ConnectionCommands
             output.WriteLine($"connections in all: {top.Connections}");
         }
 
+        if (top.Recent is { } recent)
+        {
+            WriteRecent(recent, output);
+        }
+
         if (top.Note is { } note)
         {
             output.WriteLine(note, Tone.Faint);
         }
 
         WriteMissing(top.Replicas, output);
+    }
+
+    private static void WriteRecent(RecentConnectionsDocument recent, TextOutput output)
+    {
+        if (recent.Connections > 0)
+        {
+            output.WriteLine();
+            WriteCounts("CLIENT", recent.Clients, recent.Connections, output, "#RECENT");
+            WriteCounts("SERVICE", recent.Services, recent.Connections, output, "#RECENT");
+            output.WriteLine($"recent connections, ended or half-open: {recent.Connections}");
+        }
+
+        foreach (string replica in recent.WithoutReplicas.ByAddress(address => address))
+        {
+            output.WriteWrapped($"without the recent connections of replica {replica}, which runs an earlier release", Tone.Attention);
+        }
     }
 
     public static void WriteMissing(IEnumerable<ReplicaConnectionsDocument> replicas, TextOutput output)
@@ -186,9 +207,10 @@ internal static class ConnectionCommands
         }
     }
 
-    private static void WriteCounts(string heading, IEnumerable<ConnectionCountDocument> counts, long all, TextOutput output)
+    private static void WriteCounts(
+        string heading, IEnumerable<ConnectionCountDocument> counts, long all, TextOutput output, string counted = "#CONNECTIONS")
     {
-        TextTable table = new(heading, "#CONNECTIONS", "#SHARE");
+        TextTable table = new(heading, counted, "#SHARE");
         foreach (ConnectionCountDocument count in counts)
         {
             table.Add(count.Name, $"{count.Connections}", Quantity.Share((double)count.Connections / all));

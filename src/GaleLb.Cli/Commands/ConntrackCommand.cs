@@ -33,7 +33,7 @@ internal static class ConntrackCommand
         };
         Option<bool> top = new("--top")
         {
-            Description = "Show the clients, services and nodes with most open connections through all replicas",
+            Description = "Show who has most connections through all replicas: open ones, and recent ones that have ended",
         };
         service.CompletionSources.Add(completions.ServiceNames);
         node.CompletionSources.Add(completions.NodeNames);

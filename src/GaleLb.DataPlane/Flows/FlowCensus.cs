@@ -21,11 +21,14 @@ public sealed record FlowCensus(
 {
     public static FlowCensus Empty { get; } = new(ImmutableDictionary<FlowTarget, FlowCount>.Empty, [], 0);
 
-    /// <param name="clientsMax">The number of clients to return.</param>
+    /// <summary>Half-open and ended flows by client, the largest first. They show who opens many short connections.</summary>
+    public ImmutableArray<(IPNetwork Client, long Flows)> RecentClients { get; init; } = [];
+
+    /// <param name="clientsMax">The number of clients to return in each list.</param>
     internal static FlowCensus Take(FlowTable table, FlowFilter filter, int clientsMax, OwnFlows own)
     {
         Dictionary<FlowTarget, FlowCount> targets = [];
-        Dictionary<GaleAddress, long> clients = [];
+        Dictionary<GaleAddress, long> clients = [], recent = [];
         long copies = 0;
         for (int set = 0; set < table.Sets; set++)
         {
@@ -51,17 +54,19 @@ public sealed record FlowCensus(
                     (Protocol)key.Protocol, flow.DestinationPort.Host);
                 ref FlowCount count = ref CollectionsMarshal.GetValueRefOrAddDefault(targets, target, out _);
                 count = new FlowCount(count.Open + open, count.All + 1);
-                if (open > 0 && clientsMax > 0)
-                    CollectionsMarshal.GetValueRefOrAddDefault(clients, ClientOf(key.Source), out _)++;
+                if (clientsMax > 0)
+                    CollectionsMarshal.GetValueRefOrAddDefault(open > 0 ? clients : recent, ClientOf(key.Source), out _)++;
             }
         }
 
-        return new FlowCensus(
-            targets,
-            [.. clients.OrderByDescending(client => client.Value).Take(clientsMax)
-                .Select(client => (new IPNetwork(client.Key.ToIPAddress(), client.Key.IsIPv4 ? 32 : 64), client.Value))],
-            copies);
+        return new FlowCensus(targets, Largest(clients, clientsMax), copies) { RecentClients = Largest(recent, clientsMax) };
     }
+
+    private static ImmutableArray<(IPNetwork, long)> Largest(Dictionary<GaleAddress, long> clients, int most) =>
+    [
+        .. clients.OrderByDescending(client => client.Value).Take(most)
+            .Select(client => (new IPNetwork(client.Key.ToIPAddress(), client.Key.IsIPv4 ? 32 : 64), client.Value)),
+    ];
 
     /// <summary>One IPv6 host can use all addresses of its /64.</summary>
     private static GaleAddress ClientOf(GaleAddress address)

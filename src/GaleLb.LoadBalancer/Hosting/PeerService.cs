@@ -39,6 +39,8 @@ internal sealed class PeerService(
 
     public required TrafficMeter Traffic { get; init; }
 
+    public required ITrafficCounters Counters { get; init; }
+
     public required LocalConnections Connections { get; init; }
 
     public required RecordSearch Records { get; init; }
@@ -155,6 +157,12 @@ internal sealed class PeerService(
     {
         Caller(context);
         return Task.FromResult(Traffic.Read());
+    }
+
+    public override Task<BlockCounts> CountBlocked(BlockQuery request, ServerCallContext context)
+    {
+        Caller(context);
+        return AnswerAsync(ClusterBlocks.CountHereAsync(request, Counters));
     }
 
     public override Task<ConnectionCounts> CountConnections(ConnectionQuery request, ServerCallContext context)

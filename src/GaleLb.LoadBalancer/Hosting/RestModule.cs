@@ -89,7 +89,7 @@ internal sealed class RestModule : IAsyncDisposable
             {
                 IsRouted = plane.Options.RoutesAddresses,
             }.Map,
-            new BlockApi(plane.DataPlane, states, Runner).Map,
+            new BlockApi(new ClusterBlocks(cluster.Survey, plane.DataPlane), states, Runner).Map,
             new HistoryApi(store, states, watches, slow).Map,
             new PacketApi(store, plane.Tables, states, plane.DataPlane, plane.Options, plane.Capacity, slow).Map,
             new TraceApi(plane.Tables, plane.DataPlane, watches, time).Map,

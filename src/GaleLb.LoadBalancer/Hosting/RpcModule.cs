@@ -42,6 +42,7 @@ internal sealed class RpcModule : IAsyncDisposable
             Idle = addresses.Idle,
             Leases = addresses.Heartbeats,
             Traffic = plane.Traffic,
+            Counters = plane.DataPlane,
             Connections = plane.Connections,
             Records = plane.Records.Search,
         };

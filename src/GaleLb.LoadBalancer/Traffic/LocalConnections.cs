@@ -65,6 +65,8 @@ internal sealed class LocalConnections(IFlowAccess dataPlane, ITableSource table
         Dictionary<ServiceId, string> services = current.Services.ToDictionary(row => row.Id, row => row.Name);
         Dictionary<(NodeIndex, Generation), string> nodes = current.Nodes.ToDictionary(row => (row.Index, row.Generation), row => row.Name);
         ConnectionCounts counts = new() { CountsDirect = query.WithDirect };
+        if (query is { ClientsMax: > 0, State: "" })
+            counts.Recent = new RecentConnections();
         foreach (FlowFilter filter in Filters(query, current))
         {
             FlowCensus census = dataPlane.CountFlows(filter, (int)Math.Min(query.ClientsMax, ClientsMax));
@@ -75,7 +77,9 @@ internal sealed class LocalConnections(IFlowAccess dataPlane, ITableSource table
                 Add(counts.Nodes, nodes.GetValueOrDefault((target.Node, target.Generation)), count.Open);
             }
             foreach ((IPNetwork client, long open) in census.Clients)
-                Add(counts.Clients, client.PrefixLength == 32 ? client.BaseAddress.ToString() : client.ToString(), open);
+                Add(counts.Clients, NameOf(client), open);
+            if (counts.Recent is not null)
+                AddRecent(counts.Recent, census, services);
         }
         if (query.WithDirect)
         {
@@ -87,6 +91,19 @@ internal sealed class LocalConnections(IFlowAccess dataPlane, ITableSource table
         }
         return counts;
     }
+
+    private static void AddRecent(RecentConnections recent, FlowCensus census, Dictionary<ServiceId, string> services)
+    {
+        foreach ((FlowTarget target, FlowCount count) in census.Targets.Where(target => target.Value.All > target.Value.Open))
+        {
+            recent.Total += (ulong)(count.All - count.Open);
+            Add(recent.Services, services.GetValueOrDefault(target.Service), count.All - count.Open);
+        }
+        foreach ((IPNetwork client, long flows) in census.RecentClients)
+            Add(recent.Clients, NameOf(client), flows);
+    }
+
+    private static string NameOf(IPNetwork client) => client.PrefixLength == 32 ? client.BaseAddress.ToString() : client.ToString();
 
     /// <summary>One filter for each address that the node has had lately. A name that this replica does not know selects nothing.</summary>
     private static IEnumerable<FlowFilter> Filters(ConnectionQuery query, ForwardingTable table)

@@ -74,6 +74,7 @@ public sealed class FlowListingTests
             [new FlowTarget(new ServiceId(1), new NodeIndex(7), new Generation(2), Protocol.Tcp, 8080)] = new(Open: 6, All: 11),
         });
         census.Clients.Should().Equal((IPNetwork.Parse("203.0.113.9/32"), 3), (IPNetwork.Parse("2001:db8::/64"), 2));
+        census.RecentClients.Should().Equal((IPNetwork.Parse("203.0.113.9/32"), 5));
         census.Copies.Should().Be(2);
         FlowCensus.Take(table, FlowFilter.Everything with { State = "syn_sent" }, 2, new OwnFlows([], []))
             .Clients.Should().ContainSingle(c => c.Open == 1);

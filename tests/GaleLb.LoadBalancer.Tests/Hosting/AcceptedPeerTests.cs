@@ -46,6 +46,7 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
             NodeUse = _side.NodeUse,
             Hosts = _side.Nodes.Hosts,
             Traffic = _side.Traffic,
+            Counters = null!,
             Connections = null!,
             Records = null!,
             Checks = _side.Nodes.Checks,

@@ -40,6 +40,7 @@ public sealed class PeerServiceTests : IAsyncDisposable
             NodeUse = null!,
             Hosts = null!,
             Traffic = null!,
+            Counters = null!,
             Connections = null!,
             Records = null!,
             Checks = null!,
@@ -91,6 +92,7 @@ public sealed class PeerServiceTests : IAsyncDisposable
         await IsDeniedAsync(() => _peers.ResolveHost(new HostQuery(), From("10.98.2.3", Second)), times: 16);
         await IsDeniedAsync(() => _peers.FindRecords(new RecordQuery(), From("10.98.2.3", Second)), times: 17);
         await IsDeniedAsync(() => _peers.EndOldestConnections(new ConnectionQuotas(), From("10.98.2.3", Second)), times: 18);
+        await IsDeniedAsync(() => _peers.CountBlocked(new BlockQuery(), From("10.98.2.3", Second)), times: 19);
     }
 
     [Fact]

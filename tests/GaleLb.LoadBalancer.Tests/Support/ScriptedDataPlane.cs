@@ -92,7 +92,9 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public ImmutableArray<ServiceCounter> ReadServiceCounters() => inner.ReadServiceCounters();
 
-    public BlockCounter ReadBlock(ClientPrefix prefix) => inner.ReadBlock(prefix);
+    public Dictionary<ClientPrefix, BlockCounter> Dropped { get; } = [];
+
+    public BlockCounter ReadBlock(ClientPrefix prefix) => Dropped.GetValueOrDefault(prefix, inner.ReadBlock(prefix));
 
     public ImmutableArray<FlowRow> ListFlows(FlowFilter filter, int limit)
     {

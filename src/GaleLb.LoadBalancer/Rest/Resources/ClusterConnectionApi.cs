@@ -41,9 +41,18 @@ internal sealed class ClusterConnectionApi(StateReader states, ClusterConnection
                 Services = Largest(ClusterConnections.Sum(answers, counts => counts.Services), limit),
                 Nodes = Largest(ClusterConnections.Sum(answers, counts => counts.Nodes), limit),
                 Note = Untracked(query, table, "counted"),
+                Recent = query.State.Length == 0 ? Recent(answers, limit) : null,
             },
             RestJson.Answers.TopConnectionsDocument);
     }
+
+    private static RecentConnectionsDocument Recent(ReplicaAnswer<ConnectionCounts>[] answers, int limit) => new()
+    {
+        Connections = answers.Sum(answer => (long)(answer.Answer?.Recent?.Total ?? 0)),
+        Clients = Largest(ClusterConnections.Sum(answers, counts => counts.Recent?.Clients ?? []), limit),
+        Services = Largest(ClusterConnections.Sum(answers, counts => counts.Recent?.Services ?? []), limit),
+        WithoutReplicas = [.. answers.Where(answer => answer.Answer is { Recent: null }).Select(answer => answer.Replica.Address)],
+    };
 
     private async Task<IResult> EndAsync(HttpRequest request)
     {

@@ -44,6 +44,35 @@ public sealed class ClusterConnectionApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Top_ShortConnections_AreCountedAsRecent()
+    {
+        _api.DataPlane.Census = FlowCensus.Empty with
+        {
+            Targets = _api.DataPlane.Census.Targets.ToDictionary(target => target.Key, _ => new FlowCount(Open: 1, All: 2501)),
+            RecentClients = [(IPNetwork.Parse("203.0.113.9/32"), 4990), (IPNetwork.Parse("203.0.113.1/32"), 10)],
+        };
+
+        ApiAnswer top = (await _api.GetAsync("connections/top?limit=1")).Being(200);
+
+        top["connections"].Should().Be("2");
+        top["recent"].Should().Be("""{"connections":5000,"clients":[{"name":"203.0.113.9","connections":4990}],"""
+            + """ "services":[{"name":"default","connections":5000}],"without_replicas":[]}""".TrimStart());
+        (await _api.GetAsync("connections/top?state=time_wait")).Being(200)["recent"].Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Blocks_CountTheReplicasThatAnswerAndNameTheOthers()
+    {
+        (await _api.SendAsync("POST", "blocks", """{"cidr":"2001:db8::/32"}""")).Being(200);
+        _api.DataPlane.Dropped[_api.State.Blocks.Keys.Single()] = new(Packets: 3, Bytes: 180);
+
+        ApiAnswer list = (await _api.GetAsync("blocks")).Being(200);
+
+        list["blocks"].Should().Contain("""packets":3,"bytes":180,"cluster_packets":3,"cluster_bytes":180,""");
+        list["counted_by"].Should().Contain("""{"address":"10.98.2.2:9090","missing":"does not answer"}""");
+    }
+
+    [Fact]
     public async Task End_SeveralFilters_EndsWhatMatchesAll()
     {
         ApiAnswer answer = (await _api.SendAsync("DELETE", "connections?client=203.0.113.9&node=node-2&service=default")).Being(200);

@@ -17,20 +17,53 @@ export async function readConnections() {
 
 export function connectionsView() {
   if (!top) return h("p.empty", null, "Waiting for the replica…");
-  const all = top.connections;
-  const end = (/** @type {Record<string, string>} */ filter) => h("button", { onclick: () => endConnections(filter) }, "End…");
-  /**
-   * @param {string} title
-   * @param {Schemas["ConnectionCount"][]} counts
-   * @param {(name: string) => Content} buttons
-   * @param {(name: string) => Content} [show]
-   */
-  const largest = (title, counts, buttons, show = (name) => name) =>
+  const open = largestOf("Open", top.connections);
+  return [
+    h("h2", null, "Most open connections", h("small", null, `${count(top.connections)} in all`), missingReplicas(top.replicas)),
+    top.connections === 0
+      ? h("p.empty", null, "No connection is open.")
+      : [
+          open("Client", top.clients, (client) => [endButton({ client }), " ", blockButton(client)]),
+          open("Service", top.services, (service) => endButton({ service }), serviceLink),
+          open("Node", top.nodes, (node) => endButton({ node })),
+        ],
+    top.recent && recentSection(top.recent),
+    top.note && h("p.empty", null, sentence(top.note)),
+  ];
+}
+
+/** A client that floods a service with short connections has hardly any open ones. @param {Schemas["RecentConnections"]} all */
+function recentSection(all) {
+  const recent = largestOf("Recent", all.connections);
+  const missing = all.without_replicas.map((address) => ({ address, missing: "runs an earlier release" }));
+  return h(
+    "section",
+    { key: "recent" },
+    h("h2", null, "Recent connections", h("small", null, `${count(all.connections)} ended or half-open`), missingReplicas(missing)),
+    all.connections > 0 && [recent("Client", all.clients, blockButton), recent("Service", all.services, () => null, serviceLink)],
+  );
+}
+
+/** @param {Record<string, string>} filter */
+const endButton = (filter) => h("button", { onclick: () => endConnections(filter) }, "End…");
+
+/** @param {string} client */
+const blockButton = (client) => h("button", { onclick: () => act.block(client) }, "Block…");
+
+/**
+ * Returns a function that draws one table of counts, with their shares of all connections of that kind.
+ * @param {string} kind
+ * @param {number} all
+ * @returns {(title: string, counts: Schemas["ConnectionCount"][], buttons: (name: string) => Content, show?: (name: string) => Content)
+ *   => Content}
+ */
+function largestOf(kind, all) {
+  return (title, counts, buttons, show = (name) => name) =>
     h(
       "section.largest",
       { key: title },
       table(
-        [title, "#Open", "#Share", ""],
+        [title, `#${kind}`, "#Share", ""],
         counts.map(({ name, connections }) =>
           h(
             "tr",
@@ -43,17 +76,6 @@ export function connectionsView() {
         ),
       ),
     );
-  return [
-    h("h2", null, "Most open connections", h("small", null, `${count(all)} in all`), missingReplicas(top.replicas)),
-    all === 0
-      ? h("p.empty", null, "No connection is open.")
-      : [
-          largest("Client", top.clients, (client) => [end({ client }), " ", h("button", { onclick: () => act.block(client) }, "Block…")]),
-          largest("Service", top.services, (service) => end({ service }), serviceLink),
-          largest("Node", top.nodes, (node) => end({ node })),
-        ],
-    top.note && h("p.empty", null, sentence(top.note)),
-  ];
 }
 
 /** Shows how many connections of a client, node or service are open, and ends them on request. @param {Record<string, string>} filter */

@@ -6,7 +6,7 @@ import { allFindings, findingList, healthLine } from "./findings.js";
 import { count, duration, percent } from "./format.js";
 import { compare, live } from "./live.js";
 import { Pages } from "./pages.js";
-import { badge, table } from "./parts.js";
+import { badge, missingReplicas, table } from "./parts.js";
 import { ServiceList } from "./services.js";
 import { statesSection } from "./states.js";
 import { traffic, trafficSection } from "./traffic.js";
@@ -25,9 +25,12 @@ const blockPages = new Pages(10);
 /** @type {Schemas["Block"][] | null} null until everything has been read once */
 let blocked = null;
 
+/** @type {Schemas["CountingReplica"][]} */
+let countedBy = [];
+
 export async function readOverview() {
   const [answer] = await Promise.all([blockPages.read("blocks"), serviceList.read()]);
-  blocked = answer.blocks;
+  [blocked, countedBy] = [answer.blocks, answer.counted_by ?? []];
 }
 
 export function overview() {
@@ -120,7 +123,13 @@ function blocks(page) {
   return h(
     "section",
     { "aria-labelledby": "blocks" },
-    h("h2", { id: "blocks" }, "Blocked clients", h("button", { onclick: () => act.block() }, "Block clients…")),
+    h(
+      "h2",
+      { id: "blocks" },
+      "Blocked clients",
+      missingReplicas(countedBy),
+      h("button", { key: "block", onclick: () => act.block() }, "Block clients…"),
+    ),
     isLong &&
       h("div.filters", { key: "filters" }, blockPages.searchField("Search blocked clients", "Range or reason"), blockPages.buttons()),
     page.length === 0 ? h("p.empty", null, emptyText) : table(["Clients", "Reason", "Ends in", "Dropped packets", ""], page.map(blockRow)),
@@ -135,7 +144,7 @@ function blockRow(block) {
     h("td", null, block.cidr),
     h("td.text", null, block.reason),
     h("td", null, block.ms_left === null ? "no end" : duration(block.ms_left)),
-    h("td", null, count(block.packets)),
+    h("td", null, count(block.cluster_packets ?? block.packets)),
     h("td", null, h("button", { onclick: () => act.unblock(block.cidr) }, "Unblock…")),
   );
 }
