@@ -216,6 +216,19 @@ public static class ApiEndpoints
 
     public static ApiEndpoint UndrainNode { get; } = Write("POST", "/api/v1/nodes/{id}/undrain", "Send new connections to the node again.");
 
+    public static ApiEndpoint DrainNodes { get; } = WriteNodes(
+        "/api/v1/drain", "Drain several nodes. The guards consider them together, and none changes if one is refused.");
+
+    public static ApiEndpoint UndrainNodes { get; } = WriteNodes(
+        "/api/v1/undrain", "End the drains of several nodes. None changes if one is refused.");
+
+    private static ApiEndpoint WriteNodes(string path, string summary) =>
+        WriteWithoutTag("POST", path, summary, typeof(DrainRequest)) with
+        {
+            Parameters = [IdempotencyKey, .. WriteTerms],
+            OtherProblems = [404],
+        };
+
     public static ApiEndpoint WeighNode { get; } = Write(
         "PUT",
         "/api/v1/nodes/{id}/weight",

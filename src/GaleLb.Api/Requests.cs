@@ -6,6 +6,9 @@ namespace GaleLb.Api;
 
 public sealed record WeightRequest(int? Weight);
 
+/// <param name="Nodes">Their names; 1 to 1000.</param>
+public sealed record DrainRequest(IReadOnlyList<string>? Nodes);
+
 public sealed record BanRequest(string? Node, string? Duration, [property: LengthMax(1024)] string? Reason);
 
 public sealed record BlockRequest(string? Cidr, string? Duration, [property: LengthMax(1024)] string? Reason);

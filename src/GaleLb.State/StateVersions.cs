@@ -193,6 +193,9 @@ public static class StateVersions
     /// <summary>The log says at which ports a failed node accepts no connections, and guards do not protect it there.</summary>
     public const uint ClosedPorts = 11;
 
+    /// <summary>One command drains several nodes, or ends their drains.</summary>
+    public const uint JointDrains = 11;
+
     /// <summary>The keys independent and if_all_fail of services.</summary>
     public const uint KeptNodes = 11;
 
@@ -254,6 +257,7 @@ public static class StateVersions
         (SynCookies, "SYN cookies during floods, and syn_cookies of services"),
         (CurrentReasons, "nodes that show a failed check after a stop"),
         (ClosedPorts, "guards that let dead suspects be replaced"),
+        (JointDrains, "galectl node drain and undrain with several names"),
         (KeptNodes, "independent and if_all_fail of services"),
         (HeldLists, "services that switch to another list of nodes with one edit"),
         (Notes, "note of services"),

@@ -41,6 +41,41 @@ public sealed class NodeDrainCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task UntilEmpty_SeveralNodes_DrainsThemWithOneRequestAndWaitsForAll()
+    {
+        _replica.Answer("POST /api/v1/drain", """{"index":43,"outcome":"committed"}""").Answer(Count, Node(2)).Answer(Count, Node(0));
+        foreach (int open in new[] { 1, 1, 0 })
+            _replica.Answer("GET /api/v1/nodes/b?open=true", Node(open));
+
+        GalectlRun run = await RunAsync("b a --until-empty");
+
+        (run.ExitCode, run.Error).Should().Be((0, "3 connections left\n1 connection left\n"));
+        run.Lines.Should().Equal("nodes a, b get no new connections; committed at index 43", "nodes a, b have no connections");
+        _replica.Received.Single(request => request.Method == "POST").Body.Should().Be("""{"nodes":["a","b"]}""");
+    }
+
+    [Fact]
+    public async Task Undrain_SeveralNodes_WaitsForEach()
+    {
+        _replica.Answer("POST /api/v1/undrain", """{"index":44,"outcome":"committed"}""")
+            .Answer("GET /api/v1/nodes/a", """{"state":"routable","weight":1}""").Answer("GET /api/v1/nodes/b", """{"state":"probing"}""")
+            .Answer("GET /api/v1/nodes/b", """{"state":"routable","weight":1}""");
+
+        GalectlRun run = await GalectlRun.WithoutPausesAsync("--api", _replica.Url, "undrain", "a", "b", "--until-routable");
+
+        (run.ExitCode, run.Error).Should().Be((0, "node b is probing\n"));
+        run.Lines.Should().Equal("ended the drains of nodes a, b; committed at index 44", "nodes a, b are routable");
+    }
+
+    [Fact]
+    public async Task Drain_SeveralNodesWithIfMatch_SendsNothing()
+    {
+        (await RunAsync("b --if-match 4")).ExitCode.Should().Be(2);
+
+        _replica.Received.Should().BeEmpty();
+    }
+
+    [Fact]
     public async Task UntilEmpty_ReplicaRepeatsOneCount_WaitsForAnother()
     {
         foreach ((int open, int second) in new[] { (0, 1), (0, 1), (1, 2), (0, 3), (0, 4) })

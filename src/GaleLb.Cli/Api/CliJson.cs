@@ -37,6 +37,7 @@ namespace GaleLb.Cli.Api;
 [JsonSerializable(typeof(DifferencesDocument))]
 [JsonSerializable(typeof(ProblemDocument))]
 [JsonSerializable(typeof(JsonObject))]
+[JsonSerializable(typeof(DrainRequest))]
 [JsonSerializable(typeof(BanRequest))]
 [JsonSerializable(typeof(MemberRequest))]
 [JsonSerializable(typeof(TransferRequest))]

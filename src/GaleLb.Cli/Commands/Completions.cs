@@ -15,6 +15,18 @@ internal sealed class Completions(GlobalOptions globals)
         return id;
     }
 
+    public Argument<string[]> SeveralNodes()
+    {
+        Argument<string[]> names = new("NODE")
+        {
+            Description = "The names of the nodes; if one is refused, none changes",
+            HelpName = "NODE",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        names.CompletionSources.Add(NodeNames);
+        return names;
+    }
+
     public Argument<string> Service()
     {
         Argument<string> name = new("SERVICE") { Description = "The service's name", HelpName = "SERVICE" };

@@ -7,8 +7,8 @@ using GaleLb.Configuration;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary><c>galectl node drain ID</c>: drains a node, and can wait until it has no connections.</summary>
-internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnvironment environment) : INodeWait
+/// <summary><c>galectl node drain NODE...</c>: drains nodes, and can wait until they have no connections.</summary>
+internal sealed class NodeDrainCommand(ApiCall call, string[] nodes, GalectlEnvironment environment) : INodeWait
 {
     /// <summary>A connection counts only after its handshake, which may have begun just before the drain.</summary>
     private const int EmptyAnswersNeeded = 2;
@@ -19,9 +19,9 @@ internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnviron
     private bool IsEmpty => _emptyAnswers >= EmptyAnswersNeeded;
 
     public static Command Create(GlobalOptions globals, Completions completions) => WaitingNodeCommand.Create(
-        globals, new Command("drain", "Send no new connections to the node; existing ones continue"), completions.Node(),
-        WaitingNodeCommand.Until("--until-empty", "no replica has connections of the node"),
-        (call, node) => new NodeDrainCommand(call, node, globals.Environment));
+        globals, new Command("drain", "Send no new connections to the nodes; existing ones continue"), completions.SeveralNodes(),
+        WaitingNodeCommand.Until("--until-empty", "no replica has connections of the nodes"),
+        (call, nodes) => new NodeDrainCommand(call, nodes, globals.Environment));
 
     public async Task<string> WaitAsync(TimeSpan limit, CancellationToken cancellation)
     {
@@ -34,9 +34,13 @@ internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnviron
             int newCounts = counted is not null && _last.CountedAt == counted ? 0 : 1;
             _emptyAnswers = _last is { Connections: 0, WaitingFor: [] } ? _emptyAnswers + newCounts : 0;
             if (IsEmpty)
-                return $"node {node} has no connections";
+                return $"{WaitingNodeCommand.Subject(nodes, "has", "have")} no connections";
             if (_emptyAnswers == 0 && environment.Time.GetElapsedTime(started) >= limit)
-                throw new ApiException($"gave up after {DurationText.Format(limit)}; node {node} stays drained: {_last.Text}");
+            {
+                string stay = WaitingNodeCommand.Subject(nodes, "stays", "stay");
+                throw new ApiException($"gave up after {DurationText.Format(limit)}; {stay} drained: {_last.Text}");
+            }
+
             if (_emptyAnswers == 0 && _last.Text != shown)
                 call.Error.WriteLines(_last.Text, indent: 0);
             await environment.Delay(WaitingNodeCommand.Interval, cancellation);
@@ -51,6 +55,21 @@ internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnviron
     };
 
     private async Task<Remainder> CountAsync(CancellationToken cancellation)
+    {
+        List<Remainder> all = [];
+        foreach (string node in nodes)
+        {
+            Remainder one = await CountAsync(node, cancellation);
+            if (one.Connections is null)
+                return one;
+            all.Add(one);
+        }
+
+        string[] doubts = [.. all.SelectMany(one => one.WaitingFor).Distinct(StringComparer.Ordinal)];
+        return new Remainder(all.Sum(one => one.Connections), doubts, all[0].CountedAt);
+    }
+
+    private async Task<Remainder> CountAsync(string node, CancellationToken cancellation)
     {
         byte[] body;
         try

@@ -6,18 +6,18 @@ using GaleLb.Configuration;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary><c>galectl node undrain ID</c>: ends the drain of a node, and can wait until it is routable.</summary>
+/// <summary><c>galectl node undrain NODE...</c>: ends the drains of nodes, and can wait until they are routable.</summary>
 /// <remarks>It waits for no kernel: the drain of the next node comes later in the log, so no replica can apply that first.</remarks>
-internal sealed class NodeUndrainCommand(ApiCall call, string node, GalectlEnvironment environment) : INodeWait
+internal sealed class NodeUndrainCommand(ApiCall call, string[] nodes, GalectlEnvironment environment) : INodeWait
 {
     private string? _state;
     private string? _obstacle;
     private bool _isRoutable;
 
     public static Command Create(GlobalOptions globals, Completions completions) => WaitingNodeCommand.Create(
-        globals, new Command("undrain", "Send new connections to the node again and reset its failures"), completions.Node(),
-        WaitingNodeCommand.Until("--until-routable", "the node is routable for all its services"),
-        (call, node) => new NodeUndrainCommand(call, node, globals.Environment));
+        globals, new Command("undrain", "Send new connections to the nodes again and reset their failures"), completions.SeveralNodes(),
+        WaitingNodeCommand.Until("--until-routable", "each node is routable for all its services"),
+        (call, nodes) => new NodeUndrainCommand(call, nodes, globals.Environment));
 
     public async Task<string> WaitAsync(TimeSpan limit, CancellationToken cancellation)
     {
@@ -35,7 +35,7 @@ internal sealed class NodeUndrainCommand(ApiCall call, string node, GalectlEnvir
         }
 
         (_isRoutable, _obstacle) = (true, null);
-        return $"node {node} is routable";
+        return $"{WaitingNodeCommand.Subject(nodes, "is", "are")} routable";
     }
 
     public void AddResult(JsonNode answer) => answer["until_routable"] = new JsonObject
@@ -45,8 +45,20 @@ internal sealed class NodeUndrainCommand(ApiCall call, string node, GalectlEnvir
         ["waiting_for"] = _obstacle is null ? new JsonArray() : new JsonArray((JsonNode)_obstacle),
     };
 
-    /// <summary>Returns why the node cannot take over from another one yet; null if it can.</summary>
+    /// <summary>Returns the obstacle of the first node that has one.</summary>
     private async Task<string?> ReadObstacleAsync(CancellationToken cancellation)
+    {
+        foreach (string node in nodes)
+        {
+            if (await ReadObstacleAsync(node, cancellation) is { } obstacle)
+                return obstacle;
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns why the node cannot take over from another one yet; null if it can.</summary>
+    private async Task<string?> ReadObstacleAsync(string node, CancellationToken cancellation)
     {
         byte[] body;
         _state = null;

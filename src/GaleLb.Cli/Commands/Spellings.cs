@@ -81,6 +81,7 @@ internal static class Spellings
         ["drain" or "undrain"] or ["drain" or "undrain", not ("node" or "nodes")] => ["node", .. words],
         ["block", var verb] when IsReadVerb(verb) => ["blocks"],
         [var verb, var noun, .. var rest] when Verbs.Contains(verb) && Lists.Contains(NounOf(noun)) => Join(NounOf(noun), verb, rest),
+        ["drain" or "undrain", _, _, ..] => ["node", .. words],
         ["service" or "svc", var name] when !Verbs.Contains(name) => ["services", "show", name],
         [var noun, var verb, .. var rest] => Join(NounOf(noun), verb, rest),
         [var noun] => [NounOf(noun)],

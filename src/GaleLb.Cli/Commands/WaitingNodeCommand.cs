@@ -1,12 +1,13 @@
 using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
+using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary>Waits for the effect of a command on a node.</summary>
+/// <summary>Waits for the effect of a command on its nodes.</summary>
 internal interface INodeWait
 {
     /// <summary>Returns the line that reports the success.</summary>
@@ -17,13 +18,17 @@ internal interface INodeWait
     void AddResult(JsonNode answer);
 }
 
-/// <summary>Builds a command that posts its name to a node, with an option that then waits for the effect.</summary>
+/// <summary>Builds a command that posts its name to one or more nodes, with an option that then waits for the effect.</summary>
 internal static class WaitingNodeCommand
 {
     /// <summary>How often a waiting command reads the node.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     public static string PathOf(string node) => $"nodes/{Uri.EscapeDataString(node)}";
+
+    /// <summary>Returns "node a has" or "nodes a, b have", with the given forms of the verb.</summary>
+    public static string Subject(IReadOnlyList<string> nodes, string singular, string plural) =>
+        nodes is [var node] ? $"node {node} {singular}" : $"nodes {string.Join(", ", nodes)} {plural}";
 
     public static Option<string?> Until(string name, string condition) => new(name)
     {
@@ -33,7 +38,7 @@ internal static class WaitingNodeCommand
     };
 
     public static Command Create(
-        GlobalOptions globals, Command command, Argument<string> id, Option<string?> until, Func<ApiCall, string, INodeWait> createWait)
+        GlobalOptions globals, Command command, Argument<string[]> id, Option<string?> until, Func<ApiCall, string[], INodeWait> createWait)
     {
         command.Add(id);
         command.Add(until);
@@ -47,16 +52,20 @@ internal static class WaitingNodeCommand
         write.AddTo(command);
         return globals.Handle(command, (call, parsed, cancellation) =>
         {
-            string node = parsed.GetRequiredValue(id);
+            string[] nodes = [.. parsed.GetRequiredValue(id).Distinct(StringComparer.Ordinal)];
+            if (nodes.Length > 1 && write.HasIfMatch(parsed))
+                throw new UsageException("--if-match compares the index of one node; expected one name with it");
+            ApiRequest request = nodes is [var node]
+                ? new ApiRequest(HttpMethod.Post, $"{PathOf(node)}/{command.Name}")
+                : ApiRequest.Of(HttpMethod.Post, command.Name, new DrainRequest(nodes), CliJson.Default.DrainRequest);
             TimeSpan limit = parsed.GetValue(until) is { } text
                 ? DurationArgument.Parse(until.Name, text, TimeSpan.MaxValue)
                 : TimeSpan.MaxValue;
             return parsed.GetResult(until) is null || write.IsDryRun(parsed)
                 ? SendAsync(call)
-                : RunAsync(call, SendAsync, createWait(call, node), limit, cancellation);
+                : RunAsync(call, SendAsync, createWait(call, nodes), limit, cancellation);
 
-            Task<int> SendAsync(ApiCall through) =>
-                write.SendAsync(through, parsed, new ApiRequest(HttpMethod.Post, $"{PathOf(node)}/{command.Name}"), cancellation);
+            Task<int> SendAsync(ApiCall through) => write.SendAsync(through, parsed, request, cancellation);
         });
     }
 

@@ -92,6 +92,8 @@ internal sealed class WriteOptions
 
     public bool IsDryRun(ParseResult parsed) => parsed.GetValue(_dryRun);
 
+    public bool HasIfMatch(ParseResult parsed) => parsed.GetValue(_ifMatch) is not null;
+
     /// <summary>Returns the key for one of several requests of a command; null if the user has not set a key.</summary>
     public string? KeyOf(ParseResult parsed, string part) => parsed.GetValue(_idempotencyKey) is { } key ? $"{key}-{part}" : null;
 

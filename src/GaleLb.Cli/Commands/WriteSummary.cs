@@ -20,6 +20,8 @@ internal static class WriteSummary
             ("DELETE", ["nodes", var name]) => $"removed node {name}",
             ("POST", ["nodes", var name, "drain"]) => $"node {name} gets no new connections",
             ("POST", ["nodes", var name, "undrain"]) => $"ended the drain of node {name}",
+            ("POST", ["drain"]) => $"nodes {Field("nodes")} get no new connections",
+            ("POST", ["undrain"]) => $"ended the drains of nodes {Field("nodes")}",
             ("PUT", ["nodes", var name, "weight"]) => $"node {name} has {(Field("weight") is { } to ? $"weight {to}" : "its own weight")}",
             ("POST", ["blacklist"]) => $"banned node {Field("node")}{Duration()}",
             ("DELETE", ["blacklist", var name]) => $"lifted the ban of node {name}",

@@ -251,7 +251,7 @@ internal sealed class CommandRunner(
         CommandPreview preview = CommandPreview.Of(state, envelope);
         if (!preview.Answer.IsOk)
             return Refused(preview.Answer, envelope.Command);
-        ChangeReport? endings = envelope.Command is NodeCommand or ServiceCommand ? endingsReport : null;
+        ChangeReport? endings = envelope.Command is NodeCommand or SetNodeDrains or ServiceCommand ? endingsReport : null;
         string[] forcing = options.Overrides.HasFlag(Overrides.SkipChecks) && MayChangeChecks(envelope.Command)
             ? pending.DescribeForcing(pending.Of(envelope.Command, preview.Answer.Index, preview.After))
             : [];
@@ -271,6 +271,8 @@ internal sealed class CommandRunner(
     private Problem Refused(CommandAnswer answer, Command command) => command switch
     {
         NodeCommand wanted => Problem.Refused(answer, wanted.Node, states.State.Nodes.Keys),
+        SetNodeDrains wanted =>
+            Problem.Refused(answer, wanted.Nodes.Except(states.State.Nodes.Keys).FirstOrDefault(""), states.State.Nodes.Keys),
         ServiceCommand wanted => Problem.Refused(answer, wanted.Service, states.State.Services.Keys),
         _ => Problem.Refused(answer),
     };

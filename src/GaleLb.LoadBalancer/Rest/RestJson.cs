@@ -36,6 +36,7 @@ namespace GaleLb.LoadBalancer.Rest;
 [JsonSerializable(typeof(WriteDocument))]
 [JsonSerializable(typeof(DryRunDocument))]
 [JsonSerializable(typeof(WeightRequest))]
+[JsonSerializable(typeof(DrainRequest))]
 [JsonSerializable(typeof(BanRequest))]
 [JsonSerializable(typeof(BlockRequest))]
 [JsonSerializable(typeof(MemberRequest))]

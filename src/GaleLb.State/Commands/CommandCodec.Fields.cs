@@ -49,6 +49,7 @@ public static partial class CommandCodec
         CommandKind.RecordFinding when codec.StateVersion >= StateVersions.Findings => Fields(ref codec, (RecordFinding?)value),
         CommandKind.DrainNode => Fields(ref codec, (DrainNode?)value),
         CommandKind.UndrainNode => new UndrainNode(codec.Text(((UndrainNode?)value)?.Node)),
+        CommandKind.SetNodeDrains when codec.StateVersion >= StateVersions.JointDrains => Fields(ref codec, (SetNodeDrains?)value),
         CommandKind.SetNodeWeight => Fields(ref codec, (SetNodeWeight?)value),
         CommandKind.RemoveNode => Fields(ref codec, (RemoveNode?)value),
         CommandKind.BanNode => Fields(ref codec, (BanNode?)value),
@@ -160,6 +161,9 @@ public static partial class CommandCodec
 
     private static DrainNode Fields(scoped ref FieldCodec codec, DrainNode? value) =>
         new(codec.Text(value?.Node), codec.Bool(value?.Force));
+
+    private static SetNodeDrains Fields(scoped ref FieldCodec codec, SetNodeDrains? value) =>
+        new(codec.Texts(value?.Nodes, SetNodeDrains.NodesMax), codec.Bool(value?.IsDrained), codec.Bool(value?.Force));
 
     private static SetNodeWeight Fields(scoped ref FieldCodec codec, SetNodeWeight? value) =>
         new(codec.Text(value?.Node), codec.OptionalU16(value?.Weight), codec.Bool(value?.Force));

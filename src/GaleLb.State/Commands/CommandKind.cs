@@ -137,4 +137,7 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 11.</summary>
     NodeClosedPorts = 101,
+
+    /// <summary>Requires state version 11.</summary>
+    SetNodeDrains = 110,
 }

@@ -37,6 +37,7 @@ public static class CommandTexts
         DefineNode define => [Node(define.Node), .. Services("services", define.Definition.Services)],
         ChangeSourceNode change => [Service("name", change.Group), Node(change.Source), .. Of(change.Change)],
         NodeCommand requested => [Node(requested.Node)],
+        SetNodeDrains drains => drains.Nodes.Select(Node),
         NodeRegister register => [Node(register.Node), .. Services("services", register.Description.Services)],
         NodeServiceHealth health => [Node(health.Node), .. Services("not_serving", health.NotServing)],
         NodeDrainRequests drain => [Node(drain.Node), .. Services("not_serving", drain.NotServing), .. Services(

@@ -73,6 +73,7 @@ public static class CommandRules
             BindGroup bind => BindingRules.Apply(transition, bind),
             GroupCommand requested => GroupRules.Apply(transition, requested),
             NodeCommand requested => GroupRules.Follow(transition, requested, () => NodeCommandRules.Apply(transition, requested)),
+            SetNodeDrains drains => transition.Attempt(() => NodeCommandRules.SetDrains(transition, drains)),
             ChangeSourceNode change => SourceRules.Apply(transition, change),
             ServiceCommand requested => GroupRules.Follow(transition, requested, () => ServiceRules.Apply(transition, requested)),
             BlockCommand or BlockExpired => BlockRules.Apply(transition, command),

@@ -27,6 +27,26 @@ internal static class NodeCommandRules
         };
     }
 
+    /// <summary>The guards see each drain after those before it. The caller takes all back if one is refused.</summary>
+    public static CommandAnswer SetDrains(Transition t, SetNodeDrains command)
+    {
+        if (command.Nodes.FirstOrDefault(name => t.State.FindNode(name) is null) is { } unknown)
+            return t.UnknownNode(unknown);
+        bool hasChanged = false;
+        foreach (string name in command.Nodes)
+        {
+            bool wasDrained = t.State.Nodes[name].Draining;
+            CommandAnswer answer = Apply(t, command.IsDrained ? new DrainNode(name, command.Force) : new UndrainNode(name));
+            if (!answer.IsOk && hasChanged && command.IsDrained)
+                return t.Conflict($"without the other named nodes, {answer.Message}", answer.Field);
+            if (!answer.IsOk)
+                return answer;
+            hasChanged |= wasDrained != command.IsDrained;
+        }
+
+        return hasChanged ? t.Ok() : t.Ok(TextCode.NothingToChange);
+    }
+
     private static CommandAnswer DefineGuarded(Transition t, NodeDefinition definition)
     {
         ClusterState before = t.State;

@@ -76,6 +76,7 @@ internal static class CommandSamples
         new DeparturesExpired("node-1"),
         new ServiceChecked("web", Seen, [new NodeIndex(3), new NodeIndex(9)]),
         new DrainNode("node-1", Force: true),
+        new SetNodeDrains(["node-1", "node-2"], IsDrained: true, Force: false),
         new UndrainNode("node-1"),
         new SetNodeWeight("node-1", 5, Force: false),
         new SetNodeWeight("node-1", null, Force: true),

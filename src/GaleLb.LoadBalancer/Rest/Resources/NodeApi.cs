@@ -44,6 +44,8 @@ internal sealed class NodeApi(
         });
         routes.Map(ApiEndpoints.DrainNode, (request, id) => runner.RunAsync(request, options => new DrainNode(id, options.Force)));
         routes.Map(ApiEndpoints.UndrainNode, (request, id) => runner.RunAsync(request, _ => new UndrainNode(id)));
+        routes.Map(ApiEndpoints.DrainNodes, request => SetDrainsAsync(request, isDrained: true));
+        routes.Map(ApiEndpoints.UndrainNodes, request => SetDrainsAsync(request, isDrained: false));
         routes.Map(ApiEndpoints.WeighNode, (request, id) =>
             runner.RunAsync(request, RestJson.Default.WeightRequest, (body, options) => Weigh(id, body, options)));
         routes.Map(ApiEndpoints.DefineNode, (request, id) =>
@@ -52,6 +54,19 @@ internal sealed class NodeApi(
         routes.Map(ApiEndpoints.Blacklist, request => states.ReadAsync(request, Blacklist));
         routes.Map(ApiEndpoints.BanNode, request => runner.RunAsync(request, RestJson.Default.BanRequest, Ban));
         routes.Map(ApiEndpoints.UnbanNode, (request, id) => runner.RunAsync(request, _ => new UnbanNode(id)));
+    }
+
+    private async Task<IResult> SetDrainsAsync(HttpRequest request, bool isDrained)
+    {
+        await runner.RequireVersionAsync(StateVersions.JointDrains, request);
+        return await runner.RunAsync(request, RestJson.Default.DrainRequest, (body, options) =>
+        {
+            if (!options.Conditions.IsEmpty)
+                throw Problem.BadRequest("If-Match and If-None-Match apply to one node; expected neither in a request for several.");
+            return body.Nodes is { Count: > 0 and <= SetNodeDrains.NodesMax } names
+                ? new SetNodeDrains([.. names], isDrained, options.Force)
+                : throw Problem.Invalid("nodes", $"the names of 1 to {SetNodeDrains.NodesMax} nodes expected");
+        });
     }
 
     private DefineNode Define(string id, NodeRequest body, RequestOptions options) => new(definitions.Read(id, body))

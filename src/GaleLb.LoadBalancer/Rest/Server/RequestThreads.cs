@@ -9,7 +9,7 @@ internal sealed class RequestThreads
     private static readonly ApiEndpoint[] OfOperators =
     [
         ApiEndpoints.Status, ApiEndpoints.Cluster, ApiEndpoints.DrainNode, ApiEndpoints.UndrainNode, ApiEndpoints.DrainMember,
-        ApiEndpoints.UndrainMember, ApiEndpoints.Node,
+        ApiEndpoints.UndrainMember, ApiEndpoints.Node, ApiEndpoints.DrainNodes, ApiEndpoints.UndrainNodes,
     ];
 
     public RequestQueue Reads { get; } = new("api_reads");
