@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 public sealed record AddressesDocument : AnswerDocument
@@ -64,4 +66,8 @@ public sealed record FloatingCheckDocument
 
     /// <summary>Why the replica does not pass, or what it still waits for.</summary>
     public string? Detail { get; set; }
+
+    /// <summary>What the detail refers to.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MentionsDocument? Mentions { get; set; }
 }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 [MayLack(nameof(TableDigest))]
@@ -25,6 +27,10 @@ public sealed record ClusterDocument : AnswerDocument
 
     /// <summary>Whether replicas at the same log index have the same forwarding table.</summary>
     public bool DigestsAgree { get; set; } = true;
+
+    /// <summary>What the obstacles, reasons and advice in this document refer to.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MentionsDocument? Mentions { get; set; }
 }
 
 public sealed record MemberDocument

@@ -47,4 +47,8 @@ public sealed record FindingDocument
 
     /// <summary>What was seen, the likely cause and the remedy.</summary>
     public string Message { get; set; } = "";
+
+    /// <summary>What the message refers to.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MentionsDocument? Mentions { get; set; }
 }

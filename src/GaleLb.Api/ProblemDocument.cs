@@ -16,4 +16,8 @@ public sealed record ProblemDocument
     /// <summary>With status 410: the oldest log index that is still available.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ulong? OldestIndex { get; set; }
+
+    /// <summary>What the detail refers to.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MentionsDocument? Mentions { get; set; }
 }

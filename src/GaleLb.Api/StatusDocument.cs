@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 [MayLack(nameof(TableDigest))]
@@ -22,6 +24,10 @@ public sealed record StatusDocument : AnswerDocument
 
     /// <summary>The number of further findings. Each replica reports at most 100.</summary>
     public int FindingsOmitted { get; set; }
+
+    /// <summary>What waiting and the messages of the data plane refer to. Each finding has its own.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MentionsDocument? Mentions { get; set; }
 }
 
 public sealed record ReplicaDocument

@@ -12,6 +12,10 @@ public sealed record WriteDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Detail { get; set; }
 
+    /// <summary>What the detail refers to.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MentionsDocument? Mentions { get; set; }
+
     /// <summary>Addresses of the replicas whose kernels use the change.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? AppliedOn { get; set; }

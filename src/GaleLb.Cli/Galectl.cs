@@ -45,8 +45,7 @@ internal static class Galectl
         {
             // Print received data before the error message.
             int code = await FlushAsync(environment, failed);
-            Command command = parsed.CommandResult.Command;
-            WriteError(environment, WriteOptions.Reword(LocalRead.Reword(e.Message, command), command));
+            WriteError(environment, e.Message);
             return code;
         }
         catch (OperationCanceledException)

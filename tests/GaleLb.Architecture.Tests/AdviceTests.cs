@@ -7,7 +7,10 @@ public sealed partial class AdviceTests
 {
     /// <summary>The chart runs no gale-node, and checks of units report how their own call of systemctl has ended.</summary>
     private static readonly string[] Exempt =
-        ["src/GaleLb.Platform/ReplicaAdvice.cs", "src/GaleLb.Node/", "src/GaleLb.Checks/MachineCheckRunner.cs"];
+    [
+        "src/GaleLb.Platform/ReplicaAdvice.cs", "src/GaleLb.Node/", "src/GaleLb.Checks/MachineCheckRunner.cs",
+        "src/GaleLb.LoadBalancer/Rest/SuggestedCommands.cs",
+    ];
 
     [Theory]
     [InlineData("src", "*.cs")]

@@ -72,6 +72,8 @@ internal sealed class ApiClient : IDisposable
     /// <summary>The directory of <see cref="LocalToken"/>; null if the user has given another token.</summary>
     public string? LocalTokens { get; init; }
 
+    public ProblemText Problems { get; init; } = new([]);
+
     /// <summary>The replica that gave the last successful answer; null before the first one.</summary>
     public Uri? LastAnswered { get; private set; }
 
@@ -194,16 +196,6 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
-    /// <summary>
-    /// Converts a problem document to an error message. Further lines are indented, because they may quote text of users.
-    /// </summary>
-    public static string Describe(ProblemDocument problem, string title)
-    {
-        string field = problem.Field is { Length: > 0 } name ? $" ({name})" : "";
-        string detail = problem.Detail is { Length: > 0 } text ? $": {text.ReplaceLineEndings("\n  ")}" : "";
-        return $"{(problem.Title is { Length: > 0 } given ? given : title)}{field}{detail}";
-    }
-
     /// <exception cref="ApiException">The response is not a valid document of this API.</exception>
     public static T Parse<T>(byte[] body, JsonTypeInfo<T> type)
         where T : class
@@ -256,7 +248,7 @@ internal sealed class ApiClient : IDisposable
         response.Content.Headers.ContentType?.MediaType == "application/problem+json";
 
     /// <summary>Converts a response with an error status to a message.</summary>
-    private static string Refusal(HttpResponseMessage response, byte[] body)
+    private string Refusal(HttpResponseMessage response, byte[] body)
     {
         string status = $"{(int)response.StatusCode} {response.ReasonPhrase}".TrimEnd();
         if (!HasProblem(response))
@@ -268,7 +260,7 @@ internal sealed class ApiClient : IDisposable
             return body.Length == 0 ? $"answered {status}{unknown}" : $"answered {status}{unknown}: {Shown(body)}";
         }
 
-        return Describe(Parse(body, CliJson.Default.ProblemDocument), status);
+        return Problems.Of(Parse(body, CliJson.Default.ProblemDocument), status);
     }
 
     private static string Reason(HttpRequestException e, Uri address) => e switch

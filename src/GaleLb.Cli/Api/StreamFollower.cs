@@ -62,6 +62,6 @@ internal sealed class StreamFollower(ApiClient api, Func<TimeSpan, CancellationT
         }
     }
 
-    private static string Describe(ServerEvent received) =>
-        ApiClient.Describe(ApiClient.Parse(Encoding.UTF8.GetBytes(received.Data), CliJson.Default.ProblemDocument), received.Name);
+    private string Describe(ServerEvent received) =>
+        api.Problems.Of(ApiClient.Parse(Encoding.UTF8.GetBytes(received.Data), CliJson.Default.ProblemDocument), received.Name);
 }

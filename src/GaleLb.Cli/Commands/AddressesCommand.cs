@@ -119,7 +119,8 @@ internal static class AddressesCommand
         {
             foreach (FloatingCheckDocument check in section.Checks ?? [])
             {
-                table.Add(Quantity.OrDash(section.Floating), check.Replica, check.Result, Quantity.OrDash(check.Detail));
+                string detail = new ReplicaMessages(call, []).Prepare(Quantity.OrDash(check.Detail), check.Mentions);
+                table.Add(Quantity.OrDash(section.Floating), check.Replica, check.Result, detail);
             }
         }
 
@@ -129,13 +130,14 @@ internal static class AddressesCommand
 
     private static async Task WriteBriefAsync(IReadOnlyList<AddressDocument> addresses, ApiCall call, CancellationToken cancellation)
     {
-        ReplicaLabels replicas = await ReplicaLabels.ReadAsync(call, addresses.Select(a => a.Holder ?? a.Next ?? a.SourceOf), cancellation);
+        ReplicaMessages replicas =
+            await ReplicaMessages.ReadAsync(call, addresses.Select(a => a.Holder ?? a.Next ?? a.SourceOf), cancellation);
         TextTable table = new("ADDRESS", "HOLDER", "REASON", "LAST CLIENT", "SERVICES");
         foreach (AddressDocument address in addresses)
         {
             table.Add(
-                address.Address, replicas.Apply(Quantity.OrDash(address.Holder)), replicas.Apply(Reason(address)), LastClient(address),
-                replicas.Apply(Purpose(address)));
+                address.Address, replicas.LabelOf(Quantity.OrDash(address.Holder)), Reason(address, replicas.LabelOf), LastClient(address),
+                Purpose(address, replicas.LabelOf));
         }
 
         table.WriteFitted(call.Output);
@@ -147,26 +149,26 @@ internal static class AddressesCommand
         foreach (AddressDocument address in addresses)
         {
             table.Add(
-                address.Address, Quantity.OrDash(address.Holder), Quantity.OrDash(address.HolderAddress), Reason(address),
-                Quantity.Number(address.Epoch), LastClient(address), Purpose(address));
+                address.Address, Quantity.OrDash(address.Holder), Quantity.OrDash(address.HolderAddress), Reason(address, id => id),
+                Quantity.Number(address.Epoch), LastClient(address), Purpose(address, id => id));
         }
 
         table.Write(output);
     }
 
-    private static string Reason(AddressDocument address) => address switch
+    private static string Reason(AddressDocument address, Func<string, string> labelOf) => address switch
     {
         { Unserved: true, Holder: not null } => "unserved",
-        { Next: { } next } => $"moving to {next}",
+        { Next: { } next } => $"moving to {labelOf(next)}",
         _ => Quantity.OrDash(address.Reason),
     };
 
     private static string LastClient(AddressDocument address) =>
         address.LastClientAgoMs is { } ago ? $"{Quantity.Milliseconds(ago)} ago" : "-";
 
-    private static string Purpose(AddressDocument address) => address switch
+    private static string Purpose(AddressDocument address, Func<string, string> labelOf) => address switch
     {
-        { SourceOf: { } home } => $"source of {home}",
+        { SourceOf: { } home } => $"source of {labelOf(home)}",
         { Floating: { } name } => $"floating {name}",
         _ => string.Join(", ", address.Services),
     };

@@ -69,21 +69,22 @@ internal static class ClusterCommand
             WriteDifferences(output, $"{m.Address} has different settings:", m.Differences);
         }
 
-        ReplicaLabels labels = new(call.IsBrief ? cluster.Members : []);
+        ReplicaMessages messages = new(call, cluster.Members);
+        string Prepare(string message) => messages.Prepare(message, cluster.Mentions);
         string? advice = cluster.NoQuorum ?? cluster.NoLeader;
         foreach (string obstacle in MembersOf(cluster).Select(m => m.Obstacle).OfType<string>())
         {
             if (advice?.Contains(obstacle, StringComparison.Ordinal) != true)
             {
-                output.WriteWrapped(labels.Apply(obstacle), Tone.Bad);
+                output.WriteWrapped(Prepare(obstacle), Tone.Bad);
             }
         }
 
-        WriteNonMembers(output, "waiting", cluster.Waiting, labels);
-        WriteNonMembers(output, "refused", cluster.Refused, labels);
+        WriteNonMembers(output, "waiting", cluster.Waiting, Prepare);
+        WriteNonMembers(output, "refused", cluster.Refused, Prepare);
         if (cluster.Founding is { } bootstrap)
         {
-            output.WriteWrapped($"founding: {bootstrap}", Tone.Attention);
+            output.WriteWrapped($"founding: {Prepare(bootstrap)}", Tone.Attention);
         }
 
         if (cluster.Leader is null)
@@ -93,7 +94,7 @@ internal static class ClusterCommand
 
         if (advice is not null)
         {
-            output.WriteWrapped(labels.Apply(advice), Tone.Bad);
+            output.WriteWrapped(Prepare(advice), Tone.Bad);
         }
 
         if (!cluster.DigestsAgree)
@@ -102,11 +103,12 @@ internal static class ClusterCommand
         }
     }
 
-    private static void WriteNonMembers(TextOutput output, string what, IReadOnlyList<NonMemberDocument> replicas, ReplicaLabels labels)
+    private static void WriteNonMembers(
+        TextOutput output, string what, IReadOnlyList<NonMemberDocument> replicas, Func<string, string> prepare)
     {
         foreach (NonMemberDocument s in replicas.ByAddress(replica => replica.Address))
         {
-            output.WriteWrapped($"{what}: {s.Address} ({s.Id}): {labels.Apply(s.Reason)}", Tone.Attention);
+            output.WriteWrapped($"{what}: {s.Address} ({s.Id}): {prepare(s.Reason)}", Tone.Attention);
             WriteDifferences(output, null, s.Differences);
         }
     }

@@ -35,7 +35,7 @@ internal static class FindingText
 
     /// <summary>Each replica of a line has the finding for each of its nodes.</summary>
     public static IEnumerable<string> Lines(IEnumerable<FindingDocument> findings) => findings
-        .GroupBy(finding => finding with { Replica = null, Subjects = null }, finding => finding.Replica)
+        .GroupBy(finding => finding with { Replica = null, Subjects = null, Mentions = null }, finding => finding.Replica)
         .GroupBy(replicas => (Finding: replicas.Key with { Node = null }, Replicas: Names("replica", replicas)), same => same.Key.Node)
         .Select(nodes => Line(nodes.Key.Finding, Names("node", nodes), nodes.Key.Replicas));
 

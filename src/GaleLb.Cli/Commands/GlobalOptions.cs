@@ -96,10 +96,11 @@ internal sealed class GlobalOptions
             {
                 return await run(call, parsed, cancellation);
             }
-            catch (ApiException error)
+            catch (ApiException error) when (error.Problem is { } problem)
             {
-                ReplicaLabels labels = await ReplicaLabels.ReadAsync(call, [error.Problem?.Detail], cancellation);
-                throw new ApiException(labels.Apply(error.Message)) { Problem = error.Problem };
+                IEnumerable<string> ids = ReplicaMessages.IdsIn(problem.Detail, problem.Mentions);
+                ReplicaMessages messages = await ReplicaMessages.ReadAsync(call, ids, cancellation);
+                throw new ApiException(messages.Prepare(error.Message, problem.Mentions)) { Problem = problem };
             }
         });
         return command;
@@ -164,6 +165,7 @@ internal sealed class GlobalOptions
             RequiresTls = authority is not null,
             ServerName = serverName,
             LocalTokens = localTokens,
+            Problems = new ProblemText([.. parsed.CommandResult.Command.Options.Select(option => option.Name)]),
         };
     }
 

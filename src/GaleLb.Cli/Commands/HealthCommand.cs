@@ -57,7 +57,8 @@ internal static class HealthCommand
 
     private static async Task<int> WriteAsync(byte[] status, ApiCall call, CancellationToken cancellation)
     {
-        HealthDocument health = ApiClient.Parse(status, CliJson.Default.StatusDocument).Health!;
+        StatusDocument parsed = ApiClient.Parse(status, CliJson.Default.StatusDocument);
+        HealthDocument health = parsed.Health!;
         (string word, int code) = health.State switch
         {
             "ok" => ("OK", 0),
@@ -73,10 +74,10 @@ internal static class HealthCommand
         }
 
         call.Output.WriteWrapped(Plain($"{word}: {health.Summary}"), FindingText.ToneOf(health.State));
-        ReplicaLabels replicas = await ReplicaLabels.ReadAsync(call, FindingText.Lines(health).Select(one => one.Text), cancellation);
-        foreach ((string severity, string line) in FindingText.Lines(health))
+        ReplicaMessages messages = await ReplicaMessages.ReadAsync(call, ReplicaMessages.IdsIn(parsed), cancellation);
+        foreach ((string severity, string line) in FindingText.Lines(messages.Prepare(parsed).Health!))
         {
-            string label = Plain($"{severity,-7} "), text = call.Output.Wrap(Plain(replicas.Apply(line)), label.Length);
+            string label = Plain($"{severity,-7} "), text = call.Output.Wrap(Plain(line), label.Length);
             call.Output.WriteLines(label + text, label.Length, FindingText.ToneOf(severity));
         }
 

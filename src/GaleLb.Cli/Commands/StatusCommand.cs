@@ -15,15 +15,16 @@ internal static class StatusCommand
 
     private static async Task WriteAsync(StatusDocument status, ApiCall call, CancellationToken cancellation)
     {
-        Write(status, await HolderSummary.ReadAsync(call, status, cancellation), call);
-        ReplicaLabels replicas = await ReplicaLabels.ReadAsync(call, FindingText.Lines(status).Select(line => line.Text), cancellation);
-        foreach ((string label, string text, Tone tone) in FindingText.Lines(status))
+        Cell[] holders = await HolderSummary.ReadAsync(call, status, cancellation);
+        ReplicaMessages messages = await ReplicaMessages.ReadAsync(call, ReplicaMessages.IdsIn(status), cancellation);
+        Write(status, holders, text => messages.Prepare(text, status.Mentions), call);
+        foreach ((string label, string text, Tone tone) in FindingText.Lines(messages.Prepare(status)))
         {
-            Line(call.Output, label, replicas.Apply(text), tone);
+            Line(call.Output, label, text, tone);
         }
     }
 
-    private static void Write(StatusDocument status, Cell[] holders, ApiCall call)
+    private static void Write(StatusDocument status, Cell[] holders, Func<string, string> prepare, ApiCall call)
     {
         RaftDocument raft = status.Raft;
         DataPlaneDocument plane = status.DataPlane;
@@ -45,8 +46,9 @@ internal static class StatusCommand
         Line(output, "role", $"{(isWitness ? "witness, " : "")}{raft.Role}, term {raft.Term}", raft.LeaderContact ? Tone.Good : Tone.Bad);
         if (status.Replica.Drained)
         {
-            string? self = call.IsBrief ? status.Replica.Address : status.Replica.Id;
-            Line(output, "drained", $"yes; to put it back into service: galectl cluster undrain {self}", Tone.Attention);
+            string undrain = $"galectl cluster undrain {(call.IsBrief ? status.Replica.Address : status.Replica.Id)}";
+            output.KeepWhole(undrain);
+            Line(output, "drained", $"yes; to put it back into service: {undrain}", Tone.Attention);
         }
 
         Line(output, "leader", Leader(raft), raft.Leader is not null && raft.LeaderContact ? Tone.Plain : Tone.Bad);
@@ -72,7 +74,7 @@ internal static class StatusCommand
         {
             string name = side.Down ? $"{side.Name} (down)" : side.Name;
             string label = side.Side == "both" ? "both sides" : $"{side.Side} side";
-            Line(output, label, $"{name}, {side.Mode}{(side.Reason is { } reason ? $": {reason}" : "")}");
+            Line(output, label, $"{name}, {side.Mode}{(side.Reason is { } reason ? $": {prepare(reason)}" : "")}");
         }
 
         if (!isWitness)
@@ -94,12 +96,12 @@ internal static class StatusCommand
 
         if (plane.Error is { } error)
         {
-            Line(output, "error", error, Tone.Bad);
+            Line(output, "error", prepare(error), Tone.Bad);
         }
 
         if (status.Waiting is { } waiting)
         {
-            Line(output, "waiting", waiting, Tone.Attention);
+            Line(output, "waiting", prepare(waiting), Tone.Attention);
         }
     }
 

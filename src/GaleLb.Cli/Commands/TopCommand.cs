@@ -66,7 +66,7 @@ internal static class TopCommand
                 Traffic? Growth(string name) => before.TryGetValue(name, out Traffic? then) ? now[name].Since(then) : null;
                 Cell[] holders = await HolderSummary.ReadAsync(call, status, cancellation);
                 call.Output.Control(ClearScreen);
-                Write(status, holders, new ReplicaLabels(call.IsBrief ? cluster.Members : []), call);
+                Write(new ReplicaMessages(call, cluster.Members).Prepare(status), holders, call);
                 Write(cluster, call.Output);
                 Write(services, s => Growth("service " + s), pause.TotalSeconds, call.Output);
                 Write(nodes, n => Growth("node " + n), pause.TotalSeconds, call.Output);
@@ -94,7 +94,7 @@ internal static class TopCommand
         }
     }
 
-    private static void Write(StatusDocument status, Cell[] holders, ReplicaLabels replicas, ApiCall call)
+    private static void Write(StatusDocument status, Cell[] holders, ApiCall call)
     {
         TextOutput output = call.Output;
         string digest = call.IsBrief ? "" : $"  table {Quantity.Digest(status.DataPlane.TableDigest)}";
@@ -113,7 +113,7 @@ internal static class TopCommand
 
         foreach ((_, string warning, Tone tone) in FindingText.Lines(status).Where(line => line.Label != "note").Take(WarningsMax))
         {
-            output.WriteLines(output.Wrap($"warning: {replicas.Apply(warning)}", indent: 0), indent: 0, tone);
+            output.WriteLines(output.Wrap($"warning: {warning}", indent: 0), indent: 0, tone);
         }
 
         output.WriteLine();

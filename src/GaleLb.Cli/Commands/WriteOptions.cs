@@ -73,14 +73,6 @@ internal sealed class WriteOptions
         }
     }
 
-    /// <summary>A replica names the REST parameter that overrides its refusal. Names the option instead, if the command has it.</summary>
-    public static string Reword(string error, Command command)
-    {
-        foreach (Overrides one in Enum.GetValues<Overrides>().Where(one => command.Options.Any(option => option.Name == one.Option())))
-            error = error.Replace($" set {one.Parameter()}", $" use {one.Option()}", StringComparison.Ordinal);
-        return error.Replace("Refused (force)", "Refused", StringComparison.Ordinal);
-    }
-
     /// <summary>Describes --force for a command in which it has another effect than usual.</summary>
     public static Command DescribeForce(Command command, string help)
     {
@@ -122,7 +114,11 @@ internal sealed class WriteOptions
             cancellation);
         WriteDocument answer = ApiClient.Parse(body, CliJson.Default.WriteDocument);
         if (answer.Detail is { } detail)
-            answer.Detail = (await ReplicaLabels.ReadAsync(call, [detail], cancellation)).Apply(detail);
+        {
+            ReplicaMessages messages = await ReplicaMessages.ReadAsync(call, ReplicaMessages.IdsIn(detail, answer.Mentions), cancellation);
+            answer.Detail = messages.Prepare(detail, answer.Mentions);
+        }
+
         if (isDryRun)
         {
             return ShowDryRun(call, request, body, answer);

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.RegularExpressions;
 using GaleLb.Platform;
 
 namespace GaleLb.Cli.Output;
@@ -8,8 +7,10 @@ namespace GaleLb.Cli.Output;
 /// Writes text, with colors only on a terminal. Names and messages of users and nodes are converted by
 /// <see cref="PrintableText"/>, so that they can neither control the terminal nor look like output of galectl.
 /// </summary>
-internal sealed partial class TextOutput(TextWriter writer, bool hasColours)
+internal sealed class TextOutput(TextWriter writer, bool hasColours)
 {
+    private readonly HashSet<string> _commands = new(StringComparer.Ordinal);
+
     /// <summary>The width of the terminal; null if the output is none.</summary>
     public int? Columns { get; init; }
 
@@ -53,6 +54,9 @@ internal sealed partial class TextOutput(TextWriter writer, bool hasColours)
         const int indent = 2;
         WriteLines(Wrap(PrintableText.Of(text), indent), indent, tone);
     }
+
+    /// <summary>Never breaks this command from now on, even if it is too long, so that it can be copied in one piece.</summary>
+    public void KeepWhole(string command) => _commands.Add(command);
 
     /// <summary>Replaces blanks with line breaks, so that an indented text fits the terminal. Words and commands stay whole.</summary>
     public string Wrap(string text, int indent) => Columns is { } columns
@@ -106,7 +110,7 @@ internal sealed partial class TextOutput(TextWriter writer, bool hasColours)
 
     public void Flush() => writer.Flush();
 
-    private static IEnumerable<string> Break(string line, int width)
+    private IEnumerable<string> Break(string line, int width)
     {
         while (line.Length > width && FindBreak(line, width) is > 0 and var blank)
         {
@@ -117,21 +121,19 @@ internal sealed partial class TextOutput(TextWriter writer, bool hasColours)
         yield return line;
     }
 
-    /// <summary>Never breaks a suggested command, even one that is too long, so that it can be copied in one piece.</summary>
-    private static int FindBreak(string line, int width)
+    /// <summary>A command that follows a colon begins a line.</summary>
+    private int FindBreak(string line, int width)
     {
-        int colon = line.IndexOf(": galectl ", StringComparison.Ordinal);
-        if (colon >= 0 && colon < width)
-            return colon + 1;
-        string joined = SuggestedCommands().Replace(line, command => command.Value.Replace(' ', '_'));
+        string joined = line;
+        foreach (string command in _commands.OrderByDescending(command => command.Length))
+        {
+            int colon = joined.IndexOf($": {command}", StringComparison.Ordinal);
+            if (colon >= 0 && colon < width)
+                width = colon + 1;
+            joined = joined.Replace(command, command.Replace(' ', '_'), StringComparison.Ordinal);
+        }
+
         int blank = joined.LastIndexOf(' ', width);
         return blank > 0 ? blank : joined.IndexOf(' ', width);
     }
-
-    /// <summary>Matches a program and its arguments, up to a punctuation mark or a word that continues the sentence.</summary>
-    [GeneratedRegex(
-        @"\b(?:sudo|galectl|kubectl|systemctl|journalctl|coredumpctl|sysctl|ethtool|ip|gale-lb(?= --))"
-        + @"(?:(?<![.,;:)]) (?!\(|(?:and|or|if|on|to|has|says|shows|names|makes|does|applies) )\S+)+",
-        RegexOptions.None, Timeout.Infinite)]
-    private static partial Regex SuggestedCommands();
 }

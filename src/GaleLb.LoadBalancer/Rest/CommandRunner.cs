@@ -131,6 +131,7 @@ internal sealed class CommandRunner(
                 Index = answer.Index.Value,
                 Outcome = outcome,
                 Detail = detail.Length > 0 ? detail : null,
+                Mentions = detail.Length > 0 ? Mentions.In(detail) : null,
                 AppliedOn = report?.AppliedOn,
                 Missing = report?.Missing,
                 Unreachable = report?.Unreachable,

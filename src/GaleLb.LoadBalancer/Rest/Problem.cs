@@ -23,6 +23,7 @@ internal sealed class Problem(
         Detail = detail,
         Field = field,
         OldestIndex = oldest?.Value,
+        Mentions = Mentions.In(detail),
     };
 
     /// <summary>A value that members with an earlier release cannot read.</summary>

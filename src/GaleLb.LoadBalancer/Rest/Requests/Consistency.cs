@@ -16,7 +16,7 @@ internal static class Consistency
         return IsLocal(request) || await ReadBarrier.PassAsync(replica, time, request.HttpContext.RequestAborted)
             ? await read()
             : Problem.NoLeader(
-                "No leader could confirm that this replica is up to date. With ?consistency=local, it answers from its own state, which "
+                $"No leader could confirm that this replica is up to date. With {Mentions.LocalRead}, it answers from its own state, which "
                 + "may be outdated.");
     }
 

@@ -92,7 +92,8 @@ internal sealed class AddressApi(
                 Suitability.Unknown or Suitability.Yields => "unknown",
                 _ => "fails",
             };
-            yield return new() { Replica = member.Address, Result = result, Detail = offer.Detail.Length > 0 ? offer.Detail : null };
+            string? detail = offer.Detail.Length > 0 ? offer.Detail : null;
+            yield return new() { Replica = member.Address, Result = result, Detail = detail, Mentions = Mentions.In(detail) };
         }
     }
 

@@ -45,7 +45,7 @@ internal sealed class ClusterApi(
             .GroupBy(m => m.AppliedIndex);
         ClusterState state = states.State;
         QuorumLossAdvice? advice = parts.Advice;
-        return states.DescribeWithoutDigest(state, new ClusterDocument
+        ClusterDocument cluster = new()
         {
             ClusterId = state.ClusterId.ToString(),
             Leader = status.Leader.IsNone ? null : status.Leader.ToString(),
@@ -58,7 +58,13 @@ internal sealed class ClusterApi(
             NoLeader = advice is { LacksQuorum: false } ? advice.Text : null,
             DigestsAgree = parts.Digests.Alarm is null
             && atEqualIndex.All(same => same.Select(m => m.TableDigest).Distinct(StringComparer.Ordinal).Count() == 1),
-        });
+        };
+        cluster.Mentions = Mentions.In(
+        [
+            cluster.Founding, advice?.Text, .. members.Select(member => member.Obstacle),
+            .. cluster.Waiting.Concat(cluster.Refused).Select(replica => replica.Reason),
+        ]);
+        return states.DescribeWithoutDigest(state, cluster);
     }
 
     private MemberDocument Describe(Member member, ReplicaStatus status)

@@ -92,7 +92,13 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery recovery, SlowRea
             return Task.CompletedTask;
         });
         return Results.Json(
-            new WriteDocument { Index = last.AppliedIndex.Next().Value, Outcome = "recovering", Detail = plan },
+            new WriteDocument
+            {
+                Index = last.AppliedIndex.Next().Value,
+                Outcome = "recovering",
+                Detail = plan,
+                Mentions = Mentions.In(plan),
+            },
             RestJson.Answers.WriteDocument);
     }
 

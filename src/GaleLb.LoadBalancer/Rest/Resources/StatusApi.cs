@@ -75,6 +75,7 @@ internal sealed class StatusApi(
         IEnumerable<string> unresolved = forwarding.NextHops.Where(n => !n.Resolved).Take(UnresolvedNamesMax).Select(n => n.Name);
         int unresolvedCount = forwarding.NextHops.Count(n => !n.Resolved);
         IEnumerable<string> lastingWarnings = sources.Warnings.ReadWarnings().Where(HasLasted).Select(finding => finding.Message);
+        string? waiting = WaitingReason.Of(parts) is { Waiting: true, Reason: var reason } ? reason : null;
         return states.DescribeWithoutDigest(state, new StatusDocument
         {
             Replica = new ReplicaDocument
@@ -138,7 +139,8 @@ internal sealed class StatusApi(
                 LocalSources = [.. forwarding.LocalSources.Select(address => address.ToString())],
                 Error = table.Error,
             },
-            Waiting = WaitingReason.Of(parts) is { Waiting: true, Reason: var reason } ? reason : null,
+            Waiting = waiting,
+            Mentions = Mentions.In([waiting, table.Error, .. forwarding.Interfaces.Select(side => side.Reason)]),
             Health = FindingDocuments.Health(findings),
             Findings = [.. findings.BeyondChecks.Select(FindingDocuments.Of)],
             FindingsOmitted = findings.Omitted,

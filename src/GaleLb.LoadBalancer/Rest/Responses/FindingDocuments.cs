@@ -34,6 +34,7 @@ internal static class FindingDocuments
         Subject = OrNull(finding.Key.Subject),
         Subjects = finding.Subjects.IsEmpty ? null : finding.Subjects.ToArray(),
         Message = finding.Message,
+        Mentions = Mentions.In(finding.Message),
     };
 
     private static string? OrNull(string text) => text.Length == 0 ? null : text;
