@@ -29,6 +29,9 @@ public interface IFlowAccess
     /// <summary>Finds what is still forwarded to the named nodes; unused ones may be missing. Reads the whole flow table.</summary>
     IReadOnlyDictionary<string, NodeActivity> ReadActivity(IReadOnlySet<string> nodes);
 
+    /// <summary>Returns the NAT source addresses of all flows and copies that have not ended. Reads the whole flow table.</summary>
+    IReadOnlySet<IPAddress> FindUsedSources();
+
     /// <summary>Finds the flow of a client's packet; null if there is none.</summary>
     FlowRow? FindFlow(Protocol protocol, IPEndPoint client, IPEndPoint service);
 

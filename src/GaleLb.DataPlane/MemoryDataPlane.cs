@@ -182,6 +182,8 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
     public IReadOnlyDictionary<string, NodeActivity> ReadActivity(IReadOnlySet<string> nodes) =>
         ImmutableDictionary<string, NodeActivity>.Empty;
 
+    public IReadOnlySet<IPAddress> FindUsedSources() => ImmutableHashSet<IPAddress>.Empty;
+
     public FlowCensus CountFlows(FlowFilter filter, int clientsMax) => FlowCensus.Empty;
 
     public IReadOnlyDictionary<string, long> CountDirectConnections() => ImmutableDictionary<string, long>.Empty;

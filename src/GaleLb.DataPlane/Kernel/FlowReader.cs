@@ -76,6 +76,27 @@ internal sealed class FlowReader(KernelSetup setup, DataPlaneState state, Leased
                 one.HasConnections || other.HasConnections, one.HasDatagramFlows || other.HasDatagramFlows, one.Packets + other.Packets)));
     }
 
+    /// <inheritdoc cref="IFlowAccess.FindUsedSources"/>
+    public IReadOnlySet<IPAddress> FindUsedSources()
+    {
+        HashSet<GaleAddress> used = [];
+        uint nowMs = MonotonicClock.Milliseconds(setup.Time);
+        using FlowTable flows = OpenFlows();
+        for (int set = 0; set < flows.Sets; set++)
+        {
+            for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
+            {
+                if (!flows.TryRead(set, slot, out _, out GaleFlow flow) || flow.Direction != GaleFlowDirection.Forward)
+                    continue;
+                // A silent flow counts until it expires, because a copy does not know its last packet.
+                if (flow.State is not (GaleFlowState.TimeWait or GaleFlowState.Closed) || MayBeConnected(flow, nowMs))
+                    used.Add(flow.Source);
+            }
+        }
+
+        return used.Select(source => source.ToIPAddress()).ToHashSet();
+    }
+
     /// <summary>Notes in the activity of each row whether its node has open connections or UDP flows.</summary>
     private void FindFlows(NodeRow[] rows, NodeActivity[] activity)
     {

@@ -169,6 +169,8 @@ public sealed partial class KernelDataPlane : IDataPlane
 
     public IReadOnlyDictionary<string, NodeActivity> ReadActivity(IReadOnlySet<string> nodes) => _flows.ReadActivity(nodes);
 
+    public IReadOnlySet<IPAddress> FindUsedSources() => _flows.FindUsedSources();
+
     public IReadOnlyDictionary<string, long> CountDirectConnections() => _direct.CountDirectConnections();
 
     public KeptClient? FindClient(string service, IPAddress client) => _direct.FindClient(service, client);

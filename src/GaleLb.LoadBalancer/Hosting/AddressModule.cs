@@ -43,6 +43,7 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly BgpSessionMonitor? _sessions;
     private readonly ServingMonitor _serving;
     private readonly WithdrawalLeader _withdrawals;
+    private readonly RemovedSources _removed;
     private readonly ProgramLink? _programs;
     private readonly FloatingChecker? _checker;
     private readonly CopyFlusher _flusher;
@@ -78,6 +79,8 @@ internal sealed class AddressModule : IAsyncDisposable
         // The replica that leads need not be one that holds or announces addresses.
         Leader = new AddressLeader(replica, store, cluster.Proposer, fitness, _time, context.Log<AddressLeader>());
         _withdrawals = new WithdrawalLeader(replica, store, cluster.Proposer, _time, context.Log<WithdrawalLeader>());
+        _removed = new RemovedSources(
+            replica, store, cluster.Proposer, cluster.Connections, network.Directory, _time, context.Log<RemovedSources>());
         Heartbeats = new LeaseHeartbeats(Leader, () => dataPlane.LeaseClock);
         network.Leaving += Heartbeats.Leaving;
 
@@ -118,7 +121,7 @@ internal sealed class AddressModule : IAsyncDisposable
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
-        new PeriodicWork?[] { _serving, _withdrawals, _flusher.Sender, _holder, _sessions, _announcer, Idle, _programs, _checker }
+        new PeriodicWork?[] { _serving, _withdrawals, _removed, _flusher.Sender, _holder, _sessions, _announcer, Idle, _programs, _checker }
             .OfType<PeriodicWork>();
 
     private FitnessView Fitness => _context.Facts.Fitness.View;
@@ -148,6 +151,7 @@ internal sealed class AddressModule : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _withdrawals.DisposeAsync();
+        await _removed.DisposeAsync();
         await _serving.DisposeAsync();
         foreach (PeriodicWork part in new PeriodicWork?[] { _holder, _sessions, _announcer, _checker, _programs }.OfType<PeriodicWork>())
             await part.DisposeAsync();

@@ -180,6 +180,12 @@ internal sealed class PeerService(
         return AnswerAsync(Connections.EndOldestAsync(request, context.CancellationToken));
     }
 
+    public override Task<SourceList> FindUsedSources(SourceList request, ServerCallContext context)
+    {
+        Caller(context);
+        return AnswerAsync(Connections.FindUsedSourcesAsync(request, context.CancellationToken));
+    }
+
     public override Task<RecordList> FindRecords(RecordQuery request, ServerCallContext context)
     {
         Caller(context);

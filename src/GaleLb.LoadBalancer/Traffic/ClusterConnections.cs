@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
@@ -36,6 +37,15 @@ internal sealed class ClusterConnections(PeerSurvey survey, LocalConnections loc
         survey.AskEachAsync<ConnectionCounts>(
             self => ended => local.EndOldestAsync(quotasOf(self.Id), ended),
             member => (peer, options) => peer.EndOldestConnectionsAsync(quotasOf(member.Id), options), Timeout, CancellationToken.None);
+
+    /// <summary>Asks each replica which of these NAT source addresses its flows and copies use.</summary>
+    public Task<ReplicaAnswer<SourceList>[]> FindUsedSourcesAsync(IEnumerable<IPAddress> sources, CancellationToken cancellation)
+    {
+        SourceList asked = new() { Addresses = { sources.Select(source => source.ToString()) } };
+        return survey.AskAlikeAsync(
+            ended => local.FindUsedSourcesAsync(asked, ended), (peer, options) => peer.FindUsedSourcesAsync(asked, options), Timeout,
+            cancellation);
+    }
 
     public static ReplicaConnectionsDocument Describe(ReplicaAnswer<ConnectionCounts> answer) => new()
     {

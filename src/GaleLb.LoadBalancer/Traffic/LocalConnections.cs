@@ -32,6 +32,17 @@ internal sealed class LocalConnections(IFlowAccess dataPlane, ITableSource table
     public Task<ConnectionCounts> EndOldestAsync(ConnectionQuotas quotas, CancellationToken cancellation) =>
         RunAsync(() => EndOldest(quotas), cancellation);
 
+    /// <summary>Returns those of the source addresses that flows or copies use here.</summary>
+    /// <exception cref="FormatException">A text is no address.</exception>
+    public Task<SourceList> FindUsedSourcesAsync(SourceList asked, CancellationToken cancellation) =>
+        RunAsync(() => FindUsedSources(asked), cancellation);
+
+    private SourceList FindUsedSources(SourceList asked)
+    {
+        IReadOnlySet<IPAddress> used = dataPlane.FindUsedSources();
+        return new SourceList { Addresses = { asked.Addresses.Where(text => used.Contains(IPAddress.Parse(text))) } };
+    }
+
     private ConnectionCounts EndOldest(ConnectionQuotas request)
     {
         ForwardingTable table = tables.View.Table;

@@ -28,6 +28,22 @@ public sealed class NodeActivityTests
         Wait.Until(() => !plane.ReadActivity(both)[node].HasConnections, "the connection is over");
     }
 
+    [RootFact]
+    public void FindUsedSources_OneConnection_HasItsSourceUntilItIsClosed()
+    {
+        using Lab lab = new();
+        lab.StartServers();
+        using KernelDataPlane plane = lab.StartAndApply(lab.Options());
+        plane.FindUsedSources().Should().BeEmpty();
+        using TcpClient client = lab.Open();
+        Lab.Exchange(client);
+
+        plane.FindUsedSources().Should().Equal(Lab.PrivateOne);
+        client.Close();
+
+        Wait.Until(() => plane.FindUsedSources().Count == 0, "the connection is over");
+    }
+
     /// <summary>The reset may be a stray one. However slow this machine is, a time stamp that is ahead is a recent one.</summary>
     [RootTheory]
     [InlineData(-50_000, true)]

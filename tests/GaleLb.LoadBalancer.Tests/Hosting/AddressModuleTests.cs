@@ -61,7 +61,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
     {
         Create(failover, copies, isWitness);
 
-        IEnumerable<PeriodicWork> needed = _module.Parts.Where(part => part is not (ServingMonitor or WithdrawalLeader));
+        IEnumerable<PeriodicWork> needed = _module.Parts.Where(part => part is not (ServingMonitor or WithdrawalLeader or RemovedSources));
         string.Join(' ', needed.Select(part => part.GetType().Name)).Should().Be(parts);
     }
 

@@ -93,6 +93,7 @@ public sealed class PeerServiceTests : IAsyncDisposable
         await IsDeniedAsync(() => _peers.FindRecords(new RecordQuery(), From("10.98.2.3", Second)), times: 17);
         await IsDeniedAsync(() => _peers.EndOldestConnections(new ConnectionQuotas(), From("10.98.2.3", Second)), times: 18);
         await IsDeniedAsync(() => _peers.CountBlocked(new BlockQuery(), From("10.98.2.3", Second)), times: 19);
+        await IsDeniedAsync(() => _peers.FindUsedSources(new SourceList(), From("10.98.2.3", Second)), times: 20);
     }
 
     [Fact]

@@ -152,5 +152,8 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     public override Task<ConnectionCounts> EndOldestConnections(ConnectionQuotas request, ServerCallContext context) =>
         Task.FromResult((ConnectionCounts)Called(request));
 
+    public override Task<SourceList> FindUsedSources(SourceList request, ServerCallContext context) =>
+        Task.FromResult((SourceList)Called(request));
+
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 }

@@ -188,6 +188,10 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
     public IReadOnlyDictionary<string, NodeActivity> ReadActivity(IReadOnlySet<string> nodes) =>
         ImmutableDictionary<string, NodeActivity>.Empty;
 
+    public HashSet<IPAddress> UsedSources { get; } = [];
+
+    public IReadOnlySet<IPAddress> FindUsedSources() => UsedSources;
+
     public IIdleFlows? Idle => null;
 
     public IDirectCopier? DirectCopier => null;
