@@ -11,4 +11,4 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <param name="NodeSources">The host names, names in DNS and files that this replica takes nodes from.</param>
 internal sealed record StatusSources(
     LatestFitness Fitness, LatestFindings Findings, LatestPaths Paths, FindingSources Warnings, SourceFollower NodeSources,
-    MachineAddresses Machines);
+    MachineAddresses Machines, ServiceStates Services);

@@ -58,6 +58,8 @@ internal static class Metrics
             text, "galelb_cluster_digests_agree", "0 while another replica has a different forwarding table at the same index.",
             parts.Digests.Alarm is null ? 1UL : 0);
         Nodes(text, state.Tally);
+        NodeMetrics.WriteStates(text, state);
+        NodeMetrics.WriteServices(text, sources.Services.Survey(state).Services);
         OnBackup(text, state);
         FindingsView findings = sources.Findings.View;
         Findings(text, findings);

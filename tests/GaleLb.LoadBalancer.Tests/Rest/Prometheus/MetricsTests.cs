@@ -48,6 +48,8 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_pool_addresses_assigned gauge pool,family", "galelb_pool_addresses_free gauge pool,family",
         "galelb_nodes_failing gauge", "galelb_nodes_stopped gauge", "galelb_flow_table_slots gauge", "galelb_source_ports gauge node",
         "galelb_source_ports_used gauge node", "galelb_raft_disk_failed gauge", "galelb_services_unreached gauge",
+        "galelb_node_state gauge node,state", "galelb_node_states_omitted gauge", "galelb_service_nodes gauge service",
+        "galelb_service_routable_nodes gauge service",
         "galelb_health_findings gauge severity,code,service,subject,replica",
         "galelb_node_findings gauge severity,code,service,subject,node", "galelb_floating_preferred_failing gauge floating,address,replica",
         "galelb_findings gauge code,service,node,replica", "galelb_handshakes_total counter service,address,node,step",
