@@ -394,7 +394,16 @@ public static class ApiEndpoints
         "/api/v1/restore",
         "Replace services, nodes, bans and blocks with those of a backup file. A cluster that is in use needs force.",
         typeof(string)) with
-    { BodyMediaType = "application/octet-stream" };
+    {
+        BodyMediaType = "application/octet-stream",
+        Parameters =
+        [
+            .. WriteTerms,
+            new(
+                "keep_addresses", "true: services, static nodes, pools and floating sections keep the addresses of this replica's file.",
+                ParameterType.Flag),
+        ],
+    };
 
     public static ApiEndpoint Recover { get; } = WriteWithoutTag(
         "POST",

@@ -205,6 +205,9 @@ public static class StateVersions
     /// <summary>The key note of services.</summary>
     public const uint Notes = 11;
 
+    /// <summary>A reload brings back the addresses of the files that a restore has replaced.</summary>
+    public const uint MovedClusters = 11;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -261,6 +264,7 @@ public static class StateVersions
         (KeptNodes, "independent and if_all_fail of services"),
         (HeldLists, "services that switch to another list of nodes with one edit"),
         (Notes, "note of services"),
+        (MovedClusters, "reloads that bring back the addresses which a restore has replaced"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

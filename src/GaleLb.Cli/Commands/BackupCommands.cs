@@ -53,9 +53,13 @@ internal static class BackupCommands
     private static Command Restore(GlobalOptions globals)
     {
         Argument<FileInfo> file = new("FILE") { Description = "A file that galectl backup has written" };
+        Option<bool> keepAddresses = new("--keep-addresses")
+        {
+            Description = "Keep the addresses that the replica's file gives to services, static nodes, pools and floating sections",
+        };
         Command command = globals.HandleWrite(
-            new Command("restore", "Give the cluster the services, nodes, bans and blocks of a backup") { file },
-            parsed => new ApiRequest(HttpMethod.Post, "restore")
+            new Command("restore", "Give the cluster the services, nodes, bans and blocks of a backup") { file, keepAddresses },
+            parsed => new ApiRequest(HttpMethod.Post, parsed.GetValue(keepAddresses) ? "restore?keep_addresses=true" : "restore")
             {
                 Body = Read(parsed.GetRequiredValue(file).ToString()),
                 ContentType = Backup.MediaType,

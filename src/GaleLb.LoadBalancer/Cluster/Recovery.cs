@@ -51,8 +51,8 @@ internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeP
 
     /// <summary>Fills an empty directory. The cluster has the state version of the backup, and the settings of the file.</summary>
     /// <exception cref="StorageException">The directory is not empty, or cannot be written.</exception>
-    /// <exception cref="InvalidDataException">The state version of the backup cannot store the settings.</exception>
-    public ClusterState FromBackup(Backup backup, ClusterSettings file)
+    /// <exception cref="InvalidDataException">The settings or their addresses do not fit the backup.</exception>
+    public ClusterState FromBackup(Backup backup, ClusterSettings file, bool keepsAddresses)
     {
         ClusterState saved = backup.State;
         if (file.StateVersionMin > saved.StateVersion)
@@ -62,6 +62,8 @@ internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeP
                 + "from the time of the backup");
         }
 
+        if (keepsAddresses)
+            saved = FileAddresses.Keep(saved, file);
         using FileDisk disk = FileDisk.Open(directory);
         if (disk.List().Count > 0)
             throw new StorageException(StorageFault.Mismatch, $"{disk.Location} is not empty; move its files away first");

@@ -5,6 +5,7 @@ using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Backups;
+using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Hosting;
 
@@ -12,7 +13,8 @@ namespace GaleLb.LoadBalancer.Hosting;
 internal static class OfflineRestore
 {
     /// <summary>Returns the exit code.</summary>
-    public static int Run(string path, LoadBalancerOptions options, TextWriter output, TextWriter errors, TimeProvider time)
+    public static int Run(
+        string path, bool keepsAddresses, LoadBalancerOptions options, TextWriter output, TextWriter errors, TimeProvider time)
     {
         try
         {
@@ -20,7 +22,14 @@ internal static class OfflineRestore
             Backup backup = Backup.Decode(Backup.ReadFile(file));
             ReplicaIdentity identity = ReplicaIdentity.Find(options, LocalInterface.FindPrivate(options));
             string directory = options.Quorum.DataDirectory;
-            ClusterState state = new Recovery(directory, identity, time).FromBackup(backup, new FileSettings(options).Cluster);
+            ClusterSettings settings = new FileSettings(options).Cluster;
+            ClusterState state = new Recovery(directory, identity, time).FromBackup(backup, settings, keepsAddresses);
+            foreach (string warning in new ReplacedAddresses(state, settings).Warn(
+                $"to use the addresses of the file, empty {directory}, and repeat this command with --keep-addresses"))
+            {
+                errors.WriteLine($"warning: {warning}");
+            }
+
             output.WriteLine(
                 $"{directory} has the new cluster {state.ClusterId} with state version {state.StateVersion}. Start this replica first; the "
                 + "others join with empty data directories.");

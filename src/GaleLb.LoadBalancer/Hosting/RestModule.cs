@@ -40,7 +40,8 @@ internal sealed class RestModule : IAsyncDisposable
         store.WhenChanged(Watchers.Wake);
         EventStreamEndpoints watches = new(Watchers, replica, cluster.Contact, time, context.Log<EventStreamEndpoints>());
         StateReader states = new(replica, store, new ForwardingTableCache(plane.Tables), cluster.Contact, time);
-        StatusSources status = new(facts.Fitness, facts.Findings, facts.Paths, facts.Sources, nodes.Sources, nodes.Machines);
+        StatusSources status = new(
+            facts.Fitness, facts.Findings, facts.Paths, facts.Sources, nodes.Sources, nodes.Machines, findings.Services);
         SlowReads slow = new();
         NodeConnections open = new(
             cluster.Connections, store, () => cluster.Survey.ReadProgress(new(plane.Tables.View.KernelIndex, context.Identity.IsWitness)),
@@ -70,7 +71,7 @@ internal sealed class RestModule : IAsyncDisposable
             new MemberDrainApi(parts, Runner, facts.Fitness, time).Map,
             new StateVersionApi(Runner).Map,
             new AccessApi(parts, options.Access.Tokens, callers, states, Runner).Map,
-            new BackupApi(parts, cluster.Recovery, Runner, slow, time).Map,
+            new BackupApi(parts, cluster.Recovery, context.File, cluster.Files, Runner, slow, time).Map,
             new RecoveryApi(parts, cluster.Recovery, slow, time).Map,
             new TrafficApi(cluster.Traffic).Map,
             new ConfigApi(parts, states, cluster.Files, Obstacles, Runner).Map,

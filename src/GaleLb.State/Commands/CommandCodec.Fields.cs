@@ -78,6 +78,8 @@ public static partial class CommandCodec
             SetWithdrawal.Fields(ref codec, (SetWithdrawal?)value),
         CommandKind.ChangeClaims when codec.StateVersion >= StateVersions.Pools => codec.Claims((ChangeClaims?)value),
         CommandKind.RestoreState when codec.StateVersion >= StateVersions.Restore => Fields(ref codec, (RestoreState?)value),
+        CommandKind.RestoreMovedState when codec.StateVersion >= StateVersions.MovedClusters =>
+            WithMembers(ref codec, (RestoreState?)value),
         CommandKind.AddToken when codec.StateVersion >= StateVersions.Tokens =>
             new AddToken(Access.TokenRecord.Fields(ref codec, ((AddToken?)value)?.Token)),
         CommandKind.RevokeToken when codec.StateVersion >= StateVersions.Tokens => new RevokeToken(codec.Text(((RevokeToken?)value)?.Name)),
@@ -136,6 +138,9 @@ public static partial class CommandCodec
     private static RestoreState Fields(scoped ref FieldCodec codec, RestoreState? value) => new(
         codec.List(value?.Deflated, RestoreState.DeflatedBytesMaxIn(codec.StateVersion), 1, static (scoped ref c, b) => c.U8(b)),
         codec.Bool(value?.Force));
+
+    private static RestoreState WithMembers(scoped ref FieldCodec codec, RestoreState? value) =>
+        Fields(ref codec, value) with { Members = SettingsCommandFormat.Members(ref codec, value?.Members) };
 
     private static PlaceReleased Fields(scoped ref FieldCodec codec, PlaceReleased? value) =>
         new(new NodeIndex(codec.U16(value?.Index.Value)), new Generation(codec.U32(value?.Generation.Value)));

@@ -123,6 +123,9 @@ public enum CommandKind : byte
     /// <summary>Requires state version 7.</summary>
     RestoreState = 80,
 
+    /// <summary><see cref="Commands.RestoreState"/> with the files of the members. Requires state version 11.</summary>
+    RestoreMovedState = 81,
+
     /// <summary>Requires state version 9.</summary>
     AddToken = 90,
 

@@ -17,6 +17,16 @@ public sealed record RestoreState(ImmutableArray<byte> Deflated, bool Force) : C
         "the state is too large for one log entry, so it cannot be restored into a running cluster; stop the replicas and use "
         + "gale-lb --config FILE --restore BACKUP";
 
+    /// <summary>
+    /// All members, if the restore changes the baseline (<see cref="Backups.FileAddresses.BaselineAfter"/>); otherwise null. Their files
+    /// stay acceptable for them.
+    /// </summary>
+    public ImmutableArray<MemberDigest>? Members { get; init; }
+
+    public override CommandKind Kind => Members is null ? CommandKind.RestoreState : CommandKind.RestoreMovedState;
+
+    internal override Command WithoutCircumstances() => this with { Members = null };
+
     public static int DeflatedBytesMaxIn(uint stateVersion) =>
         stateVersion < StateVersions.SizeLimits ? EntrySize.FormerBytesMax : (int)StateSize.OwnerBytesMax;
 

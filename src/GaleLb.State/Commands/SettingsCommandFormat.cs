@@ -45,6 +45,6 @@ internal static class SettingsCommandFormat
         codec.Settings(value?.Settings), Members(ref codec, value?.Members), codec.Member(value?.Member), codec.Settings(value?.File),
         codec.Settings(value?.Edited));
 
-    private static ImmutableArray<MemberDigest> Members(scoped ref FieldCodec codec, ImmutableArray<MemberDigest>? value) => codec.List(
+    public static ImmutableArray<MemberDigest> Members(scoped ref FieldCodec codec, ImmutableArray<MemberDigest>? value) => codec.List(
         value, MemberFile.MembersMax, 10, static (scoped ref c, item) => new MemberDigest(c.Member(item?.Member), c.Text(item?.Digest)));
 }

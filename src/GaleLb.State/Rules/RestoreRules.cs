@@ -25,7 +25,7 @@ internal static class RestoreRules
         try
         {
             ClusterState saved = command.Read();
-            return Check(t, saved, command.Force) ?? FloatingRules.Check(t, saved) ?? Restore(t, saved);
+            return Check(t, saved, command.Force) ?? FloatingRules.Check(t, saved) ?? Restore(t, saved, command.Members);
         }
         catch (InvalidDataException error)
         {
@@ -77,7 +77,7 @@ internal static class RestoreRules
         return !state.Nodes.IsEmpty && state.LogTime.Milliseconds > NewForMs ? "it has nodes, and has run for more than an hour" : null;
     }
 
-    private static CommandAnswer Restore(Transition t, ClusterState saved)
+    private static CommandAnswer Restore(Transition t, ClusterState saved, ImmutableArray<MemberDigest>? members)
     {
         ClusterState present = t.State;
         LogTime now = LogTime.Later(t.Now, saved.LogTime);
@@ -128,6 +128,8 @@ internal static class RestoreRules
         if (leftOut.Length > 0)
             text = new(TextCode.RestoredWithoutTokens, text, leftOut.Length, leftOut[0]);
         t.Record(EventKind.StateRestored, saved.ClusterId.ToString(), text);
+        if (members is not null)
+            MovedClusterRules.Follow(t, saved, members.Value);
         return t.Ok(text);
     }
 

@@ -146,6 +146,7 @@ internal static class CommandSamples
         new SetFailoverTime(FailoverTime.Shortest, new LogIndex(9)),
         new SetWithdrawal(IPAddress.Parse("2001:db8::1"), IsWithdrawn: true),
         new RestoreState([1, 2, 3], Force: true),
+        new RestoreState([1, 2, 3], Force: true) { Members = [new(new(0x11), "digest")] },
         new Batch([]),
         new Batch([new NodeReturned("a", Seen), new NodeRoutable("b", Seen)]),
     ];

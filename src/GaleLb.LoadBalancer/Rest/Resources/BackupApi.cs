@@ -5,6 +5,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Rest.Responses;
 using GaleLb.LoadBalancer.Rest.Server;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Backups;
 using GaleLb.State.Commands;
@@ -16,8 +17,12 @@ namespace GaleLb.LoadBalancer.Rest.Resources;
 
 /// <summary>Saves the state of the cluster as a file, and gives the cluster the state of such a file.</summary>
 /// <param name="recovery">Null if this replica has no data directory.</param>
-internal sealed class BackupApi(ReplicaParts parts, Recovery recovery, CommandRunner runner, SlowReads slow, TimeProvider time)
+internal sealed class BackupApi(
+    ReplicaParts parts, Recovery recovery, FileSettings file, MemberDigests members, CommandRunner runner, SlowReads slow,
+    TimeProvider time)
 {
+    private const string KeepAddresses = "keep_addresses";
+
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Backup, request => SaveAsync(request));
@@ -63,11 +68,20 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery recovery, CommandRu
 
     private async Task<IResult> RestoreAsync(HttpRequest request)
     {
+        RequestOptions options = RequestOptions.Read(request, ApiEndpoints.Restore);
+        bool keepsAddresses = TableQuery.Flag(request, KeepAddresses);
+        if (keepsAddresses && parts.Identity.IsWitness)
+            return Problem.Invalid(KeepAddresses, "the file of a witness need not have the addresses; expected a request to a balancer");
+        ClusterState saved;
         RestoreState restore;
         try
         {
-            restore = await runner.Bodies.ReadAsync(
-                request, RestoreState.InflatedBytesMax, file => RestoreState.Of(Backup.Decode(file).State, force: false));
+            (saved, restore) = await runner.Bodies.ReadAsync(request, RestoreState.InflatedBytesMax, body =>
+            {
+                ClusterState read = Backup.Decode(body).State;
+                read = keepsAddresses ? FileAddresses.Keep(read, file.Cluster) : read;
+                return (read, RestoreState.Of(read, options.Force));
+            });
         }
         catch (InvalidDataException error)
         {
@@ -83,9 +97,25 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery recovery, CommandRu
             return Problem.Invalid("body", RestoreState.TooLarge);
         if (state.StateVersion < StateVersions.Restore)
             return Problem.TooNew("body");
-        RequestOptions options = RequestOptions.Read(request);
-        ChangeReport? report = options.DryRun ? new(parts, OfAllOwners) { IsOfRestore = true } : null;
-        return await runner.CarryOutAsync(request, options, _ => restore with { Force = options.Force }, report);
+        ClusterSettings baseline = FileAddresses.BaselineAfter(state, saved);
+        if (!baseline.IsSameAs(state.Baseline))
+            restore = restore with { Members = members.List() };
+        string[] warnings = WarnOfAddresses(saved, parts.Identity.IsWitness ? state.Baseline : file.Cluster, baseline, options.DryRun);
+        ChangeReport? report =
+            options.DryRun || warnings.Length > 0 ? new(parts, OfAllOwners) { IsOfRestore = true, Warnings = warnings } : null;
+        return await runner.CarryOutAsync(request, options, _ => restore, report);
+    }
+
+    /// <param name="baseline">That after the restore. A reload applies the file's differences from it.</param>
+    private static string[] WarnOfAddresses(ClusterState saved, ClusterSettings running, ClusterSettings baseline, bool isDryRun)
+    {
+        ReplacedAddresses replaced = new(saved, running);
+        if (isDryRun)
+            return replaced.Warn("to keep the addresses of the file: galectl restore BACKUP --keep-addresses");
+        const string Again = "galectl restore BACKUP --force --keep-addresses";
+        bool isReloadEnough = FileAddresses.ReplacedBy(saved, baseline).IsSameAs(baseline);
+        return replaced.Warn(
+            $"to use the addresses of the file: {(isReloadEnough ? $"{ReplicaAdvice.Here.Reload}, or {Again}" : Again)}");
     }
 
     private static ClusterSettings OfAllOwners(ClusterState state) =>

@@ -94,5 +94,5 @@ public sealed class DataDirectoryApiTests : IAsyncLifetime
         (await _api.SendAsync("POST", "cluster/recover?force=true")).Being(409)["detail"].Should().Contain("Recover another replica");
     }
 
-    private void WriteLog() => _api.Recovery.FromBackup(new Backup(_api.State, 0), _api.State.Baseline);
+    private void WriteLog() => _api.Recovery.FromBackup(new Backup(_api.State, 0), _api.State.Baseline, keepsAddresses: false);
 }
