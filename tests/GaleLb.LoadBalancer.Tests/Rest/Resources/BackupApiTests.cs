@@ -57,6 +57,27 @@ public sealed class BackupApiTests
         api.State.Nodes.Should().HaveCount(status == 200 ? 2 : 1);
     }
 
+    [Theory]
+    [InlineData("", true, 1)]
+    [InlineData("&dry_run=true", true, 0)]
+    [InlineData("&keep_addresses=true", false, 0)]
+    public async Task Restore_BackupWithAnotherAddressThanTheFile_NamesItOrKeepsThatOfTheFile(string query, bool warns, int addresses)
+    {
+        await using ApiHarness old = await ApiHarness.StartAsync(), api = await ApiHarness.StartAsync();
+        old.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        (await old.SendAsync("PUT", "services/default", """{"port":8080,"addresses":["192.0.2.1"]}""")).Being(200);
+
+        using HttpResponseMessage response =
+            await api.SendRawAsync("POST", $"/api/v1/restore?force=true{query}", new ByteArrayContent(await SaveAsync(old)));
+
+        string answer = await response.Content.ReadAsStringAsync();
+        response.StatusCode.Should().Be(HttpStatusCode.OK, answer);
+        answer.Contains("the backup replaces services.default.addresses of the file, none, with 192.0.2.1", StringComparison.Ordinal)
+            .Should().Be(warns, answer);
+        api.State.Services["default"].Definition.Addresses.Should().HaveCount(addresses);
+    }
+
     [Fact]
     [Trait("Category", "Extended")]
     public async Task Restore_TooLargeForAnEntryOfTheStateVersion_NamesTheOfflineRestore()
