@@ -117,7 +117,7 @@ public static class ConfigurationFile
         }
         catch (TomlException e)
         {
-            return Refused<T>(name, e.Position, e.Key, e.Detail);
+            return Refused<T>(name, e.Position, DeclaredNames.Within(e.Key), e.Detail);
         }
 
         ConfigurationReport report = new(name);

@@ -38,6 +38,8 @@ public sealed class SecretTextTests
     [InlineData($"  c2V{Secret}== # of the nodes")]
     [InlineData($"[security]\r\nc2Vj{Secret}=\r\naccept_plain = true")]
     [InlineData($"check.password=x{Secret}")]
+    [InlineData($"c2Vj{Secret}= for production")]
+    [InlineData($"check = {{ c2Vj{Secret}= for production }}")]
     public void Mistake_WithASecret_IsReportedWithoutIt(string lines)
     {
         var result = ConfigurationFile.ReadLoadBalancer("lb.toml", Encoding.UTF8.GetBytes($$"""
@@ -52,6 +54,13 @@ public sealed class SecretTextTests
 
         string.Join('\n', result.Errors).Should().Contain("expected").And.NotContain(Secret);
     }
+
+    [Theory]
+    [InlineData("[node]\nweight = 1 2", "node.weight")]
+    [InlineData("[node]\nwieght = 1 2", "node")]
+    [InlineData("load_balancer.addresses = [{ hostname = a }]", "load_balancer.addresses.hostname")]
+    public void SyntaxError_InALineWithAKey_NamesItOnlyIfItIsKnown(string file, string key) =>
+        ConfigurationFile.ReadNode("node.toml", Encoding.UTF8.GetBytes(file)).Errors.Should().ContainSingle().Which.Key.Should().Be(key);
 
     [Theory]
     [InlineData("/etc/c2VjcmV0c2VjcmV0/cmV0==", true)]

@@ -15,10 +15,14 @@ internal static class CheckDialogueKinds
     public static readonly ValueKind<string> SecretFile = TextKinds.Text(TextKind.SecretFileExpected, TextKind.IsFileName);
 
     public static readonly ValueKind<ImmutableArray<CheckStep>> Steps =
-        new("a list of steps such as [{ send = \"PING\\r\\n\" }, { expect = \"+PONG\" }]", ReadSteps) { Empty = [] };
+        new("a list of steps such as [{ send = \"PING\\r\\n\" }, { expect = \"+PONG\" }]", ReadSteps)
+        {
+            Empty = [],
+            Shape = new ValueShape.List(new ValueShape.Table([.. CheckStep.Keys.Select(key => (key, Text.Shape))])),
+        };
 
     public static readonly ValueKind<ImmutableArray<CheckHeader>> Headers =
-        new("a table such as { X-Check = \"deep\" }", ReadHeaders) { Empty = [] };
+        new("a table such as { X-Check = \"deep\" }", ReadHeaders) { Empty = [], Shape = new ValueShape.Map(Text.Shape) };
 
     /// <summary>Does not use <see cref="ValueKinds.ListOf{T}"/>, because steps can be repeated.</summary>
     private static bool ReadSteps(TomlValue value, string path, ConfigurationReport report, out ImmutableArray<CheckStep> result)

@@ -13,10 +13,12 @@ internal static class CheckKinds
 {
     /// <summary>A port or an endpoint: <c>8080</c>, <c>"127.0.0.1:8080"</c> or <c>"[::1]:8080"</c>.</summary>
     public static readonly ValueKind<TcpCheckTarget?> Tcp = new(
-        "a port such as 8080, or an address and port such as \"127.0.0.1:8080\"", ReadTcp);
+        "a port such as 8080, or an address and port such as \"127.0.0.1:8080\"", ReadTcp)
+    { Shape = ValueKinds.Ports.Shape };
 
     /// <summary><c>200</c> or <c>"200-399"</c></summary>
-    public static readonly ValueKind<StatusRange> Status = new(StatusRange.Expected, ReadStatus);
+    public static readonly ValueKind<StatusRange> Status =
+        new(StatusRange.Expected, ReadStatus) { Shape = new ValueShape.AnyOf(new ValueShape.Number(100, 599), new ValueShape.Text()) };
 
     public static readonly ValueKind<Uri?> Http = ValueKinds.Text(
         "an address such as \"http://127.0.0.1:8080/health\"",
@@ -24,7 +26,11 @@ internal static class CheckKinds
             Uri.TryCreate(text, UriKind.Absolute, out result) && result.Scheme is "http" or "https" && result.Host.Length > 0);
 
     public static readonly ValueKind<ImmutableArray<string>> Exec =
-        new("a program and its arguments such as [\"/usr/bin/check\", \"--quick\"]", ReadExec) { Empty = [] };
+        new("a program and its arguments such as [\"/usr/bin/check\", \"--quick\"]", ReadExec)
+        {
+            Empty = [],
+            Shape = new ValueShape.List(new ValueShape.Text(), MayBeEmpty: false),
+        };
 
     private static bool ReadStatus(TomlValue value, string path, ConfigurationReport report, out StatusRange result)
     {

@@ -29,6 +29,8 @@ internal abstract class ConfigurationKey(string name, string typeName, string? d
     /// <summary>Whether replicas compare the value (<c>enforce_single_configuration</c>).</summary>
     public bool InDigest { get; init; }
 
+    public abstract ValueShape Shape { get; }
+
     public bool Required => DefaultText is null;
 
     /// <summary>Whether <see cref="DefaultText"/> is written as in a file.</summary>
@@ -59,6 +61,8 @@ internal sealed class ConfigurationKey<T> : ConfigurationKey
 
     /// <summary>The value if the key is missing.</summary>
     public T Default { get; }
+
+    public override ValueShape Shape => _kind.Shape;
 
     public override bool TryRead(TomlValue value, string path, ConfigurationReport report, out object? result)
     {

@@ -8,8 +8,6 @@ namespace GaleLb.Configuration.Schema;
 /// <summary>The value type of an item in the nodes of a service: <c>"db-1"</c> or <c>{ name = "db-1", weight = 50 }</c>.</summary>
 internal static class ListedNodeKind
 {
-    public static readonly ValueKind<ListedNode> Kind = new("a name, or a table such as { name = \"db-1\", weight = 50 }", Read);
-
     private static readonly ValueKind<string> Pattern =
         TextKinds.Text(TextKinds.BackupNode.Name, text => ListedNode.CheckName(text) is null);
 
@@ -17,6 +15,11 @@ internal static class ListedNodeKind
     private static readonly ConfigurationKey<string> Name = Section.Key("name", Pattern, null, "");
     private static readonly ConfigurationKey<int> Weight =
         Section.Key("weight", ValueKinds.Integer(0, NodeDescription.WeightMax), "none", "");
+
+    public static readonly ValueKind<ListedNode> Kind = new("a name, or a table such as { name = \"db-1\", weight = 50 }", Read)
+    {
+        Shape = new ValueShape.AnyOf(Pattern.Shape, new ValueShape.Table([.. Section.Keys.Select(key => (key.Name, key.Shape))])),
+    };
 
     private static bool Read(TomlValue value, string path, ConfigurationReport report, [MaybeNullWhen(false)] out ListedNode result)
     {

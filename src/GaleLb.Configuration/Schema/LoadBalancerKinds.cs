@@ -9,7 +9,7 @@ internal static class LoadBalancerKinds
 {
     /// <summary>−1, or a count from 1. With 0, a node would be blacklisted before its first failure.</summary>
     public static readonly ValueKind<int> BlackListFails =
-        ValueKinds.WholeNumber<int>("an integer from 1 to 1000000, or -1 for never", n => n is -1 or (>= 1 and <= 1_000_000));
+        ValueKinds.WholeNumber<int>("an integer from 1 to 1000000, or -1 for never", new(-1, -1), new(1, 1_000_000));
 
     public static readonly ValueKind<Protocol> Protocol =
         ValueKinds.Choice(("tcp", State.Forwarding.Protocol.Tcp), ("udp", State.Forwarding.Protocol.Udp));

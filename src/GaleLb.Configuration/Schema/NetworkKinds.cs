@@ -62,14 +62,22 @@ internal static class NetworkKinds
         ValueKinds.Text<IPEndPoint>("an address such as \"10.0.0.53\" or \"127.0.0.1:8600\"", TryParseNameServer);
 
     /// <summary><c>{ ip = "192.168.1.2", port = 9090 }</c></summary>
-    public static readonly ValueKind<ReplicaAddress> Replica = new("a table such as { ip = \"192.168.1.2\", port = 9090 }", ReadReplica);
+    public static readonly ValueKind<ReplicaAddress> Replica =
+        new("a table such as { ip = \"192.168.1.2\", port = 9090 }", ReadReplica) { Shape = ReplicaTable };
 
     /// <summary><c>{ ip = "192.168.1.2", port = 7070 }</c> or <c>{ hostname = "lb-0.local", port = 7070 }</c></summary>
     public static readonly ValueKind<LoadBalancerAddress> LoadBalancer =
-        new("a table such as { ip = \"192.168.1.2\", port = 7070 } or { hostname = \"lb-0.local\", port = 7070 }", ReadLoadBalancer);
+        new("a table such as { ip = \"192.168.1.2\", port = 7070 } or { hostname = \"lb-0.local\", port = 7070 }", ReadLoadBalancer)
+        {
+            Shape = LoadBalancerTable,
+        };
 
-    private static readonly string[] ReplicaKeys = ["ip", "port", "source_addresses", "role"];
-    private static readonly string[] LoadBalancerKeys = ["ip", "hostname", "port"];
+    private static ValueShape.Table ReplicaTable => new(
+        ("ip", Address.Shape), ("port", ValueKinds.Port.Shape), ("source_addresses", SourceAddresses.Shape),
+        ("role", LoadBalancerKinds.IsWitness.Shape));
+
+    private static ValueShape.Table LoadBalancerTable =>
+        new(("ip", Address.Shape), ("hostname", HostName.Shape), ("port", ValueKinds.Port.Shape));
 
     /// <summary>
     /// Parses an address in its usual form: four decimal numbers, or IPv6 without a zone. .NET would also accept "1", "0x7f.1" and
@@ -197,7 +205,7 @@ internal static class NetworkKinds
             return ValueKinds.Fail(value, path, report, Replica.Name);
         }
 
-        bool complete = UnknownKey.Report(table, ReplicaKeys, path, report);
+        bool complete = UnknownKey.Report(table, [.. Replica.Shape.InnerKeys], path, report);
         complete &= TryReadMember(table, "ip", path, Address, report, out IPAddress? ip);
         complete &= TryReadMember(table, "port", path, ValueKinds.Port, report, out ushort port);
         ImmutableArray<IPAddress> sources = [];
@@ -226,7 +234,7 @@ internal static class NetworkKinds
             return ValueKinds.Fail(value, path, report, LoadBalancer.Name);
         }
 
-        bool complete = UnknownKey.Report(table, LoadBalancerKeys, path, report);
+        bool complete = UnknownKey.Report(table, [.. LoadBalancer.Shape.InnerKeys], path, report);
         string host = "";
         bool hasIp = table.TryGet("ip", out _);
         if (hasIp && table.TryGet("hostname", out TomlEntry? both))

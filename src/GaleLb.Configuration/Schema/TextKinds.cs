@@ -20,7 +20,11 @@ internal static class TextKinds
     public static readonly ValueKind<string> PrivateInterfaceName = new(InterfaceName.Name, ReadPrivateInterfaceName) { Empty = "" };
 
     public static readonly ValueKind<ImmutableArray<string>> InterfaceNames =
-        new($"{InterfaceName.Name}, or a list of up to {PublicInterfaceOptions.NamesMax} names", ReadInterfaceNames) { Empty = [""] };
+        new($"{InterfaceName.Name}, or a list of up to {PublicInterfaceOptions.NamesMax} names", ReadInterfaceNames)
+        {
+            Empty = [""],
+            Shape = new ValueShape.AnyOf(InterfaceName.Shape, new ValueShape.List(InterfaceName.Shape, MayBeEmpty: false)),
+        };
 
     public static readonly ValueKind<string> FilePath = new("a path to a file", ReadFilePath) { Empty = "" };
 

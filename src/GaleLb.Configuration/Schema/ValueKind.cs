@@ -17,11 +17,14 @@ internal sealed record ValueKind<T>(string Name, ReadValue<T> TryRead)
     /// <summary>The value of a missing key that has no default.</summary>
     public T Empty { get; init; } = default!;
 
+    public ValueShape Shape { get; init; } = new ValueShape.Text();
+
     /// <summary>Returns this kind with the values that a key of the state takes.</summary>
     public ValueKind<object> Boxed(Func<T, object>? convert = null) => new(
         Name, (TomlValue value, string path, ConfigurationReport report, [MaybeNullWhen(false)] out object result) =>
         {
             result = TryRead(value, path, report, out T? read) ? convert?.Invoke(read) ?? read : null;
             return result is not null;
-        });
+        })
+    { Shape = Shape };
 }

@@ -11,27 +11,33 @@ namespace GaleLb.Configuration.Schema;
 /// <summary>Value types that both programs use: numbers, durations, choices, lists.</summary>
 internal static class ValueKinds
 {
-    public static readonly ValueKind<bool> Boolean = new("true or false", ReadBoolean);
+    public static readonly ValueKind<bool> Boolean = new("true or false", ReadBoolean) { Shape = new ValueShape.Flag() };
 
     public static readonly ValueKind<bool?> OptionalBoolean = new(
         Boolean.Name, (TomlValue value, string path, ConfigurationReport report, out bool? result) =>
         {
             result = Boolean.TryRead(value, path, report, out bool flag) ? flag : null;
             return result is not null;
-        });
+        })
+    { Shape = Boolean.Shape };
 
-    public static readonly ValueKind<ushort> Port = WholeNumber<ushort>("a port from 1 to 65535", n => n is >= 1 and <= ushort.MaxValue);
+    public static readonly ValueKind<ushort> Port =
+        WholeNumber<ushort>("a port from 1 to 65535", new ValueShape.Number(1, ushort.MaxValue));
 
     /// <summary>A port or a range of ports: <c>443</c> or <c>"10000-10999"</c>.</summary>
-    public static readonly ValueKind<ServicePorts> Ports = new($"{Port.Name}, or {ServicePorts.Expected}", ReadPorts);
+    public static readonly ValueKind<ServicePorts> Ports = new($"{Port.Name}, or {ServicePorts.Expected}", ReadPorts)
+    {
+        Shape = new ValueShape.AnyOf(Port.Shape, new ValueShape.Text()),
+    };
 
     /// <summary>A share from 0 to 1 with at most three decimals, stored in thousandths.</summary>
-    public static readonly ValueKind<int> SharePermille = new("a share from 0.0 to 1.0", ReadSharePermille);
+    public static readonly ValueKind<int> SharePermille =
+        new("a share from 0.0 to 1.0", ReadSharePermille) { Shape = new ValueShape.Number(0, 1, IsWhole: false) };
 
     public static ValueKind<int> Integer(int min, int max) =>
-        WholeNumber<int>($"an integer from {min} to {max}", n => n >= min && n <= max);
+        WholeNumber<int>($"an integer from {min} to {max}", new ValueShape.Number(min, max));
 
-    public static ValueKind<T> WholeNumber<T>(string name, Func<long, bool> isValid)
+    public static ValueKind<T> WholeNumber<T>(string name, params ImmutableArray<ValueShape.Number> ranges)
         where T : struct, IBinaryInteger<T> =>
         new(name, (TomlValue value, string path, ConfigurationReport report, out T result) =>
         {
@@ -42,8 +48,10 @@ internal static class ValueKinds
             }
 
             result = T.CreateTruncating(integer.Value);
-            return isValid(integer.Value) || Fail(value, path, report, name, "is out of range");
-        });
+            return ranges.Any(range => integer.Value >= range.Min && integer.Value <= range.Max)
+                || Fail(value, path, report, name, "is out of range");
+        })
+        { Shape = ranges is [var only] ? only : new ValueShape.AnyOf([.. ranges]) };
 
     /// <summary>A string that <paramref name="parse"/> accepts.</summary>
     /// <param name="why">Why other strings are invalid.</param>
@@ -74,7 +82,8 @@ internal static class ValueKinds
             }
 
             return (result >= shortest && result <= longest) || Fail(value, path, report, name, "is out of range");
-        });
+        })
+        { Shape = new ValueShape.Duration() };
     }
 
     /// <summary>A duration, or one of several words for special values.</summary>
@@ -107,18 +116,24 @@ internal static class ValueKinds
             bool isRead = duration.TryRead(value, path, report, out TimeSpan read);
             result = read;
             return isRead;
-        });
+        })
+        { Shape = new ValueShape.AnyOf(duration.Shape, new ValueShape.Words([.. words.Select(w => w.Word)])) };
     }
 
     /// <summary>One of several words.</summary>
     public static ValueKind<T> Choice<T>(params (string Word, T Value)[] choices)
-        where T : struct =>
-        Text(string.Join(" or ", choices.Select(c => $"\"{c.Word}\"")), (string text, out T result) =>
+        where T : struct
+    {
+        ValueKind<T> kind = Text<T>(string.Join(" or ", choices.Select(c => $"\"{c.Word}\"")), Find, "is not known");
+        return kind with { Shape = new ValueShape.Words([.. choices.Select(c => c.Word)]) };
+
+        bool Find(string text, out T result)
         {
             int choice = Array.FindIndex(choices, c => c.Word == text);
             result = choice < 0 ? default : choices[choice].Value;
             return choice >= 0;
-        }, "is not known");
+        }
+    }
 
     /// <summary>An array without duplicates, whose items all have the same type.</summary>
     public static ValueKind<ImmutableArray<T>> ListOf<T>(ValueKind<T> item, string name, bool mayBeEmpty = true)
@@ -164,7 +179,7 @@ internal static class ValueKinds
             result = items.DrainToImmutable();
             return complete;
         })
-        { Empty = [] };
+        { Empty = [], Shape = new ValueShape.List(item.Shape, mayBeEmpty) };
     }
 
     /// <param name="why">Why the value is invalid; null if it has the wrong type.</param>
