@@ -68,6 +68,7 @@ manual_of_keys() { # PROGRAM FILE
 gale_lb() {
 	put 755 "$bin/gale-lb" usr/bin/gale-lb
 	put 644 "$root/configs/lb.toml" etc/gale-lb/lb.toml
+	put 644 "$root/configs/lb.schema.json" usr/share/gale-lb/lb.schema.json
 	put 644 "$here/gale-lb/gale-lb.service" "usr/lib/systemd/system/gale-lb.service"
 	put 644 "$here/gale-lb/gale-lb-pins.service" usr/lib/systemd/system/gale-lb-pins.service
 	put 644 "$here/gale-lb/gale-lb-programs.socket" usr/lib/systemd/system/gale-lb-programs.socket
@@ -88,6 +89,7 @@ gale_lb() {
 gale_node() {
 	put 755 "$bin/gale-node" usr/bin/gale-node
 	put 644 "$root/configs/node.toml" etc/gale-node/node.toml
+	put 644 "$root/configs/node.schema.json" usr/share/gale-node/node.schema.json
 	put 644 "$here/gale-node/gale-node.service" usr/lib/systemd/system/gale-node.service
 	put 644 "$here/gale-node/sysusers.conf" usr/lib/sysusers.d/gale-node.conf
 	put 644 "$here/gale-node/l2.conf" usr/share/doc/gale-node/examples/l2.conf

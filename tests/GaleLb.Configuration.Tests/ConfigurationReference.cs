@@ -26,6 +26,10 @@ internal static class ConfigurationReference
 
                 FILE:LINE:COLUMN: KEY: what is wrong; what was expected
 
+            Editors that know JSON Schema, such as those with Taplo, complete and check the keys, and show their help. Begin the file
+            with the line `#:schema /usr/share/gale-lb/lb.schema.json`, or with `#:schema /usr/share/gale-node/node.schema.json`.
+            Only `--check-config` checks whether the keys fit together.
+
             A duration has numbers with the units `d`, `h`, `m`, `s` and `ms`, the largest unit first: `"500ms"`, `"1.5s"`,
             `"1m30s"`, `"24h"`. It must be a whole number of milliseconds.
 

@@ -48,7 +48,7 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
             "/usr/lib/sysusers.d/gale-lb.conf", "/usr/share/bash-completion/completions/gale-lb", "/usr/share/doc/gale-lb/changelog.gz",
             "/usr/share/doc/gale-lb/copyright", "/usr/share/gale-lb/monitoring/alerts.yml", "/usr/share/gale-lb/monitoring/grafana.json",
             "/usr/share/lintian/overrides/gale-lb", "/usr/share/man/man5/gale-lb.toml.5.gz",
-            "/usr/share/man/man8/gale-lb.8.gz", "/usr/share/zsh/vendor-completions/_gale-lb",
+            "/usr/share/man/man8/gale-lb.8.gz", "/usr/share/zsh/vendor-completions/_gale-lb", "/usr/share/gale-lb/lb.schema.json",
         ],
         ["gale-node"] =
         [
@@ -57,7 +57,7 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
             "/usr/share/doc/gale-node/changelog.gz", "/usr/share/doc/gale-node/copyright", "/usr/share/doc/gale-node/examples/l2.conf",
             "/usr/share/doc/gale-node/examples/l3.conf", "/usr/share/doc/gale-node/examples/service.conf",
             "/usr/share/lintian/overrides/gale-node", "/usr/share/man/man5/gale-node.toml.5.gz", "/usr/share/man/man8/gale-node.8.gz",
-            "/usr/share/zsh/vendor-completions/_gale-node",
+            "/usr/share/zsh/vendor-completions/_gale-node", "/usr/share/gale-node/node.schema.json",
         ],
         ["gale-kube"] =
         [
