@@ -92,7 +92,7 @@ function facts(node) {
     ["Weight", count(node.weight)],
     ["Connections", [`${openConnections(node)} open `, missingReplicas(node.counted_by ?? [])]],
     ["Limit", node.max_connections && `at most ${count(node.max_connections)} through each replica`],
-    ["Last heartbeat", `${duration(node.last_heartbeat_ms_ago)}${node.replica ? ` ago, through ${node.replica}` : ""}`],
+    ["Last heartbeat", !node.defined && `${duration(node.last_heartbeat_ms_ago)}${node.replica ? ` ago, through ${node.replica}` : ""}`],
     ["Failures", count(node.fails)],
     [
       "Traffic",

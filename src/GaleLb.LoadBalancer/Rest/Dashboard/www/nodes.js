@@ -22,7 +22,7 @@ const columns = [
     sort: "reason",
     show: (node) => h("span", { title: node.check_failure ?? reason(node) }, reason(node)),
   },
-  { title: "Heartbeat", class: "number wide", sort: "heartbeat", show: (node) => duration(node.last_heartbeat_ms_ago) },
+  { title: "Heartbeat", class: "number wide", sort: "heartbeat", show: (node) => duration(node.defined ? null : node.last_heartbeat_ms_ago) },
   { title: "Weight", class: "number wide", sort: "weight", show: (node) => count(node.weight) },
   { title: "Open", class: "number wide", show: openConnections },
   { title: "Conn/s", class: "number", sort: "connection_rate", show: (node) => rate(node.rates?.connections) },

@@ -51,8 +51,11 @@ export function colorOf(node) {
 /** @param {History | undefined} history */
 const values = (history) => history?.[period[0]] ?? [];
 
-/** @param {History | undefined} history @param {string} text */
-export const chart = (history, text) => areas([values(history)], ["var(--series)"], `${text}, ${period[2]}`);
+/** @param {string} symbol the unit of the values */
+const axes = (symbol) => ({ start: `${period[1]} ago`, format: (/** @type {number} */ value) => rate(value, symbol) });
+
+/** @param {History | undefined} history @param {string} text @param {import("./chart.js").Axes} [scales] */
+export const chart = (history, text, scales) => areas([values(history)], ["var(--series)"], `${text}, ${period[2]}`, scales);
 
 export function trafficSection() {
   const all = traffic;
@@ -92,6 +95,7 @@ export function trafficSection() {
           nodes.length > 0 ? nodes.map((node) => values(of(node)?.history)) : [values(all.connections)],
           nodes.length > 0 ? nodes.map(colorOf) : ["var(--series)"],
           `New connections per second by node, ${period[2]}`,
+          axes(""),
         ),
         nodes.length > 0 &&
           h(
@@ -117,7 +121,8 @@ export function trafficSection() {
 
 /** @param {History} history @param {string} symbol @param {string} text */
 function tile(history, symbol, text) {
-  return h("figure.tile", null, h("figcaption", null, h("b", null, rate(history.recent.at(-1), symbol)), ` ${text}`), chart(history, text));
+  const caption = h("figcaption", null, h("b", null, rate(history.recent.at(-1), symbol)), ` ${text}`);
+  return h("figure.tile", null, caption, chart(history, text, axes(symbol)));
 }
 
 /** What all replicas have counted for a service. @param {Schemas["Service"]} service */
