@@ -30,13 +30,13 @@ internal sealed class CommandHelp(HelpAction standard, CommandGroup[] groups) : 
     }
 
     /// <summary>Returns the examples of a command and its subcommands.</summary>
-    private static string[] ExamplesOf(Command command)
+    public static string[] ExamplesOf(Command command)
     {
         using StreamReader file = new(typeof(CommandHelp).Assembly.GetManifestResourceStream("examples.txt")!);
         return [.. file.ReadToEnd().Split('\n').Where(line => $"{line} ".StartsWith($"{PathOf(command)} ", StringComparison.Ordinal))];
     }
 
-    private static string PathOf(Symbol command) =>
+    public static string PathOf(Symbol command) =>
         command is RootCommand ? "galectl" : $"{PathOf(command.Parents.Single())} {command.Name}";
 
     private void WriteOverview(Command root, TextWriter output)
