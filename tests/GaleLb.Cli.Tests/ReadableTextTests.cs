@@ -44,7 +44,7 @@ public sealed class ReadableTextTests
     [InlineData("nodes a", "nodes/a?open=true", """{"defined":true}""", "heartbeat none heard")]
     [InlineData(
         "nodes", "nodes?open=true", """{"nodes":[{"id":"a","state":"down","defined":true,"drained":true,"last_heartbeat_ms_ago":7}]}""",
-        "a - down 0 0 7ms - drained")]
+        "a - down 0 0 - - drained")]
     [InlineData(
         "services show s", "services/s/nodes", """{"nodes":[{"id":"a","state":"down","defined":true,"reason":"off","drained":true}]}""",
         "a - down 0 0.00 % - - off; it stays drained")]

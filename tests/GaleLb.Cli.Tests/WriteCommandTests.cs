@@ -277,6 +277,16 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
+    public async Task DryRun_OnlyReplicaHangsUp_DoesNotReportAnUnknownOutcome()
+    {
+        await using HangingUpPort dying = new();
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", dying.Url, "node", "drain", "node-1", "--dry-run");
+
+        run.Error.Should().Contain("no replica could answer").And.NotContain("carried out");
+    }
+
+    [Fact]
     public async Task Write_NobodyAnswersInTime_SaysHowToRepeatIt()
     {
         using TcpListener silent = new(IPAddress.Loopback, 0);

@@ -25,6 +25,8 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// <summary>Set for write requests. It makes retrying on another replica safe if the first one does not respond.</summary>
     public string? IdempotencyKey { get; init; }
 
+    public bool IsDryRun { get; init; }
+
     /// <summary>Set if only this replica can answer the request.</summary>
     public Uri? Address { get; init; }
 
@@ -139,7 +141,7 @@ internal sealed class ApiClient : IDisposable
         }
 
         string hint = _addresses.Count == 1 ? $"\nTo try other replicas, repeat --api URL or list them in {ApiAddresses.Variable}." : "";
-        string doubt = mayHaveArrived && request.IdempotencyKey is { } key
+        string doubt = mayHaveArrived && request is { IsDryRun: false, IdempotencyKey: { } key }
             ? $"\nThe request may have been carried out anyway. To repeat it without carrying it out twice, add: --idempotency-key {key}"
             : "";
         throw new ApiException($"no replica could answer{failures}{hint}{doubt}");

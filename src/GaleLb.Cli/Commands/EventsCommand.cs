@@ -4,6 +4,7 @@ using System.Text.Json;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli.Commands;
 
@@ -11,6 +12,9 @@ namespace GaleLb.Cli.Commands;
 internal static class EventsCommand
 {
     private const int TimeWidth = 20;
+
+    /// <summary>A narrower terminal has no room for the kind beside a sentence.</summary>
+    private const int ColumnsForKinds = 120;
 
     public static Command Create(GlobalOptions globals, Completions completions)
     {
@@ -89,16 +93,19 @@ internal static class EventsCommand
     {
         TextOutput output = call.Output;
         string time = Quantity.Time(e.Time).PadRight(output.IsTerminal ? TimeWidth : 0);
-        output.Write($"{time}  {e.Index,8}  ", Tone.Faint);
-        output.Write($"{e.Kind,-24} ");
+        string start = $"{time}  {e.Index,8}  ", kind = $"{e.Kind,-24} ";
+        output.Write(start, Tone.Faint);
         // The sentence names the subject. A replica of release 0.3.0 sends none.
         bool hasSentence = e.Text.Length > 0;
-        if (!call.IsBrief || !hasSentence)
+        if (call.IsBrief && hasSentence)
         {
-            output.Write($"{e.Subject,-20} ");
+            kind = output.Columns < ColumnsForKinds ? "" : kind;
+            int indent = start.Length + kind.Length;
+            output.WriteLines(kind + output.Wrap(PrintableText.Of(e.Text), indent), indent);
+            return;
         }
 
-        output.Write(hasSentence ? e.Text : e.Cause);
+        output.Write($"{kind}{e.Subject,-20} {(hasSentence ? e.Text : e.Cause)}");
         output.WriteLine(call.IsWide && e.Origin.Length > 0 ? $"  [{e.Origin}]" : "", Tone.Faint);
     }
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
+using GaleLb.Platform;
 
 namespace GaleLb.Cli.Commands;
 
@@ -65,11 +66,11 @@ internal static class NodesCommand
             foreach (NodeDocument n in nodes)
             {
                 table.Add(
-                    [n.Id, Address(n), State(n), Weight(n), Fails(n), Heartbeat(n, call.Output), .. hasLimits ? [Limit(n)]
+                    [n.Id, Address(n), State(n), Weight(n), Fails(n), Heartbeat(n), .. hasLimits ? [Limit(n)]
                         : Array.Empty<Cell>(), Open(n), Reason(n)]);
             }
 
-            table.Write(call.Output);
+            table.WriteWithRemarks(call.Output, "FAILS", "HEARTBEAT", "WEIGHT", "LIMIT", "ADDRESS");
             return;
         }
 
@@ -82,7 +83,7 @@ internal static class NodesCommand
         {
             wide.Add(
             [
-                n.Id, Address(n), State(n), Weight(n), $"{n.LoadShare} %", $"{n.Passes}", Fails(n), Heartbeat(n, call.Output),
+                n.Id, Address(n), State(n), Weight(n), $"{n.LoadShare} %", $"{n.Passes}", Fails(n), Heartbeat(n),
                 Quantity.OrDash(n.Replica), NextHop(n), Services(n), .. hasLimits ? [Limit(n)] : Array.Empty<Cell>(), Open(n),
                 $"{n.Connections}", $"{n.Packets}", Quantity.Bytes(n.Bytes), $"{n.Index}", Reason(n),
             ]);
@@ -105,8 +106,9 @@ internal static class NodesCommand
         ];
         foreach ((string name, Cell value) in lines.Where(l => l.Value.Text.Length > 0 && l.Value.Text != "-"))
         {
-            output.Write($"{name,-14}", Tone.Faint);
-            output.WriteLine(value.Text, value.Tone);
+            const int valueAt = 14;
+            output.Write(name.PadRight(valueAt), Tone.Faint);
+            output.WriteLines(output.Wrap(PrintableText.Of(value.Text), valueAt), valueAt, value.Tone);
         }
 
         ConnectionCommands.WriteMissing(n.CountedBy ?? [], output);
@@ -143,14 +145,14 @@ internal static class NodesCommand
 
     private static Cell Fails(NodeDocument n) => new($"{n.Fails}", n.Fails > 0 ? Tone.Attention : Tone.Plain);
 
-    /// <summary>A static node sends no heartbeats. Its field has the age of the last check, which only a pipe gets.</summary>
-    internal static Cell Heartbeat(NodeDocument n, TextOutput output) =>
-        n.LastHeartbeatMsAgo is { } ms && !(n.Defined && output.IsTerminal) ? Quantity.Milliseconds(ms) : new Cell("-", Tone.Faint);
+    /// <summary>A static node sends no heartbeats. Its field has the age of the last check.</summary>
+    internal static Cell Heartbeat(NodeDocument n) =>
+        n is { Defined: false, LastHeartbeatMsAgo: { } ms } ? Quantity.Milliseconds(ms) : new Cell("-", Tone.Faint);
 
     private static string LastHeard(NodeDocument n, TextOutput output) => n switch
     {
         { Defined: true } when output.IsTerminal => "-",
-        { LastHeartbeatMsAgo: { } ms } => $"{Quantity.Milliseconds(ms)} ago",
+        { Defined: false, LastHeartbeatMsAgo: { } ms } => $"{Quantity.Milliseconds(ms)} ago",
         _ => "none heard",
     };
 

@@ -18,15 +18,16 @@ internal static class ServiceShowCommand
             (call, parsed, cancellation) => call.ShowAsync(
                 $"services/{Uri.EscapeDataString(parsed.GetRequiredValue(service))}/nodes"
                 + QueryText.Of(LocalRead.Part(parsed.GetValue(local)), ("state", parsed.GetValue(state))),
-                CliJson.Default.ServiceNodesDocument, document => Write(document, call.Output), cancellation));
+                CliJson.Default.ServiceNodesDocument, document => Write(document, call), cancellation));
     }
 
-    private static void Write(ServiceNodesDocument service, TextOutput output)
+    private static void Write(ServiceNodesDocument service, ApiCall call)
     {
+        TextOutput output = call.Output;
         IEnumerable<string> counts = service.States.Select(s => $"{s.Nodes} {ServiceNodeDocument.WordFor(s.State)}");
         string nodes = service.States.Count == 0 ? "no nodes" : string.Join(", ", counts);
         string? open = Open(service.OpenConnections, service.DirectConnections);
-        output.WriteLine($"{service.Service}: {nodes}{(open is null ? "" : $"; open connections: {open}")}");
+        output.WriteWrapped($"{service.Service}: {nodes}{(open is null ? "" : $"; open connections: {open}")}");
         if (service.Nodes.Count > 0)
         {
             TextTable table = new("NODE", "ADDRESS", "STATE", "#WEIGHT", "#SHARE", "#OPEN", "CHECKS", "REASON");
@@ -37,20 +38,24 @@ internal static class ServiceShowCommand
                     Open(n.OpenConnections, n.DirectConnections) ?? "-", Checks(n), Reason(n));
             }
 
-            table.Write(output);
+            if (call.IsWide)
+                table.Write(output);
+            else
+                table.WriteWithRemarks(output, "WEIGHT", "CHECKS", "SHARE", "ADDRESS");
         }
 
         foreach (ServiceNodeDocument node in service.Nodes)
         {
             foreach (IGrouping<string?, LastCheckDocument> same in node.Checks.Where(c => c.Outcome != "passed").GroupBy(c => c.Detail))
             {
-                output.WriteLine($"{node.Id}, checked by {string.Join(", ", same.Select(c => c.Replica))}: {same.Key}", Tone.Attention);
+                string replicas = string.Join(", ", same.Select(c => c.Replica));
+                output.WriteWrapped($"{node.Id}, checked by {replicas}: {same.Key}", Tone.Attention);
             }
         }
 
         foreach (string finding in FindingText.Lines(service.Findings))
         {
-            output.WriteLine($"warning: {finding}", Tone.Attention);
+            output.WriteWrapped($"warning: {finding}", Tone.Attention);
         }
 
         ConnectionCommands.WriteMissing(service.Replicas, output);

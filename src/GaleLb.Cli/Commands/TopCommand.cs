@@ -155,7 +155,7 @@ internal static class TopCommand
             table.Add(
             [
                 n.Id, NodesCommand.State(n), $"{n.Weight}",
-                NodesCommand.Heartbeat(n, output), $"{n.Connections}", .. Rates(growth(n.Id), seconds),
+                NodesCommand.Heartbeat(n), $"{n.Connections}", .. Rates(growth(n.Id), seconds),
             ]);
         }
 

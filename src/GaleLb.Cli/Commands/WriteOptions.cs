@@ -109,6 +109,7 @@ internal sealed class WriteOptions
                 Path = query.Length == 0 ? request.Path : $"{request.Path}{separator}{string.Join('&', query)}",
                 IfMatch = (_isAboutMembers ? null : parsed.GetValue(_ifMatch)?.ToString(CultureInfo.InvariantCulture)) ?? request.IfMatch,
                 IdempotencyKey = request.IdempotencyKey ?? parsed.GetValue(_idempotencyKey) ?? _environment.NewKey(),
+                IsDryRun = isDryRun,
                 ExtraTime = request.ExtraTime + (wait ?? TimeSpan.Zero) + (TimePerMiB * ((request.Body?.Length ?? 0) >> 20)),
             },
             cancellation);

@@ -47,6 +47,37 @@ internal sealed class TextTable(params string[] headings)
             WriteRows(output, lines, widths);
     }
 
+    /// <summary>
+    /// Keeps one line for each row. If the terminal is too narrow, the last column goes below its row, and then columns are left out.
+    /// </summary>
+    /// <param name="dispensable">Headings, in the order in which their columns may be left out.</param>
+    public void WriteWithRemarks(TextOutput output, params string[] dispensable)
+    {
+        const int indent = 2;
+        int[] widths = Widths();
+        List<int> shown = [.. Enumerable.Range(0, _headings.Length - 1)];
+        int remarkWidth = _rows.Select(row => Width(row[^1].Text)).Append(widths[^1]).Max();
+        if (output.Columns is not { } columns || WidthOfShown() + Gap.Length + remarkWidth <= columns)
+        {
+            Write(output);
+            return;
+        }
+
+        foreach (string heading in dispensable.TakeWhile(_ => WidthOfShown() > columns))
+            shown.Remove(Array.IndexOf(_headings, heading));
+        WriteRow(output, HeadingRow(), widths, shown);
+        foreach (Cell[] row in _rows)
+        {
+            WriteRow(output, row, widths, shown);
+            if (row[^1].Text.Length > 0)
+                output.WriteLines(new string(' ', indent) + output.Wrap(row[^1].Text, indent), indent, row[^1].Tone);
+        }
+
+        int WidthOfShown() => shown.Sum(column => widths[column] + Gap.Length) - Gap.Length;
+    }
+
+    private Cell[] HeadingRow() => [.. _headings.Select(h => new Cell(h, Tone.Faint))];
+
     private int[] Widths()
     {
         IEnumerable<int> WidthsInColumn(int i) => _rows.Select(r => Width(r[i].Text)).Append(Width(_headings[i]));
@@ -70,19 +101,19 @@ internal sealed class TextTable(params string[] headings)
 
     private void WriteRows(TextOutput output, List<Cell[]> rows, int[] widths)
     {
-        WriteRow(output, [.. _headings.Select(h => new Cell(h, Tone.Faint))], widths);
-        foreach (Cell[] row in rows)
+        List<int> all = [.. Enumerable.Range(0, _headings.Length)];
+        foreach (Cell[] row in rows.Prepend(HeadingRow()))
         {
-            WriteRow(output, row, widths);
+            WriteRow(output, row, widths, all);
         }
     }
 
-    private void WriteRow(TextOutput output, Cell[] row, int[] widths)
+    private void WriteRow(TextOutput output, Cell[] row, int[] widths, List<int> shown)
     {
-        for (int i = 0; i < row.Length; i++)
+        foreach (int i in shown)
         {
             string padding = new(' ', Math.Max(0, widths[i] - Width(row[i].Text)));
-            bool isLast = i == row.Length - 1;
+            bool isLast = i == shown[^1];
             output.Write(_isNumeric[i] ? padding : "");
             output.Write(row[i].Text, row[i].Tone);
             output.Write(_isNumeric[i] || isLast ? "" : padding);

@@ -64,7 +64,8 @@ internal sealed class AddressApi(
             Holder = assigned is null or { Holder.IsNone: true } ? null : assigned.Holder.ToString(),
             SourceOf = assigned is { IsSource: true } ? assigned.Home.ToString() : null,
             HolderAddress = assigned is null ? null : members.Find(assigned.Holder)?.Address,
-            Next = assigned is null or { Next.IsNone: true } ? null : assigned.Next.ToString(),
+            // A drained replica has asked for its source addresses, but gets them only when its drain ends.
+            Next = assigned is { Next: { IsNone: false } next } && !state.DrainedMembers.Contains(next) ? next.ToString() : null,
             Epoch = assigned?.Epoch.Value,
             Reason = assigned is null or { Holder.IsNone: true, IsSource: false } ? null : Word(assigned.Reason),
             IsHere = here.Contains(address),

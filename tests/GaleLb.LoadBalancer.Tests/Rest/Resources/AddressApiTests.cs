@@ -31,6 +31,18 @@ public sealed class AddressApiTests : IAsyncLifetime
         address.GetProperty("is_here").GetBoolean().Should().BeFalse();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Get_AddressThatAReplicaHasAskedFor_IsMovingUnlessThatOneIsDrained(bool isDrained)
+    {
+        Assign();
+        _api.Replica.Apply(new MoveAddress(IPAddress.Parse("192.0.2.1"), Other)).IsOk.Should().BeTrue();
+        _api.Replica.Apply(new SetMemberDrain(Other, isDrained)).IsOk.Should().BeTrue();
+
+        (await Addresses()).Single().GetProperty("next").GetString().Should().Be(isDrained ? null : $"{Other}");
+    }
+
     [Fact]
     public async Task Get_WithBgpAfterArp_NamesNoHolder()
     {
