@@ -359,7 +359,8 @@ public abstract class CookieFlowTests(PacketRig rig)
         int SendDamaged(CookieRig client, bool isOfNode)
         {
             byte flags = random.GetItems<byte>([Syn, Syn | Ack, Ack, Ack, Fin | Ack, Rst | Ack], 1)[0];
-            byte[] options = Convert.FromHexString(random.GetItems(["", Linux, "0101050a0000000100000002", "01050a000000010000000200"], 1)[0]);
+            byte[] options = Convert.FromHexString(
+                random.GetItems(["", Linux, "0101050a0000000100000002", "01050a000000010000000200"], 1)[0]);
             byte[] data = new byte[random.Next(3) * 15];
             byte[] frame = mutator.Mutate(isOfNode
                 ? Build(client.AtNode.Destination, client.AtNode.Source, Tcp, flags, data, 64, NodeFirst - 1, First, options)

@@ -6,7 +6,7 @@ using static GaleLb.Bpf.Tests.Support.PacketBuilder;
 
 namespace GaleLb.Bpf.Tests.Support;
 
-/// <summary>One client of a flooded service of <see cref="World"/>, and its node. Each frame that leaves must have right checksums.</summary>
+/// <summary>One client of a flooded service of <see cref="World"/>, and its node. Each frame must leave with right checksums.</summary>
 internal sealed class CookieRig(PacketRig rig, IPEndPoint client)
 {
     /// <summary>The first sequence numbers of the data of both ends. That of the node wraps around soon.</summary>
