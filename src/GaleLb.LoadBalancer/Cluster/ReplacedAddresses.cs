@@ -20,5 +20,25 @@ internal sealed class ReplacedAddresses(ClusterState saved, ClusterSettings file
         remedy,
     ];
 
+    /// <summary>Returns a line if the backup has addresses in sections that the file lacks. The old cluster may still use them.</summary>
+    public string[] WarnOfOthers()
+    {
+        const int namesMax = 5;
+        string[] others =
+        [
+            .. saved.Services.Values.Select(service => service.Definition)
+                .Where(service => !service.Addresses.IsEmpty && !file.Services.Any(own => own.Name == service.Name))
+                .Select(service => $"service {service.Name} ({service.Addresses[0]})"),
+            .. saved.Floating.Where(floating => !file.Floating.Any(own => own.Name == floating.Name))
+                .Select(floating => $"floating {floating.Name} ({floating.Addresses[0]})"),
+        ];
+        string more = others.Length > namesMax ? $" and {others.Length - namesMax} more" : "";
+        return others.Length == 0 ? [] :
+        [
+            $"the file lacks {string.Join(", ", others.Take(namesMax))}{more}, so these addresses stay those of the backup; add them to "
+            + "the file with new addresses, or stop the old cluster first",
+        ];
+    }
+
     private static string Show(string? value) => value?.Trim('[', ']').Replace("\"", "", StringComparison.Ordinal) ?? "none";
 }

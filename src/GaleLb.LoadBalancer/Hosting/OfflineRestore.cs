@@ -24,11 +24,10 @@ internal static class OfflineRestore
             string directory = options.Quorum.DataDirectory;
             ClusterSettings settings = new FileSettings(options).Cluster;
             ClusterState state = new Recovery(directory, identity, time).FromBackup(backup, settings, keepsAddresses);
-            foreach (string warning in new ReplacedAddresses(state, settings).Warn(
-                $"to use the addresses of the file, empty {directory}, and repeat this command with --keep-addresses"))
-            {
+            ReplacedAddresses addresses = new(state, settings);
+            string remedy = $"to use the addresses of the file, empty {directory}, and repeat this command with --keep-addresses";
+            foreach (string warning in keepsAddresses ? addresses.WarnOfOthers() : addresses.Warn(remedy))
                 errors.WriteLine($"warning: {warning}");
-            }
 
             output.WriteLine(
                 $"{directory} has the new cluster {state.ClusterId} with state version {state.StateVersion}. Start this replica first; the "

@@ -39,8 +39,7 @@ internal sealed class BackupApi(
         return isLocal
             ? await slow.RunAsync(request, _ => SaveLog(recovery))
             : Problem.NoLeader(
-                "No leader could confirm that this replica is up to date. To save what its own log contains: galectl backup --local, or "
-                + "?consistency=local.");
+                $"No leader could confirm that this replica is up to date. To save what its own log contains, add {Mentions.LocalRead}.");
     }
 
     private IResult SaveLog(Recovery own)
@@ -100,7 +99,10 @@ internal sealed class BackupApi(
         ClusterSettings baseline = FileAddresses.BaselineAfter(state, saved);
         if (!baseline.IsSameAs(state.Baseline))
             restore = restore with { Members = members.List() };
-        string[] warnings = WarnOfAddresses(saved, parts.Identity.IsWitness ? state.Baseline : file.Cluster, baseline, options.DryRun);
+        ClusterSettings running = parts.Identity.IsWitness ? state.Baseline : file.Cluster;
+        string[] warnings = keepsAddresses
+            ? new ReplacedAddresses(saved, file.Cluster).WarnOfOthers()
+            : WarnOfAddresses(saved, running, baseline, options.DryRun);
         ChangeReport? report =
             options.DryRun || warnings.Length > 0 ? new(parts, OfAllOwners) { IsOfRestore = true, Warnings = warnings } : null;
         return await runner.CarryOutAsync(request, options, _ => restore, report);

@@ -33,7 +33,7 @@ public sealed class BackupApiTests
         await using ApiHarness api = await ApiHarness.StartAsync();
         api.Replica.Confirms = false;
 
-        (await api.GetAsync("backup")).Being(503)["detail"].Should().Contain("--local");
+        (await api.GetAsync("backup")).Being(503)["detail"].Should().Contain("?consistency=local");
     }
 
     [Theory]
@@ -66,6 +66,7 @@ public sealed class BackupApiTests
         await using ApiHarness old = await ApiHarness.StartAsync(), api = await ApiHarness.StartAsync();
         old.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        (await old.SendAsync("POST", "services", """{"name":"other","port":81,"addresses":["192.0.2.2"]}""")).Being(200);
         (await old.SendAsync("PUT", "services/default", """{"port":8080,"addresses":["192.0.2.1"]}""")).Being(200);
 
         using HttpResponseMessage response =
@@ -75,6 +76,7 @@ public sealed class BackupApiTests
         response.StatusCode.Should().Be(HttpStatusCode.OK, answer);
         answer.Contains("the backup replaces services.default.addresses of the file, none, with 192.0.2.1", StringComparison.Ordinal)
             .Should().Be(warns, answer);
+        answer.Contains("the file lacks service other (192.0.2.2), so", StringComparison.Ordinal).Should().Be(!warns, answer);
         api.State.Services["default"].Definition.Addresses.Should().HaveCount(addresses);
     }
 

@@ -84,7 +84,7 @@ public sealed class DataDirectoryApiTests : IAsyncLifetime
         using HttpResponseMessage local = await _api.SendRawAsync("GET", "/api/v1/backup?consistency=local");
 
         Backup.Decode(await local.Content.ReadAsByteArrayAsync()).State.Nodes.Keys.Should().Equal("node-1", "node-2");
-        (await _api.GetAsync("backup")).Being(503)["detail"].Should().Contain("--local");
+        (await _api.GetAsync("backup")).Being(503)["detail"].Should().Contain("?consistency=local");
     }
 
     [Fact]
