@@ -2,6 +2,8 @@ using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using GaleLb.Api;
 using GaleLb.Configuration.Schema;
+using GaleLb.LoadBalancer.Documents;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Rest.Requests;
 
@@ -17,7 +19,10 @@ internal sealed partial class ReadQuery
     /// <summary>What other APIs call their filters and pages. The words of one line have about the same meaning.</summary>
     private static readonly string[][] Synonyms =
     [
-        ["state", "status", "health", "healthy", "unhealthy", "up", "down", "active", "enabled", "disabled"],
+        [
+            "state", "status", "health", "healthy", "unhealthy", "up", "down", "active", "enabled", "disabled", "failed", "failing",
+            "banned", "suspect", "drained", .. Enum.GetValues<NodeState>().Select(StateDocuments.Word),
+        ],
         ["name", "node", "id", "host", "hostname", "server", "backend", "subject", "search"],
         ["search", "q", "query", "filter", "where", "match", "ip", "label", "tag", "selector"],
         ["offset", "page", "skip", "start"],

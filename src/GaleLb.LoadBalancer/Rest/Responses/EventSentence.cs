@@ -10,10 +10,15 @@ internal static class EventSentence
     private const int ChangesMax = 5;
     private const int ChangeLengthMax = 100;
 
+    /// <summary>Early state versions store a service as this text, and each new cluster begins with the first one.</summary>
+    private const string FormerServiceText = "ServiceDefinition {";
+
     /// <summary>Returns the sentence. <paramref name="addressOf"/> finds the address for the id of a replica.</summary>
     public static string Of(StateEvent e, Func<string, string> addressOf)
     {
-        string cause = e.Text.Code is TextCode.Ordered or TextCode.Unblocked ? "" : Reword(e.Text, addressOf).ToString();
+        string cause = Reword(e.Text, addressOf).ToString();
+        if (e.Text.Code is TextCode.Ordered or TextCode.Unblocked || cause.StartsWith(FormerServiceText, StringComparison.Ordinal))
+            cause = "";
         return e.Kind switch
         {
             EventKind.LeaderElected => $"A leader was elected for {cause}",

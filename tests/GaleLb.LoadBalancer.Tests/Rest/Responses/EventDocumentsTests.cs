@@ -41,6 +41,16 @@ public sealed class EventDocumentsTests
     }
 
     [Fact]
+    public void Of_ServiceOfANewCluster_HasTheStoredTextOnlyAsItsCause()
+    {
+        const string Stored = "ServiceDefinition { web Tcp :80 to 80 by L4, FiveTuple }";
+
+        var added = Add(EventKind.ServiceAdded, "web", Stored);
+
+        (added.Text, added.Cause).Should().Be(("Service web was added", Stored));
+    }
+
+    [Fact]
     public void Of_ManyChangedSettings_NamesSectionsAndOnlyTheFirstChanges()
     {
         StateText text = new(
