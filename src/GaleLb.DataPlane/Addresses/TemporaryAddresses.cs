@@ -28,6 +28,9 @@ public enum KeptAddress
 /// </param>
 public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = false, bool isAnnounced = false) : IDisposable
 {
+    /// <summary>Reading a full BGP table would take seconds.</summary>
+    private const int RoutesMax = 10_000;
+
     private static readonly TimeSpan ReadInterval = TimeSpan.FromSeconds(1);
 
     private readonly NetlinkSocket _requests = NetlinkSocket.OpenForChanges();
@@ -71,14 +74,13 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
     {
         if (_readAt is null)
             Read(TimeSpan.Zero);
-        _renewed.Remove((ifindex, address));
-        if (!_present.GetValueOrDefault((ifindex, address)))
-            return false;
-        _present.Remove((ifindex, address));
-        bool wasThere = Delete(NetlinkRequests.RemoveAddress(ifindex, address), $"remove the address {address} from interface {ifindex}");
-        // Older kernels keep the route for the rest of the lifetime. This machine could not reach the address at other replicas meanwhile.
-        if (isAnnounced && address.AddressFamily == AddressFamily.InterNetworkV6)
-            Delete(NetlinkRequests.RemovePrefixRoute(ifindex, address), $"remove the route to {address} from interface {ifindex}");
+        bool wasKept = _renewed.Remove((ifindex, address));
+        bool isPresent = _present.GetValueOrDefault((ifindex, address)) && _present.Remove((ifindex, address));
+        bool wasThere = isPresent
+            && Delete(NetlinkRequests.RemoveAddress(ifindex, address), $"remove the address {address} from interface {ifindex}");
+        bool hasOwnRoute = isAnnounced && address.AddressFamily == AddressFamily.InterNetworkV6;
+        if (hasOwnRoute && (isPresent || wasKept))
+            RemoveRoute(ifindex, address);
         return wasThere;
     }
 
@@ -131,8 +133,31 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
                 _present[key] = found.HasLifetime && _present.GetValueOrDefault(key, true);
             },
             "list the addresses of the network interfaces");
+        if (_readAt is null && isAnnounced)
+            RemoveLeftRoutes();
         _readAt = now;
     }
+
+    /// <summary>Removes the routes of addresses that have expired while no process ran.</summary>
+    private void RemoveLeftRoutes()
+    {
+        List<IPAddress> routed = [];
+        using NetlinkSocket socket = NetlinkSocket.OpenForChanges();
+        socket.RequestEach(
+            NetlinkRequests.DumpRoutes(isIPv6: true),
+            (in NetlinkMessage message) =>
+            {
+                if (RouteEntry.Parse(message.Payload) is { IsOfLoopbackAddress: true } route)
+                    routed.Add(new IPAddress(route.Destination.ToBytes()));
+            },
+            "list the routes", RoutesMax);
+        foreach (IPAddress address in routed.Where(address => !_present.ContainsKey((Link.LoopbackIfindex, address))))
+            RemoveRoute(Link.LoopbackIfindex, address);
+    }
+
+    /// <summary>Older kernels keep the route of an address that is gone. This machine could not reach it at other replicas.</summary>
+    private void RemoveRoute(int ifindex, IPAddress address) =>
+        Delete(NetlinkRequests.RemovePrefixRoute(ifindex, address), $"remove the route to {address} from interface {ifindex}");
 
     private static void Ignore(in NetlinkMessage message)
     {

@@ -31,6 +31,12 @@ internal sealed record RouteEntry(bool IsIPv6, uint Table, Prefix Destination, R
     /// <summary>The entry is not the kernel's, but stands for too many of those.</summary>
     public bool IsSummary { get; init; }
 
+    /// <summary>Whether the kernel has added the route for a single IPv6 address on lo.</summary>
+    public bool IsOfLoopbackAddress => this is
+    {
+        Table: MainTable, Protocol: KernelProtocol, Destination.Length: 128, Hops: [{ Ifindex: Link.LoopbackIfindex }],
+    };
+
     /// <summary>Parses RTM_NEWROUTE and RTM_DELROUTE. Returns null for cached routes, those for one TOS, and other families.</summary>
     public static RouteEntry? Parse(ReadOnlySpan<byte> payload)
     {

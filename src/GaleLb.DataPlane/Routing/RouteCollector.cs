@@ -28,7 +28,7 @@ internal sealed class RouteCollector
         if (route.Type is not (RouteType.Unicast or (>= RouteType.Blackhole and <= RouteType.Throw)))
             return;
         // Each IPv6 service address on lo has such a route. It leads to no client, and would only take room in the map.
-        if (route is { Protocol: RouteEntry.KernelProtocol, Destination.Length: 128, Hops: [{ Ifindex: Link.LoopbackIfindex }] })
+        if (route.IsOfLoopbackAddress)
             return;
         if (!_groups.TryGetValue(KeyOf(route), out Group? group))
             _groups[KeyOf(route)] = group = new Group();

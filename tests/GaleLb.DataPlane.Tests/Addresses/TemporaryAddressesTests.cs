@@ -110,6 +110,17 @@ public sealed class TemporaryAddressesTests : IDisposable
         ShowRoutes().Should().NotContain($"{Six}");
     }
 
+    [RootFact]
+    public void RemoveAll_RouteOfAnExpiredAddress_RemovesOnlyThatOne()
+    {
+        _space.Ip($"route add {Six}/128 dev lo proto kernel", "route add fd99::2/128 dev lo", "addr add fd99::3/128 dev lo");
+        using TemporaryAddresses announced = OpenAnnounced();
+
+        _space.Do(() => announced.RemoveAll(Loopback)).Should().BeFalse();
+
+        ShowRoutes().Should().NotContain($"{Six}").And.ContainAll("fd99::2 dev lo", "fd99::3 dev lo");
+    }
+
     private TemporaryAddresses OpenAnnounced() => _space.Do(() => new TemporaryAddresses(TimeSpan.FromMinutes(10), isAnnounced: true));
 
     private string ShowRoutes() => _space.Run("ip", "-6", "route", "show");
