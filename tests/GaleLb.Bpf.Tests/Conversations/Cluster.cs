@@ -138,8 +138,8 @@ internal sealed class Cluster
         byte[] frame = Build(client, World.Vip(client.AddressFamily == AddressFamily.InterNetwork), protocol, sent);
         byte[]? after = Run(Holder, GaleObject.XdpPublic, frame);
         ParsedFrame? left = after is null || IsAnswer(frame, after) ? null : ParsedFrame.From(after);
-        if (left is not null && segment.Has(PacketBuilder.Ack)
-            && !IsTranslated(client, left, _ => left.Acknowledged == segment.Acknowledged))
+        bool acknowledges = segment.Has(PacketBuilder.Ack);
+        if (left is not null && acknowledges && !IsTranslated(client, left, _ => left.Acknowledged == segment.Acknowledged))
             left = null;
         Time.Note(client.Address, $"client's {segment} at {Holder.Name}: {(left is null ? "refused" : $"from {left.Source}")}");
         return left;
