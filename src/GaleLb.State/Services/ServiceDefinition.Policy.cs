@@ -130,7 +130,11 @@ public sealed partial record ServiceDefinition
     private (string Field, string Message)? CheckKeeping()
     {
         if (IsIndependent && EffectiveCheck is not null)
-            return ("independent", "the service has a check, which alone decides about its nodes; expected nothing");
+        {
+            string check = HealthCheck is null ? "the default check of its TCP port" : "a check";
+            return ("independent", $"the service has {check}, which alone decides about its nodes; expected nothing");
+        }
+
         string? selector = this switch
         {
             { KeepsFailedNodes: false } => null,

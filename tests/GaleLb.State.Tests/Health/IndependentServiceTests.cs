@@ -70,8 +70,9 @@ public sealed class IndependentServiceTests
     }
 
     [Fact]
-    public void Check_TheServiceHasACheck_IsRefused() =>
-        (Cluster.Web with { IsIndependent = true }).Check()!.Value.Field.Should().Be("independent");
+    public void Check_TheServiceHasTheDefaultCheck_IsRefusedWithThatCause() =>
+        (Cluster.Web with { IsIndependent = true }).Check()!.Value.Should().Be(
+            ("independent", "the service has the default check of its TCP port, which alone decides about its nodes; expected nothing"));
 
     private static HealthSimulation AddServices(HealthSimulation simulation, ServiceDefinition vpn)
     {
