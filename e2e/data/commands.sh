@@ -18,7 +18,7 @@ change_files() {
 	stop lb-1
 	start_replica lb-1
 	await shows state '.staged == null'
-	sed -i 's/^persistence = .*/persistence = "7m"/' lb-1.toml
+	sed -i -e 's/^persistence = .*/persistence = "7m"/' -e 's/2001:db8::53/2001:db8::54/' lb-1.toml
 	kill -HUP "${process[lb-1]}"
 	await shows state 'any(.services[]; .persistence == "7m")'
 	sed 's/^ip = "10.98.2.78"/ip = "10.98.2.79"/' lb-1.toml >applied.toml
@@ -39,6 +39,9 @@ change_groups() {
 	api 'groups/bound?end_connections=true' -X PUT --json '{"services":[{"name":"shop","port":8449}]}'
 	api groups/bound/binding -X PUT --json '{"controller":"6f1c0b52-3d0e-4c57-9a41-7be2d1c0a9e4:galelb.io/lb"}'
 	ctl backup first.backup
+	# This backup is of another cluster, and lacks the address that change_files has edited.
+	gzip -dc "$here/backup-1-state-10.gz" >moved.backup
+	ctl restore moved.backup --force <<<yes
 	ctl restore first.backup --force <<<yes
 }
 
@@ -87,6 +90,18 @@ lose_machines() {
 	for n in 2 3 4; do on node-1 ip address del "10.98.2.8$n/24" dev priv; done
 	await shows state "$routable == 1"
 	api 'groups/lost?force=true' -X DELETE
+}
+
+# A service keeps its only node, whose server has ended.
+close_port() {
+	start_server 1 8450
+	printf '%s\n' 'services = [{ name = "kept", port = 8450, if_all_fail = "keep", check = { type = "http", path = "/health" } }]' \
+		'nodes = [{ name = "closing", ip = "10.98.2.11" }]' >group.toml
+	ctl apply -f group.toml --group kept
+	await_node closing '.state == "routable"'
+	kill "${process[server-1-8450]}"
+	await grep -q 'accepts no connections for kept' lb-1.log
+	api 'groups/kept?force=true' -X DELETE
 }
 
 register_nodes() {
@@ -156,6 +171,8 @@ give_commands() {
 	ctl node add mail-1 10.98.2.75 --service mail --force
 	ctl node drain mail-1 --force
 	ctl node undrain mail-1
+	ctl node drain mail-1 node-1 --force
+	ctl node undrain mail-1 node-1
 	ctl node remove mail-1 --force
 	api 'services/mail?force=true' -X DELETE
 	api nodes/node-1/weight -X PUT --json '{"weight":50}' -H 'Idempotency-Key: a repeated write'
@@ -180,6 +197,7 @@ change_files
 change_groups
 remove_group
 lose_machines
+close_port
 change_members
 change_members # the new member inherits the source addresses of the former one
 register_nodes

@@ -172,6 +172,7 @@ public sealed class BackupCommandTests : IDisposable
     [InlineData(8, "services: 10, nodes: 4")]
     [InlineData(9, "services: 12, nodes: 4")]
     [InlineData(10, "services: 12, nodes: 4")]
+    [InlineData(11, "services: 14, nodes: 4")]
     public void Restore_FixtureOfFormat1_GivesANewClusterAllOfIt(uint version, string content)
     {
         byte[] file = ReleasedData.ReadBackup(version);

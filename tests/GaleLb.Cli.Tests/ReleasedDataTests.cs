@@ -39,6 +39,9 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData(10, "log")]
     [InlineData(10, "snapshot")]
     [InlineData(10, "backup")]
+    [InlineData(11, "log")]
+    [InlineData(11, "snapshot")]
+    [InlineData(11, "backup")]
     public void Tokens_OfARelease_KeepTheirRolesUnlessRevoked(uint version, string source)
     {
         ClusterKey key = ClusterKey.Read(ReleasedData.PathOf("test-only.key"));

@@ -49,7 +49,13 @@ public sealed class KeyTableTests
         new(26, "persistence", "0"),
         new(27, "persistence_prefix", "32"),
         new(28, "persistence_prefix6", "128"),
-        new(29, "per_datagram", "false"));
+        new(29, "per_datagram", "false"),
+        new(30, "persistence_during_drain", "false"),
+        new(31, "persistence_shared", "false"),
+        new(32, "syn_cookies", ""),
+        new(33, "independent", "false"),
+        new(34, "if_all_fail", "refuse"),
+        new(35, "note", ""));
 
     [Fact]
     public void Check_EachKey_IsPinnedStoredAndCompared() => Verify(

@@ -9,8 +9,8 @@ namespace GaleLb.State.Tests.Rules;
 public sealed class ReleasedRulesTests
 {
     /// <summary>
-    /// Release 0.3.0 computes the digests up to version 9, and 0.4.0 that of version 10. Another one means that a rule has changed without
-    /// a new state version.
+    /// Release 0.3.0 computes the digests up to version 9, 0.4.0 that of version 10, and 0.5.0 that of version 11. Another one means that a
+    /// rule has changed without a new state version.
     /// </summary>
     [Theory]
     [InlineData(3, 1_000, "febaefd3fbd79dea")]
@@ -20,6 +20,7 @@ public sealed class ReleasedRulesTests
     [InlineData(8, 15_000, "16b1b19f6cd5884b")]
     [InlineData(9, 15_000, "7fb12ee80e8d38da")]
     [InlineData(10, 15_000, "fe3ab12744da4f18")]
+    [InlineData(11, 15_000, "41e0a36d4dc87489")]
     [Trait("Category", "Extended")]
     public void Apply_MixedLog_GivesTheRecordedStates(uint version, int entries, string digest)
     {
