@@ -6,6 +6,7 @@ using GaleLb.State.Nodes;
 
 namespace GaleLb.Decisions.Health;
 
+// Turns what is known about one node into a command. NodeHealthEvaluator.cs has the overview, and records the heartbeats.
 public sealed partial class NodeHealthEvaluator
 {
     /// <summary>Decides about one node and sets its next deadline.</summary>
@@ -162,7 +163,7 @@ public sealed partial class NodeHealthEvaluator
     private Command? DecideDown(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance process, bool silent, LogTime logTimeNow, TimeSpan now)
     {
-        if (!silent && process.IsServing && !MayBeOutdated(tracker, record, process))
+        if (!silent && process.IsServing && !MayPredateFailedClients(tracker, record, process))
         {
             return record.Place is null || Describes(process, record) is false
                 ? Claim(tracker, process, record.LastChange, now)
@@ -185,7 +186,7 @@ public sealed partial class NodeHealthEvaluator
     /// Whether a passed check may be from before the clients failed. The node would then return, and its next check would count as a second
     /// failure.
     /// </summary>
-    private bool MayBeOutdated(NodeHealthTracker tracker, NodeRecord record, NodeInstance process)
+    private bool MayPredateFailedClients(NodeHealthTracker tracker, NodeRecord record, NodeInstance process)
     {
         if (record.DownReason != DownReason.Unanswered)
             return false;

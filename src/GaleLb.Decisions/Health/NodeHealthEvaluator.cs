@@ -44,6 +44,7 @@ public sealed partial class NodeHealthEvaluator
     private List<NodeHealthTracker> _queue = [];
     private DeadlineWheel _wheel = new(TimeSpan.Zero);
     private ClusterState _state = ClusterState.Empty;
+    private TimeSpan _electedAt;
 
     public NodeHealthEvaluator() => _majorityNodes = new MajorityNodes(VotesOf);
 
@@ -66,6 +67,7 @@ public sealed partial class NodeHealthEvaluator
         _awaited = [];
         _queue = [];
         _wheel = new DeadlineWheel(now);
+        _electedAt = now;
         _state = ClusterState.Empty;
         ForgetExpirations();
         _loadShares.BecomeLeader(state, now);
@@ -108,12 +110,19 @@ public sealed partial class NodeHealthEvaluator
     /// <param name="via">The address of the replica that received it, for display.</param>
     public void Observe(Heartbeat heartbeat, TimeSpan at, TimeSpan? order = null, string? via = null)
     {
-        if (NameRules.CheckNode(heartbeat.Node) is not null)
+        if (NameRules.CheckNode(heartbeat.Node) is not null || HadExpiredAtElection(heartbeat, at))
             return;
         if (heartbeat.IsCheck)
             KeepStanding(heartbeat, via ?? "");
         Evaluate(heartbeat, at, order, via);
     }
+
+    /// <summary>
+    /// A follower that was cut off delivers its old heartbeats to the next leader, whose grace period would make them look current. It
+    /// stays true that a process has left. The results of checks are repeated, and <see cref="CheckVotes"/> knows their age.
+    /// </summary>
+    private bool HadExpiredAtElection(Heartbeat heartbeat, TimeSpan at) =>
+        heartbeat is { IsCheck: false, Status: not ServingStatus.Leaving } && _electedAt - at >= Timeout;
 
     /// <summary>Updates the process that a heartbeat is about, and queues its node if that may need a decision.</summary>
     private void Evaluate(Heartbeat heartbeat, TimeSpan at, TimeSpan? order, string? via)

@@ -25,7 +25,7 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     public ulong Instance { get; } = instance;
 
     /// <summary>
-    /// The time of its last heartbeat. A new leader starts with its own start time, which grants every node a full checks_timeout.
+    /// When its silence began: at its last heartbeat, or with the grace period of a new leader if that is later.
     /// </summary>
     public TimeSpan HeardAt { get; set; } = heardAt;
 

@@ -57,6 +57,39 @@ public sealed class NewLeaderTests
             .Should().BeGreaterThan(TimeSpan.FromSeconds(seconds - 0.3));
     }
 
+    /// <summary>A follower that was cut off still has the heartbeats that it could not deliver.</summary>
+    [Theory]
+    [InlineData(ServingStatus.Serving, NodePhase.Down)]
+    [InlineData(ServingStatus.NotServing, NodePhase.Routable)]
+    public void Observe_HeartbeatFromLongBeforeTheElection_ChangesNothing(ServingStatus old, NodePhase phase)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
+        simulation["n2"].Silent = phase == NodePhase.Down;
+        simulation.Run(6)["n2"].Silent = true;
+        simulation.ChangeLeader();
+        simulation.Proposed.Clear();
+
+        simulation.Check.Observe(simulation["n2"].Heartbeat() with { Status = old }, simulation.Now - TimeSpan.FromSeconds(5));
+        simulation.Run(2);
+
+        simulation.ProposedFor("n2").Should().BeEmpty();
+        simulation.Record("n2").Phase.Should().Be(phase);
+    }
+
+    [Theory]
+    [InlineData(ServingStatus.NotServing, 4.9)]
+    [InlineData(ServingStatus.Leaving, 60)]
+    public void Observe_RecentFailureOrFarewellFromBeforeTheElection_TakesTheNodeDown(ServingStatus status, double age)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
+        simulation["n2"].Silent = true;
+        simulation.ChangeLeader();
+
+        simulation.Check.Observe(simulation["n2"].Heartbeat() with { Status = status }, simulation.Now - TimeSpan.FromSeconds(age));
+
+        simulation.Run(1).Record("n2").Phase.Should().Be(NodePhase.Down);
+    }
+
     [Fact]
     public void BecomeLeader_DuringABlacklisting_EndsItByLogTime()
     {
