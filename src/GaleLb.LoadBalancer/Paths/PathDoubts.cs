@@ -19,7 +19,7 @@ internal sealed class PathDoubts
         from other in round.Others
         from service in other.Services
         from path in round.SampleOf(service.Key)
-        where PathPolicy.IsOlderThan(round.Table[path], service.Value, round.Now)
+        where PathPolicy.NeedsProbe(round.Table[path], service.Value, round.Now)
         select path;
 
     public List<ClientPath> Find(PathRound round, IEnumerable<PathVerdict> others)

@@ -82,12 +82,12 @@ internal static class PathPolicy
     /// Whether a path needs a probe, to show that this replica fares otherwise than another one at the same time. A failing path may have
     /// been repaired since its last probe, so it also gets one when the other replica begins to fail.
     /// </summary>
-    public static bool IsOlderThan(PathRecord known, ServiceReach other, TimeSpan now)
+    public static bool NeedsProbe(PathRecord known, ServiceReach other, TimeSpan now)
     {
         ProbeSpan span = other.Shown;
         if (span.Since < 2 * ProbeSpan.ReportDelay)
             return false;
-        // A single failing node is no reason to keep up with the constant probes of 0.2.0.
+        // A replica of 0.2.0 reports no span, and probes all the time. A single failing node is no reason to keep up with it.
         bool mayDiffer = known.Answers ? other.Answering == 0 : other.Span is not null;
         return mayDiffer && !(now - known.ProbedAt <= span.Since - ProbeSpan.ReportDelay);
     }
