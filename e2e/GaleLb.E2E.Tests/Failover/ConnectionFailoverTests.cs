@@ -198,6 +198,7 @@ public abstract class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
     private async Task StopAsync(int replica)
     {
         (await Cluster.Replica(replica).TerminateAsync()).Should().Be(0);
+        Cluster.Replica(replica).Log.Should().NotContain("failed; retrying", "no part outlives one that it uses");
         await Cluster.WaitForTakeoverAsync(replica);
     }
 

@@ -148,6 +148,9 @@ internal sealed class AddressModule : IAsyncDisposable
         await StopSendingAsync();
     }
 
+    /// <summary>Ends the questions to the data plane, before that stops. The other replicas keep the last report.</summary>
+    public ValueTask StopObservingAsync() => _serving.DisposeAsync();
+
     public async ValueTask DisposeAsync()
     {
         await _withdrawals.DisposeAsync();

@@ -40,13 +40,14 @@ public sealed class LoadBalancerHostTests : IDisposable
             (await host.RunAsync(Task.FromResult("SIGTERM"))).Should().Be(0);
         }
 
-        // The leader's loop stops before the ports, since all nodes seem silent while those close.
+        // The leader's loop stops before the ports, since all nodes seem silent while those close. ServingMonitor uses the data
+        // plane, which stops with the next two parts.
         log.Take().Should().Equal(
-            "TrafficMeter", "ConnectionLog", "IdleCollector", "LeaderLoop",
+            "ServingMonitor", "TrafficMeter", "ConnectionLog", "IdleCollector", "LeaderLoop",
             "FileReloader",
             "LeadershipHandover", "NodeChangeLog", "ReplicaStatusMonitor", "ClosedPortMonitor", "FailedNodeMonitor", "FailedNodeMonitor",
             "0 ports",
-            "WithdrawalLeader", "RemovedSources", "ServingMonitor",
+            "WithdrawalLeader", "RemovedSources",
             "UnansweredNodeMonitor",
             "FindingLeader", "FindingBoard",
             "SourceFollower", "NodeChecker", "ObservationForwarder",
