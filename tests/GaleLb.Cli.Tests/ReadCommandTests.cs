@@ -4,6 +4,18 @@ namespace GaleLb.Cli.Tests;
 
 public sealed class ReadCommandTests
 {
+    [Theory]
+    [InlineData("true", "tc")]
+    [InlineData("false", "off")]
+    public async Task Status_PrivateSideWithoutXdp_IsOffOnlyWithoutPrograms(string attached, string shown)
+    {
+        string status = Recorded.Status.Replace("\"attached\":true", $"\"attached\":{attached}", StringComparison.Ordinal)
+            .Replace("\"private\",\"mode\":\"native\"", "\"private\",\"mode\":\"off\"", StringComparison.Ordinal);
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/status", status);
+
+        (await GalectlRun.OfAsync("--api", replica.Url, "status")).Lines.Should().Contain($"private side eth0, {shown}");
+    }
+
     [Fact]
     public async Task Status_OfLeader_ShowsRoleNodesAndDataPlane()
     {

@@ -74,7 +74,9 @@ internal static class StatusCommand
         {
             string name = side.Down ? $"{side.Name} (down)" : side.Name;
             string label = side.Side == "both" ? "both sides" : $"{side.Side} side";
-            Line(output, label, $"{name}, {side.Mode}{(side.Reason is { } reason ? $": {prepare(reason)}" : "")}");
+            // The mode is that of XDP. Packets of nodes always pass TC.
+            string mode = side is { Side: "private", Mode: "off" } && plane.Attached ? "tc" : side.Mode;
+            Line(output, label, $"{name}, {mode}{(side.Reason is { } reason ? $": {prepare(reason)}" : "")}");
         }
 
         if (!isWitness)

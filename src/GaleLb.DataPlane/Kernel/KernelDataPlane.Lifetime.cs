@@ -88,6 +88,10 @@ public sealed partial class KernelDataPlane
         {
             return Start(options, refusal: null, time);
         }
+        catch (NativeXdpException e) when (options.XdpMode == XdpMode.Native)
+        {
+            throw new DataPlaneException($"{e.Message}; xdp_mode = \"auto\" uses TC where native XDP does not work", e);
+        }
         catch (NativeXdpException e) when (options.XdpMode == XdpMode.Auto)
         {
             return Start(options, e.Message, time);

@@ -172,7 +172,7 @@ internal static class FindingCode
 
     // Files and settings.
     public static readonly string FileInvalid = Define(
-        "file_invalid", Risk, Replica, "the configuration file has errors, or its reload has failed", "Correct the file");
+        "file_invalid", Risk, Replica, "the configuration file has errors, or its reload has failed", "Correct that, and reload again");
     public static readonly string FileNotApplied = Define(
         "file_not_applied", Risk, Replica, "the file has changes that need a reload or a restart");
     public static readonly string FileOutdated = Define(

@@ -26,7 +26,7 @@ internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> 
     {
         const string Key = "private_interface.net_interface_private";
         LocalInterface found = Find(network, Key, [name]);
-        return found.Addresses.IsEmpty ? throw new StartException($"{DescribeLack(Key, [name])}; add one before gale-lb starts.") : found;
+        return found.Addresses.IsEmpty ? throw Lack(network, Key, [name], "add one before gale-lb starts.") : found;
     }
 
     internal static LocalInterface FindPublic(NetworkSnapshot network, ImmutableArray<string> names, AddressFailover failover)
@@ -37,9 +37,9 @@ internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> 
         // An uplink gets its link-local address only with a carrier. The replica must not wait for that, since the others need its vote.
         if (!found.Addresses.IsEmpty || (mayBeUnnumbered && names.Any(name => network.Find(name)!.IsUp)))
             return found;
-        throw new StartException(mayBeUnnumbered
-            ? $"{DescribeLack(Key, names)}; add one before gale-lb starts, or set the interface up for BGP unnumbered."
-            : $"{DescribeLack(Key, names)}; add one before gale-lb starts. A link-local one is enough only with failover = \"bgp\".");
+        throw Lack(network, Key, names, mayBeUnnumbered
+            ? "add one before gale-lb starts, or set the interface up for BGP unnumbered."
+            : "add one before gale-lb starts. A link-local one is enough only with failover = \"bgp\".");
     }
 
     /// <summary>Returns null if there is no such interface, or if it has no address.</summary>
@@ -104,9 +104,14 @@ internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> 
         return new(string.Join(" or ", names), [.. names.SelectMany(name => Of(network, name)!.Addresses).Distinct()]);
     }
 
-    private static string DescribeLack(string key, ImmutableArray<string> names) => names is [var only]
-        ? $"{key} = \"{only}\": the interface has no address"
-        : $"{key}: there is no address on {string.Join(" or ", names)}";
+    private static StartException Lack(NetworkSnapshot network, string key, ImmutableArray<string> names, string remedy)
+    {
+        if (names is not [var only])
+            return new($"{key}: there is no address on {string.Join(" or ", names)}; {remedy}");
+        if (network.Find(network.Find(only)!.Master) is { Kind: "bridge" or "bond" } master)
+            remedy = $"it is a port of the {master.Kind} {master.Name}, so name that.";
+        return new($"{key} = \"{only}\": the interface has no address; {remedy}");
+    }
 }
 
 internal readonly record struct LocalAddress(IPAddress Address, int PrefixLength)

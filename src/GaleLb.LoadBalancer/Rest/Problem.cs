@@ -48,7 +48,7 @@ internal sealed class Problem(
         new(StatusCodes.Status404NotFound, "Not found", $"There is no {what} \"{name}\"{Suggestion(name, known)}.");
 
     private static string Suggestion(string name, IEnumerable<string>? known) =>
-        known?.FirstOrDefault(k => k.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } meant
+        known?.FirstOrDefault(k => k != name && k.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } meant
             ? $"; names are case-sensitive, and \"{meant}\" exists"
             : "";
 

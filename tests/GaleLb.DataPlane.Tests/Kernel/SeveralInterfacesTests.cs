@@ -102,7 +102,7 @@ public sealed class SeveralInterfacesTests : IDisposable
 
         Action start = () => Start(XdpMode.Native, "pub1", "pub0", "bridge");
 
-        start.Should().Throw<DataPlaneException>().WithMessage("native XDP cannot be attached to interface bridge*");
+        start.Should().Throw<DataPlaneException>().WithMessage("native XDP cannot be attached to interface bridge*\"auto\" uses TC*");
         Programs.Should().Be(before);
         Directory.GetFiles(_lab.PinDirectory, "xdp_public*").Should().Equal($"{_lab.PinDirectory}/xdp_public");
         Lab.Exchange(connection);

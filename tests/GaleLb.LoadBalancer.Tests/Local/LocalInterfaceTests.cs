@@ -42,6 +42,19 @@ public sealed class LocalInterfaceTests
         FluentActions.Invoking(() => LocalInterface.FindPublic(Network, [.. names.Split(' ')], failover)).Should().Throw<StartException>()
             .WithMessage(message);
 
+    [Theory]
+    [InlineData("bridge", "*has no address; it is a port of the bridge upper, so name that.")]
+    [InlineData("bond", "*has no address; it is a port of the bond upper, so name that.")]
+    [InlineData("vrf", "*has no address; add one*")]
+    public void FindPublic_PortOfAnotherInterface_NamesThatOne(string kind, string message)
+    {
+        Link upper = new(9, "upper", default, 1500, IsUp: true, 0, 0, 0) { Kind = kind };
+        NetworkSnapshot network = new([Network.Find("eth1")! with { Master = 9 }, upper], []);
+
+        FluentActions.Invoking(() => LocalInterface.FindPublic(network, ["eth1"], AddressFailover.Arp)).Should().Throw<StartException>()
+            .WithMessage(message);
+    }
+
     [Fact]
     public void Of_AddressExpiresWithinSeconds_IsLeftOut()
     {
