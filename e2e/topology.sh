@@ -3,7 +3,8 @@
 #
 #   topology.sh -p PREFIX [-l REPLICAS] [-n NODES] [-wos] [-d PUBLIC:PRIVATE] COMMAND
 #     up               make it all; what an earlier run of the prefix left behind is removed first
-#     replica N        make replica N anew, as with another -d; what ran inside is ended, and the others see a cable unplugged
+#     replica N        make replica N anew, as with another -d; what ran inside is ended, and the others see a cable unplugged;
+#                      the pins of all replicas are removed
 #     down             end what runs inside by process id, delete the namespaces and the pinned BPF objects; with PREFIX galex- also
 #                      those of galex-1- and so on
 #     lb-config N DIR  print the configuration of replica N, with its data directory below DIR
