@@ -18,7 +18,6 @@ public sealed class PlanTests
             + "security.api_token_file security.node_token_file security.cluster_key security.former_cluster_key security.accept_plain "
             + "load_balancer_quorum.join_only",
         ["it does what the events do by commands; the cases of the Helm chart have it under load"] = "load_balancer_quorum.auto_reload",
-        ["clients use only the ports of services; RoutedPortTests has it"] = "public_interface.refuse_other_ports",
         ["clients cannot notice them"] = "private_interface.node_port private_interface.api_port private_interface.load_balancer_port "
             + "data_plane.protected_ports connection_log.format connection_log.recent_records node_health.forget_after "
             + "connection_log.output=auto connection_log.output=journal connection_log.output=stdout services.note",
@@ -42,7 +41,7 @@ public sealed class PlanTests
             "nodes.host nodes.dns nodes.name_servers nodes.family nodes.hold nodes.file pools.",
     };
 
-    private static readonly ImmutableArray<Plan> Plans = [.. Enumerable.Range(1, 30).Select(seed => Plan.Draw(seed))];
+    private static readonly ImmutableArray<Plan> Plans = [.. Enumerable.Range(1, 90).Select(seed => Plan.Draw(seed))];
 
     [Fact]
     public void KeysAndValues_OfTheReference_AreDrawnOrLeftOutForAReason()
@@ -52,7 +51,8 @@ public sealed class PlanTests
         var undrawn = ReferenceKey.All.SelectMany(Undrawn)
             .Select(key => leftOut.Find(name => name == key[..(key.LastIndexOf('.') + 1)]) ?? key);
 
-        undrawn.Distinct().Should().BeEquivalentTo(leftOut);
+        undrawn.Except(leftOut).Should().BeEmpty("a plan must draw each key and value, or LeftOut must say why not");
+        leftOut.Except(undrawn).Should().BeEmpty("plans draw these, or they do not exist");
     }
 
     [Fact]
