@@ -38,7 +38,7 @@ internal static class PathPolicy
         bool isConfirmed = hasReplacement && (isReported || clients is { OthersSucceed: true });
         return (known.Health, known.Outcome.StopsAll, isBypassed) switch
         {
-            (PathHealth.Refuted, true, _) => PathState.Refuted,
+            (_, true, _) when known.WasRefuted => PathState.Refuted,
             (PathHealth.Broken, true, _) => isConfirmed ? PathState.Confirmed : PathState.Fails,
             (PathHealth.Suspect, true, true) => PathState.Fails,
             (PathHealth.Suspect, _, false) => PathState.Suspect,

@@ -11,6 +11,7 @@ internal enum PathHealth
     Broken,
 
     /// <summary>Probes fail, but clients have succeeded, and have not failed since. A firewall may drop only the probes.</summary>
+    /// <remarks>A link that works for a moment between two probes looks the same, so only a second refutation lasts.</remarks>
     Refuted,
 }
 
@@ -43,7 +44,7 @@ internal sealed record PathRecord
     /// <summary>When the probes of <see cref="Outcome"/> were sent.</summary>
     public TimeSpan OutcomeAt { get; private init; }
 
-    /// <summary>When outcomes of this kind began, and how many there were.</summary>
+    /// <summary>When outcomes of this kind began, and how many there were. Their first refutation begins the count anew.</summary>
     public (TimeSpan At, int Probes) Since { get; private init; }
 
     public TimeSpan? ProbedAt { get; private init; }
@@ -54,11 +55,19 @@ internal sealed record PathRecord
     /// <summary>The probes in a row that have not reached the node by any path.</summary>
     public int Misses { get; private init; }
 
-    /// <summary>Whether a lasting failure seems to be over, and one more probe has to confirm that.</summary>
+    /// <summary>Whether a probe or a client suggests that a failure is over, and further probes have to confirm that.</summary>
     public bool IsRecovering { get; private init; }
 
     /// <summary>Since when probes can tell nothing, as while a source address is away.</summary>
     private TimeSpan? UnknownSince { get; init; }
+
+    /// <summary>How often clients have succeeded after new failures of this kind. It is zero again when clients fail.</summary>
+    private int Refutations { get; init; }
+
+    private bool IsRefutedOnce => Health == PathHealth.Refuted && Refutations == 1;
+
+    /// <summary>Whether clients speak against these probes, also if a first refutation has ended for want of further clients.</summary>
+    public bool WasRefuted => Health == PathHealth.Refuted || Refutations > 0;
 
     public bool IsFaulty => Health is PathHealth.Suspect or PathHealth.Broken;
 
@@ -73,16 +82,21 @@ internal sealed record PathRecord
     /// <param name="now">When the probes were sent.</param>
     public PathRecord After(ProbeOutcome outcome, bool clientsFail, TimeSpan now)
     {
+        // A probe from before the first refutation says nothing about the time after it.
+        if (IsRefutedOnce && now < Since.At && !outcome.HasPassed)
+            return this with { ProbedAt = now };
         // Lost packets look like one fault after the other, and none of them may inherit the age of the last.
         bool continues = (outcome.Code is null, outcome.IsRefutable) == (Outcome.Code is null, Outcome.IsRefutable);
-        (TimeSpan At, int Probes) since = continues ? (Since.At, Since.Probes + 1) : (now, 1);
+        (TimeSpan At, int Probes) since = continues && Since.Probes > 0 ? (Since.At, Since.Probes + 1) : (now, 1);
         bool lasts = since.Probes >= ProbesMin && now - since.At >= (outcome.IsRefutable ? Lasting : LastingInPart);
         bool waits = outcome.IsUnknown && IsFaulty && now - (UnknownSince ?? now) < Lasting;
+        // A first refutation ends with the second failed probe after it, unless a client has renewed it by then.
+        bool endsRefutation = clientsFail || (IsRefutedOnce && Since.Probes > 0);
         PathHealth health = (Health, outcome) switch
         {
             (_, { HasPassed: true }) => PathHealth.Works,
             (_, { IsUnknown: true }) => waits ? Health : PathHealth.Unknown,
-            (PathHealth.Refuted, _) when outcome.Code == Outcome.Code && !clientsFail => PathHealth.Refuted,
+            (PathHealth.Refuted, _) when outcome.Code == Outcome.Code && !endsRefutation => PathHealth.Refuted,
             _ => lasts ? PathHealth.Broken : PathHealth.Suspect,
         };
         bool fails = outcome.Fails;
@@ -95,15 +109,23 @@ internal sealed record PathRecord
             UnknownSince = waits ? UnknownSince ?? now : null,
             Run = tells ? new ProbeRun(fails, runSince, now) : null,
             Misses = tells && outcome.ReachesNode == false ? Misses + 1 : 0,
-            IsRecovering = HasLostNode && !fails,
+            IsRecovering = (HasLostNode && !fails) || (IsRefutedOnce && health == PathHealth.Refuted),
+            Refutations = (continues || waits) && !clientsFail ? Refutations : 0,
         };
     }
 
     /// <summary>Returns the record after a client has succeeded.</summary>
     public PathRecord AfterClient(TimeSpan now) => this switch
     {
-        { IsFaulty: true, Outcome.IsRefutable: true } when now - Since.At >= RefutableAfter =>
-            this with { Health = PathHealth.Refuted, Run = null, Misses = 0, IsRecovering = true },
+        { Outcome.IsRefutable: true, Since.Probes: > 0 } when (IsFaulty || IsRefutedOnce) && now - Since.At >= RefutableAfter => this with
+        {
+            Health = PathHealth.Refuted,
+            Refutations = Refutations + 1,
+            Since = Refutations == 0 ? (now, 0) : Since,
+            Run = null,
+            Misses = 0,
+            IsRecovering = IsFaulty,
+        },
         { Run: { Fails: true } run } when now - run.Since >= RefutableAfter => this with { Run = null, Misses = 0 },
         _ => this,
     };

@@ -64,7 +64,9 @@ internal sealed class PathSchedule
     {
         if (path.IsRecovering)
             return 2 * PathWatcher.Interval;
-        TimeSpan age = path.ProbedAt!.Value - (path.IsFaulty ? path.Since.At : path.Run!.Value.Since);
+        // A failure that counts again after a refutation is a new one.
+        bool isRunNewer = !path.IsFaulty || path.Run?.Since > path.Since.At;
+        TimeSpan age = path.ProbedAt!.Value - (isRunNewer ? path.Run!.Value.Since : path.Since.At);
         TimeSpan least = age < 1.5 * PathWatcher.Interval ? PathWatcher.Interval : 2 * PathWatcher.Interval;
         return TimeSpan.FromTicks(Math.Clamp(age.Ticks / 2, least.Ticks, BackOffMax.Ticks));
     }

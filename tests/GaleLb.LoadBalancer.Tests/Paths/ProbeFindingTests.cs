@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Probes;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Runtime;
@@ -130,6 +131,53 @@ public sealed class ProbeFindingTests
         paths.Clients = node => node == 1 ? Repeating : Succeeding;
 
         (await paths.RunAsync()).Should().Equal("service_address_silent n1");
+    }
+
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 3)]
+    public async Task Round_RareClientsSucceedWhereProbesFail_PreventABypassAndRestoreTheReachAtTheSecondTime(int times, int answering)
+    {
+        await using WatchedPaths paths = new(L2, failover: AddressFailover.Bgp);
+        paths.BreakFirst();
+
+        for (int time = 0; time < times; time++)
+        {
+            await paths.RunAsync();
+            paths.Clients = _ => Succeeding;
+            await paths.RunAsync(2);
+            paths.Clients = _ => default;
+        }
+
+        await paths.RunAsync(120);
+        paths.Verdicts.Should().Equal("Refuted n1");
+        paths.Fitness.Of("web").Answering.Should().Be(answering);
+    }
+
+    [Fact]
+    public void After_SlowProbeFromBeforeTheRefutation_DoesNotLetTheSameClientsRefuteTwice()
+    {
+        ProbeOutcome failed = new(FindingModel.FindingCode.NodeUnreached) { ReachesNode = false };
+        PathRecord path = PathRecord.None.After(failed, clientsFail: false, At(0));
+
+        path = path.AfterClient(At(12)).After(failed, clientsFail: false, At(10)).AfterClient(At(14));
+        path = path.After(failed, clientsFail: false, At(14)).After(failed, clientsFail: false, At(18));
+
+        path.Health.Should().Be(PathHealth.Suspect);
+
+        static TimeSpan At(int seconds) => TimeSpan.FromSeconds(seconds);
+    }
+
+    [Fact]
+    public async Task Round_ClientsFailLongAfterTheyHaveRefutedProbes_FindsTheLossOfAllNodesSoon()
+    {
+        await using WatchedPaths paths = new(nodes: 1, failover: AddressFailover.Bgp) { Clients = _ => Succeeding, Answers = _ => Silent };
+        await paths.RunAsync(600);
+
+        paths.Clients = _ => Repeating;
+        await paths.RunAsync(30);
+
+        paths.Fitness.ReachesNothing.Should().BeTrue();
     }
 
     /// <summary>As with a server that runs for a moment between two probes.</summary>

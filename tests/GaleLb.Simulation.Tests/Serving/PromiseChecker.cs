@@ -9,8 +9,8 @@ namespace GaleLb.Simulation.Tests.Serving;
 /// expects follows from the links, and never from a decision of the replicas.
 /// </summary>
 /// <remarks>
-/// <see cref="Promised"/>, <see cref="HasSplitRacks"/> and <see cref="CanElect"/> are exceptions that docs/reference/addresses.md names. A
-/// link that fails for only some nodes of a service is the fourth one, and no scenario has it.
+/// <see cref="Promised"/>, <see cref="Quiet"/>, <see cref="HasSplitRacks"/> and <see cref="CanElect"/> are exceptions that
+/// docs/reference/addresses.md names. A link that fails for only some nodes of a service is the fifth one, and no scenario has it.
 /// </remarks>
 internal sealed class PromiseChecker(Site site, Scenario scenario)
 {
@@ -31,6 +31,9 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
 
     /// <summary>The time after which clients must be served.</summary>
     public TimeSpan Promised => CanBeServed && site.Layout.Balancers.Where(CanServe).All(WasRepaired) ? Usual + ProbePause : Usual;
+
+    /// <summary>The time for which no client tries. Only clients show a fault that looks like a firewall which drops probes.</summary>
+    public TimeSpan Quiet => scenario.IsQuiet && !site.Layout.Balancers.Any(HasFlappedTwice) ? Promised : TimeSpan.Zero;
 
     /// <summary>How long to watch, so that each path gets a further probe when all has settled.</summary>
     public TimeSpan Watched => Settled + ProbePause;
@@ -78,6 +81,10 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     /// <summary>Whether a balancer has got its link to the nodes back after so long that its probes have become rare.</summary>
     private bool WasRepaired(int balancer) =>
         _links.ReachesNodes(balancer) && scenario.Before.Where(set => !set.Links.ReachesNodes(balancer)).Sum(set => set.Seconds) >= 20;
+
+    /// <summary>Whether the failed link of a balancer to the nodes has twice worked so briefly that no probe need have passed.</summary>
+    private bool HasFlappedTwice(int balancer) =>
+        !_links.ReachesNodes(balancer) && scenario.Before.Count(set => set.Links.ReachesNodes(balancer) && set.Seconds <= 3) >= 2;
 
     private bool ReachesClients(int balancer) => site.Layout.IsRouted ? _links.HasSession(balancer) : _links.HasPublicLink(balancer);
 

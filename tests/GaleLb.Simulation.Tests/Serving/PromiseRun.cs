@@ -62,10 +62,10 @@ internal sealed class PromiseRun
         }
 
         Fail(_scenario.Last);
-        _site.HasClients = !_scenario.IsQuiet;
         PromiseChecker checker = new(_site, _scenario);
+        _site.HasClients = checker.Quiet == TimeSpan.Zero;
         _world.Every(Step, checker.Look);
-        _world.After(checker.Promised, () => _site.HasClients = true);
+        _world.After(checker.Quiet, () => _site.HasClients = true);
         RunFor(checker.Watched);
         return new PromiseResult(checker.CanBeServed, checker.Outage, _world.Oracle.Violation ?? checker.Violation);
     }

@@ -46,6 +46,21 @@ public sealed class PromiseTests
             .Should().OnlyContain(violation => violation == null);
     }
 
+    /// <summary>Clients succeed between two failed probes, as they do behind a firewall that drops only probes.</summary>
+    [Theory]
+    [Trait("Category", "Extended")]
+    [InlineData("bgp/no-sources/3/static/12+23+2N", 30)]
+    [InlineData("bgp/no-sources/3/gale-node/2N", 7)]
+    [InlineData("arp/sources/3/gale-node/holder1/1N", 7)]
+    public void Run_LinksWorkForAMomentAndFailAgain_ServesClients(string name, int failedSeconds)
+    {
+        Scenario once = Find(name).AfterFlap(failedSeconds, workingSeconds: 2) with { IsQuiet = true };
+        Scenario[] scenarios = [once, once.AfterFlap(failedSeconds, workingSeconds: 2)];
+
+        scenarios.SelectMany(_ => Enumerable.Range(1, 10), (one, seed) => PromiseRun.Of(one with { Seed = (ulong)seed }).Violation)
+            .Should().OnlyContain(violation => violation == null);
+    }
+
     /// <summary>The standbys retry their paths only every 32 s by then, but the holder's fault lets them do so at once.</summary>
     [Fact]
     [Trait("Category", "Extended")]

@@ -23,20 +23,29 @@ internal sealed record Scenario(Layout Layout, int Leader, int Holder, FailedLin
     public static IEnumerable<Scenario> EveryCombination => Layout.OfThree.SelectMany(CombinationsOf)
         .Select((scenario, index) => scenario with { Seed = (ulong)index + 1 });
 
-    /// <summary>Draws three or five replicas, and up to four sets in a row of failed links of all kinds, also in one direction.</summary>
+    /// <summary>
+    /// Draws three or five replicas, and up to four sets in a row of failed links of all kinds, also in one direction.
+    /// The links of the last set may flap.
+    /// </summary>
     public static Scenario Draw(ulong seed)
     {
         Random random = World.RandomOf(seed);
         Layout[] layouts = [.. Layout.OfThree];
         Layout layout = layouts[random.Next(layouts.Length)] with { Replicas = random.Next(2) == 0 ? 3 : 5 };
         int balancers = layout.Balancers.Count();
-        return new Scenario(layout, random.Next(balancers) + 1, random.Next(balancers) + 1, DrawLinks(layout, random))
+        Scenario drawn = new(layout, random.Next(balancers) + 1, random.Next(balancers) + 1, DrawLinks(layout, random))
         {
             Before = [.. Enumerable.Range(0, random.Next(4)).Select(_ => (DrawLinks(layout, random), random.GetItems(Durations, 1)[0]))],
             IsQuiet = random.Next(4) == 0,
             Seed = seed,
         };
+        int flaps = random.Next(4) == 0 ? random.Next(3) + 1 : 0;
+        return Enumerable.Range(0, flaps).Aggregate(drawn, (one, _) => one.AfterFlap(random.GetItems(Durations, 1)[0], random.Next(3) + 1));
     }
+
+    /// <summary>Lets the last links fail once before. They then work so briefly that clients may notice it, but no probe.</summary>
+    public Scenario AfterFlap(int failedSeconds, int workingSeconds) =>
+        this with { Before = [.. Before, (Last, failedSeconds), (FailedLinks.None, workingSeconds)] };
 
     public override string ToString()
     {
