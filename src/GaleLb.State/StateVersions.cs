@@ -187,7 +187,7 @@ public static class StateVersions
     /// <summary>Services defend themselves against floods of SYNs. Earlier releases cannot translate the flows of cookies.</summary>
     public const uint SynCookies = 11;
 
-    /// <summary>A node that is down gets the reason NotServing when it reports a failed check.</summary>
+    /// <summary>A node that is down gets the reason NotServing when it reports a failed check. No static node is said to restart.</summary>
     public const uint CurrentReasons = 11;
 
     /// <summary>The log says at which ports a failed node accepts no connections, and guards do not protect it there.</summary>

@@ -170,14 +170,15 @@ internal static class RegistrationRules
         t.PutNode(node, after);
         if (left is not null)
             Retire(t, left, node.Name);
-        t.Record(EventKind.NodeChanged, node.Name, DescribeChange(node, after));
+        t.Record(EventKind.NodeChanged, node.Name, DescribeChange(node, after, t.State.StateVersion));
         return t.Ok();
     }
 
-    private static StateText DescribeChange(NodeRecord before, NodeRecord after)
+    private static StateText DescribeChange(NodeRecord before, NodeRecord after, uint stateVersion)
     {
         List<StateText> changes = [];
-        if (before.Instance != after.Instance)
+        // A static node has no process. Its instance changes only so that its checks begin anew.
+        if (before.Instance != after.Instance && (!after.IsStatic || stateVersion < StateVersions.CurrentReasons))
             changes.Add(TextCode.ProcessRestarted);
         if (!Equals(before.Place?.Address, after.Place?.Address))
         {

@@ -50,6 +50,21 @@ public sealed class DefinedNodeTests
         cluster.Node("db-1").Should().Match<NodeRecord>(n => n.Phase == NodePhase.Routable && n.Weight == 7 && n.Instance == instance);
     }
 
+    [Theory]
+    [InlineData(10, true)]
+    [InlineData(11, false)]
+    public void Define_OtherAddress_IsCalledARestartOnlyBeforeVersion11(uint version, bool isRestart)
+    {
+        Cluster cluster = Cluster.BootstrappedAt(version);
+        cluster.Apply(new DefineNode(Db)).IsOk.Should().BeTrue();
+
+        cluster.Apply(new DefineNode(Define("db-1", "10.0.0.22", "web"))).IsOk.Should().BeTrue();
+
+        string cause = cluster.State.Events.Last(one => one.Kind == Events.EventKind.NodeChanged).Cause;
+        cause.Should().Contain("10.0.0.22");
+        cause.Contains("process restarted", StringComparison.Ordinal).Should().Be(isRestart);
+    }
+
     [Fact]
     public void Define_MaxConnections_ReachesTheTableWithoutNewChecks()
     {

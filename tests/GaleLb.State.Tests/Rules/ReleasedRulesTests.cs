@@ -20,7 +20,7 @@ public sealed class ReleasedRulesTests
     [InlineData(8, 15_000, "16b1b19f6cd5884b")]
     [InlineData(9, 15_000, "7fb12ee80e8d38da")]
     [InlineData(10, 15_000, "fe3ab12744da4f18")]
-    [InlineData(11, 15_000, "41e0a36d4dc87489")]
+    [InlineData(11, 15_000, "07162c78cf273102")]
     [Trait("Category", "Extended")]
     public void Apply_MixedLog_GivesTheRecordedStates(uint version, int entries, string digest)
     {
