@@ -88,6 +88,33 @@ public sealed class ForwardingChoiceTests : IDisposable
         Defined.Note.Should().Be("l4=fallback");
     }
 
+    [Fact]
+    public async Task Round_PodLeavesTheDistantNode_NoLongerNamesThatNode()
+    {
+        Cluster.Add("web", Local);
+        await WithPodsAsync("far");
+        Said.Message.Should().Contain("10.9.0.1");
+
+        await WithPodsAsync("w1");
+
+        Said.Message.Should().Match("The Service keeps L4*").And.NotContain("10.9.0.1");
+    }
+
+    [Fact]
+    public async Task Round_PolicyBecomesLocalWhileAnEarlierReleaseHasReportedAFault_ChangesToL2()
+    {
+        _test.Balancer.StateVersion = WithoutNotes;
+        Cluster.Add("web");
+        (await WithPodsAsync("w1 starting")).Should().Be("l4 NoPods");
+        _test.Balancer.StateVersion = StateVersions.Notes;
+        ServiceSpec spec = Cluster["web"].Spec with { };
+        Local(spec);
+
+        Cluster.Put(Cluster["web"] with { Spec = spec });
+
+        (await WithPodsAsync("w1")).Should().Be("l2 Served");
+    }
+
     [Theory]
     [InlineData("w1", "l2 Served")]
     [InlineData("w1 starting", "l2 NoPods")]

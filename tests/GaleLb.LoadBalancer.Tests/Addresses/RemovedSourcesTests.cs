@@ -56,6 +56,7 @@ public sealed class RemovedSourcesTests : IAsyncLifetime
         _api.DataPlane.UsedSources.Add(First);
         await SurveyAsync(times: 3);
         Known.Should().Equal(Own, First);
+        _log.Lines.Should().ContainSingle(line => line.Contains($"{First} of a removed replica stays", StringComparison.Ordinal));
 
         _api.DataPlane.UsedSources.Clear();
         await SurveyAsync(times: 1);

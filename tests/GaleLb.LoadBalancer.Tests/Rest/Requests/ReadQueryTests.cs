@@ -53,6 +53,7 @@ public sealed class ReadQueryTests(ListPageTests.Replica replica) : IClassFixtur
 
     [Theory]
     [InlineData("events?from=3", "from needs watch=true; did you mean after? It supports consistency, after, *")]
+    [InlineData("events?type=node_down", "/api/v1/events has no parameter \"type\"; did you mean kind? It supports *")]
     [InlineData("cluster?role=leader", "/api/v1/cluster has no parameter \"role\". It supports none.")]
     public async Task Refusal_SaysWhatIsSupported(string path, string detail) =>
         (await _api.GetAsync(path)).Being(400)["detail"].Should().Match(detail);

@@ -57,6 +57,20 @@ public sealed class BackupApiTests
         api.State.Nodes.Should().HaveCount(status == 200 ? 2 : 1);
     }
 
+    [Fact]
+    public async Task Restore_DryRunWithoutWarnings_NamesWhatWouldChange()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        byte[] file = await SaveAsync(api);
+        (await api.SendAsync("POST", "blocks", """{"cidr":"192.0.2.0/24"}""")).Being(200);
+
+        using HttpResponseMessage response =
+            await api.SendRawAsync("POST", "/api/v1/restore?force=true&dry_run=true", new ByteArrayContent(file));
+
+        (await response.Content.ReadAsStringAsync()).Should().Contain("\"notes\"").And.Contain("192.0.2.0/24");
+    }
+
     [Theory]
     [InlineData("", true, 1)]
     [InlineData("&dry_run=true", true, 0)]

@@ -119,6 +119,9 @@ public sealed class EventDocumentsTests
     }
 
     [Fact]
+    public void Of_ReleasedPlace_IsRoutine() => Add(EventKind.PlaceReleased, "web-1", TextCode.Ordered).Routine.Should().BeTrue();
+
+    [Fact]
     public void Of_EachKind_HasASentence()
     {
         foreach (EventKind kind in Enum.GetValues<EventKind>())
