@@ -11,11 +11,11 @@ namespace GaleLb.Decisions.Serving;
 /// <summary>One step of <see cref="ServingState"/>: all conditions under which a replica serves clients, in their order.</summary>
 /// <remarks>
 /// A replica gives clients up only if it cannot forward their packets, or if another replica is known to serve them better. The exception
-/// is a replica without a leader whose probes fail: it cannot compare itself with the others, and serves nobody anyway.
+/// is a replica without a leader that has no working node: it cannot compare itself with the others, and serves nobody anyway.
 /// </remarks>
 internal sealed class ServingRules(ServingState former, ServingFacts facts)
 {
-    private const string CutOffReason = "this replica has no leader, and no node answers it";
+    private const string CutOffReason = "this replica has no leader, and knows no node that answers it";
 
     /// <summary>Long enough for the introductions of replicas whose disks have failed at the same moment.</summary>
     private static readonly TimeSpan DiskFailureTime = TimeSpan.FromSeconds(3);
@@ -31,6 +31,9 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
 
     /// <summary>After the repair of a private network, the replicas offer their routes again within this time.</summary>
     private static readonly TimeSpan ReturnTime = TimeSpan.FromSeconds(15);
+
+    /// <summary>Longer than elections take, so that they make no route of a service without nodes flap.</summary>
+    private static readonly TimeSpan StaleTableTime = TimeSpan.FromSeconds(15);
 
     private ServingSetup Setup => former.Setup;
 
@@ -75,14 +78,24 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
             Floating = facts.Floating,
         };
         ProbeHistory probes = former.Probes.Next(own, facts);
+        // Refusals of stopped replicas come through the private network, and no majority is left to serve instead.
+        bool isInTouch = facts.HasLeader || facts.RulesOutAnotherQuorum;
+        TimeSpan? leftAt = isInTouch ? null : former.OutOfTouchSince ?? facts.Now;
         FitnessView view = new(Setup.Self, own, facts.Others)
         {
             Unreached = [.. probes.Answered.Where(service => own.Services[service].IsUnreached && IsFault(service))],
-            CutOff = FindCutOff(own, probes),
+            CutOff = leftAt is { } since ? FindCutOff(own, probes, facts.Now - since) : probes.AnsweredLately.Clear(),
             Drained = State.DrainedMembers,
             Networks = facts.Networks,
         };
-        return former with { Disk = (facts.HasDiskFailed, diskSince), Probes = probes, View = view, Decision = ServingDecision.Starting };
+        return former with
+        {
+            Disk = (facts.HasDiskFailed, diskSince),
+            OutOfTouchSince = leftAt,
+            Probes = probes,
+            View = view,
+            Decision = ServingDecision.Starting,
+        };
 
         // The nodes of a UDP service may drop all TCP, also from one day to the next.
         bool IsFault(string service) => State.FindService(service)?.Definition.Protocol != Protocol.Udp
@@ -97,18 +110,17 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
         return facts.HasDiskFailed || lasted < DiskRecoveryTime || facts.Others.Values.Any(other => other.TableIndex > facts.TableIndex);
     }
 
-    private ImmutableSortedSet<string> FindCutOff(ReplicaFitness own, ProbeHistory probes)
+    /// <param name="lasted">How long a majority may have gone on without this replica.</param>
+    private ImmutableSortedSet<string> FindCutOff(ReplicaFitness own, ProbeHistory probes, TimeSpan lasted)
     {
-        // Refusals of stopped replicas come through the private network, and no majority is left to serve instead.
-        bool isInTouch = facts.HasLeader || facts.RulesOutAnotherQuorum;
         bool hasLostNetwork = own.ReachesNothing && facts.Paths.HearsNoNode;
         // A majority out of its reach has taken over its source addresses, so the nodes answer there.
         bool hasLostSources = Local.Sources == SourceUse.Kept && own.Services.Values.All(reach => reach.IsBlocked);
         bool isProven = probes is { HasPassed: true, AnsweredLately.IsEmpty: false } && (hasLostNetwork || hasLostSources);
-        if (isInTouch || !isProven)
-            return probes.AnsweredLately.Clear();
-        // A service without nodes must not keep an address that it shares.
-        return probes.AnsweredLately.Union(State.Services.Values.Where(service => service.Ring is null).Select(service => service.Name));
+        ImmutableSortedSet<string> lost = isProven ? probes.AnsweredLately : probes.AnsweredLately.Clear();
+        // A service without nodes must not keep an address. They may have returned, and only a leader could tell this replica so.
+        IEnumerable<string> empty = State.Services.Values.Where(service => service.Ring is null).Select(service => service.Name);
+        return isProven || lasted >= StaleTableTime ? lost.Union(empty) : lost;
     }
 
     // ---- Whether it is ready for addresses. Unlike /readyz, that needs a link to clients, and no vote.
@@ -262,7 +274,7 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
     private ImmutableSortedDictionary<IPAddress, string> FindWithheld(FitnessView view)
     {
         ImmutableSortedDictionary<IPAddress, string> before = former.Decision.Withheld, withheld = before.Clear();
-        if (before.IsEmpty && !view.Own.IsImpaired)
+        if (before.IsEmpty && view is { Own.IsImpaired: false, CutOff.IsEmpty: true })
             return withheld;
         foreach ((IPAddress address, string[] services) in former.Addresses.All)
         {

@@ -34,6 +34,9 @@ public sealed record ServingState(ServingSetup Setup)
     /// <summary>Since when it only keeps its source addresses, beside a replica that has a leader; null while it does not.</summary>
     internal TimeSpan? SupersededSince { get; init; }
 
+    /// <summary>Since when it has no leader, while a majority may exist without it; null otherwise.</summary>
+    internal TimeSpan? OutOfTouchSince { get; init; }
+
     /// <summary>When it last reached neither a leader nor a node.</summary>
     internal TimeSpan? IsolatedAt { get; init; }
 

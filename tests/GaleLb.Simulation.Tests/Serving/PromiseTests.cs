@@ -61,6 +61,18 @@ public sealed class PromiseTests
             .Should().OnlyContain(violation => violation == null);
     }
 
+    /// <summary>The cut-off replica has a table without nodes, and cannot learn that they have returned.</summary>
+    [Theory]
+    [Trait("Category", "Extended")]
+    [InlineData("bgp/no-sources/3/gale-node/12+13")]
+    [InlineData("bgp/no-sources/3/static/12+23")]
+    public void Run_ReplicaIsCutOffWhileAllNodesAreDown_LeavesItsClientsToTheOthers(string name)
+    {
+        Scenario scenario = Find(name) with { Before = [(FailedLinks.Parse("1N+2N+3N"), 12)] };
+
+        PromiseRun.Of(scenario).Violation.Should().BeNull();
+    }
+
     /// <summary>The standbys retry their paths only every 32 s by then, but the holder's fault lets them do so at once.</summary>
     [Fact]
     [Trait("Category", "Extended")]

@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Leases;
 using GaleLb.Decisions.Serving;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
+using GaleLb.State.Services;
 
 namespace GaleLb.State.Tests.Serving;
 
@@ -17,6 +19,8 @@ public sealed class ServingStateTests
     private static readonly Membership Members =
         new([.. new[] { Self, Second, Third }.Select(id => new Member(id, $"r{id.Value}", MemberRole.Voter))]);
     private static readonly ClusterState State = CreateState();
+    private static readonly ImmutableSortedDictionary<string, ServiceRecord> EmptyWeb =
+        State.Services.SetItem("web", State.Services["web"] with { Ring = null });
 
     private static readonly Dictionary<string, ServingSetup> Setups = new(StringComparer.Ordinal)
     {
@@ -46,6 +50,11 @@ public sealed class ServingStateTests
         ["alone"] = facts => facts with { Others = facts.Others.Clear(), Calls = [] },
         ["drained"] = facts => facts with { State = facts.State with { DrainedMembers = [Self] } },
         ["no nodes"] = facts => facts with { Paths = new() { Services = Fitness(Unreached).Services, HearsNoNode = true } },
+        ["empty table"] = facts => facts with
+        {
+            State = facts.State with { Services = EmptyWeb },
+            Paths = new() { Services = ReplicaFitness.Unknown.Services },
+        },
         ["blocked"] = facts => facts with { Paths = new() { Services = Fitness(Blocked).Services } },
         ["clients"] = facts => facts with
         {
@@ -156,6 +165,20 @@ public sealed class ServingStateTests
         ServingState working = Run(new(Setups["sources"] with { Extension = TimeSpan.FromSeconds(extension) }), "", 0, 5);
 
         Offers(Run(working, "kept, no leader", 5, 5 + seconds)).Should().Be(offers);
+    }
+
+    [Theory]
+    [InlineData("empty table, alone, no leader", 15, true)]
+    [InlineData("empty table, alone, no leader", 16, false)]
+    [InlineData("empty table, alone, no leader, others stopped", 60, true)]
+    [InlineData("empty table", 60, true)]
+    [InlineData("alone, no leader", 60, true)]
+    public void Routes_TableHasNoNodesAndAMajorityMayKnowBetter_OutlastOnlyElections(string events, int seconds, bool offers)
+    {
+        ServingState state = Run(Run(new(Setups["bgp"]), "", 0, 5), events, 5, 5 + seconds);
+
+        Offers(state).Should().Be(offers);
+        Offers(Run(state, "empty table", 5 + seconds, 6 + seconds)).Should().BeTrue("a leader is back");
     }
 
     [Theory]
