@@ -89,7 +89,7 @@ internal static class PathPolicy
             return false;
         // A replica of 0.2.0 reports no span, and probes all the time. A single failing node is no reason to keep up with it.
         bool mayDiffer = known.Answers ? other.Answering == 0 : other.Span is not null;
-        return mayDiffer && !(now - known.ProbedAt <= span.Since - ProbeSpan.ReportDelay);
+        return mayDiffer && (known.LacksProof || !(now - known.ProbedAt <= span.Since - ProbeSpan.ReportDelay));
     }
 
     /// <summary>A node may take a service address only for UDP, by a NAT rule. Neither gale-node nor a probe sees that.</summary>

@@ -69,6 +69,9 @@ internal sealed record PathRecord
     /// <summary>Whether clients speak against these probes, also if a first refutation has ended for want of further clients.</summary>
     public bool WasRefuted => Health == PathHealth.Refuted || Refutations > 0;
 
+    /// <summary>Whether a client has contradicted silent probes for the first time. Replicas compare only probes, so one is due.</summary>
+    public bool LacksProof => this is { Health: PathHealth.Unknown, Outcome.Fails: true, Run: null, Refutations: 1 };
+
     public bool IsFaulty => Health is PathHealth.Suspect or PathHealth.Broken;
 
     /// <summary>Whether it is probed out of turn.</summary>
@@ -102,6 +105,8 @@ internal sealed record PathRecord
         bool fails = outcome.Fails;
         bool tells = health != PathHealth.Refuted && (fails || outcome.ReachesNode == true);
         TimeSpan runSince = Run is { } run && run.Fails == fails ? run.Since : now;
+        bool awaitsSecondClient = IsRefutedOnce && health == PathHealth.Refuted;
+        bool isSameFailure = (continues || waits) && !outcome.HasPassed;
         return (waits ? this : this with { Outcome = outcome, OutcomeAt = now, Since = since }) with
         {
             Health = health,
@@ -109,8 +114,8 @@ internal sealed record PathRecord
             UnknownSince = waits ? UnknownSince ?? now : null,
             Run = tells ? new ProbeRun(fails, runSince, now) : null,
             Misses = tells && outcome.ReachesNode == false ? Misses + 1 : 0,
-            IsRecovering = (HasLostNode && !fails) || (IsRefutedOnce && health == PathHealth.Refuted),
-            Refutations = (continues || waits) && !clientsFail ? Refutations : 0,
+            IsRecovering = (HasLostNode && !fails) || awaitsSecondClient,
+            Refutations = isSameFailure && !clientsFail ? Refutations : 0,
         };
     }
 
@@ -126,7 +131,8 @@ internal sealed record PathRecord
             Misses = 0,
             IsRecovering = IsFaulty,
         },
-        { Run: { Fails: true } run } when now - run.Since >= RefutableAfter => this with { Run = null, Misses = 0 },
+        { Run: { Fails: true } run } when now - run.Since >= RefutableAfter =>
+            this with { Run = null, Misses = 0, Refutations = IsFaulty ? Refutations : Refutations + 1 },
         _ => this,
     };
 }

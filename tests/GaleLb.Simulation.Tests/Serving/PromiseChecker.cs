@@ -9,8 +9,8 @@ namespace GaleLb.Simulation.Tests.Serving;
 /// expects follows from the links, and never from a decision of the replicas.
 /// </summary>
 /// <remarks>
-/// <see cref="Promised"/>, <see cref="Quiet"/>, <see cref="HasSplitRacks"/> and <see cref="CanElect"/> are exceptions that
-/// docs/reference/addresses.md names. A link that fails for only some nodes of a service is the fifth one, and no scenario has it.
+/// <see cref="Promised"/>, <see cref="Quiet"/>, <see cref="HasSplitRacks"/>, <see cref="CanElect"/> and <see cref="HasBlindLeader"/> are
+/// exceptions that docs/reference/addresses.md names. A link that fails for only some nodes is the sixth one, and no scenario has it.
 /// </remarks>
 internal sealed class PromiseChecker(Site site, Scenario scenario)
 {
@@ -60,6 +60,11 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     private bool CanElect => site.World.Machines.Any(candidate => site.Layout.Replicas < 2 * site.World.Machines.Count(
         voter => _links.AreLinked(candidate.Number, voter.Number) && !voter.Log.IsNewerThan(candidate.Log)));
 
+    /// <summary>Whether the leader of five has removed all nodes, while each replica misses some balancer.</summary>
+    private bool HasBlindLeader => site.Layout.Replicas == 5
+        && site.World.Leader?.Replica?.State.Services[Layout.ServiceName] is { Ring: null }
+        && !site.Layout.All.Any(replica => site.Layout.Balancers.All(balancer => _links.AreLinked(replica, balancer)));
+
     /// <summary>Called several times a second.</summary>
     public void Look()
     {
@@ -70,7 +75,7 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
             Outage = Age;
         if (Age < Promised)
             return;
-        string? violation = CanBeServed && CanElect && !HasSplitRacks ? FindOutage() ?? FindMove() : null;
+        string? violation = CanBeServed && CanElect && !HasSplitRacks && !HasBlindLeader ? FindOutage() ?? FindMove() : null;
         violation ??= site.Replicas.Select(FindWrongHealth).OfType<string>().FirstOrDefault();
         if (violation is not null)
             Violation ??= $"after {Age.TotalSeconds:F0} s, {violation}";

@@ -73,6 +73,21 @@ public sealed class PromiseTests
         PromiseRun.Of(scenario).Violation.Should().BeNull();
     }
 
+    /// <summary>Clients succeed at the repaired replica before any probe from its source address, and then confirm its paths.</summary>
+    [Fact]
+    [Trait("Category", "Extended")]
+    public void Run_ReplicaIsRepairedBesideOneThatFails_ShowsThatItServesBetter()
+    {
+        Scenario scenario = Find("bgp/racks/2+witness/static/leader1/2N") with
+        {
+            Leader = 2,
+            Before = [(FailedLinks.Parse("1N+1P+2N"), 25), (FailedLinks.Parse("23+2B+3N"), 2)],
+            Seed = 1095,
+        };
+
+        PromiseRun.Of(scenario).Violation.Should().BeNull();
+    }
+
     /// <summary>The standbys retry their paths only every 32 s by then, but the holder's fault lets them do so at once.</summary>
     [Fact]
     [Trait("Category", "Extended")]
