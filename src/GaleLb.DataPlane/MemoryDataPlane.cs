@@ -150,7 +150,7 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
     public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases) => Routed = leases;
 
     /// <summary>Whether <see cref="ExpectCopies"/> was called.</summary>
-    public bool ExpectsCopies { get; private set; }
+    public bool ExpectsCopies { get; set; }
 
     public void ExpectCopies() => ExpectsCopies = true;
 

@@ -92,6 +92,9 @@ internal sealed class AddressAnnouncer(
         if (decision.PausesResets)
             dataPlane.PauseResets();
         bool isOffered = decision.Unrouted is null;
+        // Routers can learn of these routes at any moment, and then bring connections that are too young to have been copied.
+        if (isOffered && latest.View.Own.LacksSession)
+            dataPlane.ExpectCopies();
         TimeSpan until = isOffered ? dataPlane.LeaseClock + (ServingMonitor.Interval * 4) : TimeSpan.Zero;
         dataPlane.RouteAddresses(
             [.. routes.Select(route => new ServiceAddressLease(route.Address, route.IsOffered ? until : TimeSpan.Zero))]);

@@ -30,6 +30,7 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
     private Task _told = Task.CompletedTask;
     private ServiceReach _database = Reached;
     private AddressAccess _access;
+    private bool _lacksSession;
     private ReplicaFitness _other = new(true, true, false, Services(Reached), LogIndex.Zero);
 
     public RelievedReplicaTests()
@@ -44,7 +45,7 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
             Paths = Given.Reach(() => Services(_database), readAccess: () => AtDatabase(_access)),
             Public = null,
             Floating = null,
-            ReadLocal = () => new LocalFacts(),
+            ReadLocal = () => new LocalFacts { LacksSession = _lacksSession },
         };
         _announcer = new AddressAnnouncer(
             _side.DataPlane, _fitness, new ScriptedFlusher { Announce = TellOthersAsync }, TimeSpan.Zero, _side.Time,
@@ -88,6 +89,20 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
 
         _offeredWhenTold.Should().Equal(false, true, false, true);
         _side.DataPlane.ExpectsCopies.Should().BeTrue();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Routes_StayOnLo_ExpectCopiesOnlyWhileASessionMayReturn(bool lacksSession)
+    {
+        _lacksSession = lacksSession;
+        (await CountRoutesAsync()).Should().Be(2);
+        _side.DataPlane.ExpectsCopies = false;
+
+        await CountRoutesAsync();
+
+        _side.DataPlane.ExpectsCopies.Should().Be(lacksSession);
     }
 
     [Fact]
