@@ -26,7 +26,9 @@ public sealed partial record NetworkNamespace(string Name)
     /// </summary>
     /// <param name="to">An IPv4 or IPv6 address.</param>
     /// <param name="firstSequence">The sequence number of the SYN; null to let the kernel choose it.</param>
-    public async Task<Socket> ConnectAsync(IPEndPoint to, CancellationToken cancellation, int? firstSequence = null)
+    /// <param name="from">The local address and port; null to let the kernel choose them.</param>
+    public async Task<Socket> ConnectAsync(
+        IPEndPoint to, CancellationToken cancellation, int? firstSequence = null, IPEndPoint? from = null)
     {
         var socket = Within(() => new Socket(to.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true });
         try
@@ -37,6 +39,11 @@ public sealed partial record NetworkNamespace(string Name)
                 {
                     socket.SetRawSocketOption(Tcp, option, BitConverter.GetBytes(value));
                 }
+            }
+
+            if (from is not null)
+            {
+                socket.Bind(from);
             }
 
             await socket.ConnectAsync(to, cancellation);

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Consensus;
@@ -230,34 +231,39 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
     });
 
     /// <summary>
-    /// All ports that the replica can choose are in TIME_WAIT on the node. The node answers a SYN with an old sequence number with an ACK.
-    /// The replica's kernel replies with a RST, which makes the node forget the old connection. The retransmitted SYN is then accepted, if
-    /// it uses the same port.
+    /// The node has the replica's next ports in TIME_WAIT, and the replica has no flows for them, as after a power failure. The node
+    /// answers a SYN with an old sequence number with an ACK. The replica's kernel replies with a RST, which makes the node forget the old
+    /// connection. The retransmitted SYN is then accepted, if it uses the same port.
     /// </summary>
+    /// <remarks>Linux ends TIME_WAIT after a minute, and a restart can take as long. So the old connections follow the restart.</remarks>
     [RootFact]
     public Task Replica_ThatLostItsFlows_OpensNewOnesByPortsThatANodeHoldsInTimeWait() => ObserveAsync(async () =>
     {
-        const int Ports = 1024, Challenged = 16, First = 0x40000000;
+        const int Ports = 1024, FirstPort = ushort.MaxValue + 1 - Ports, Challenged = 4, First = 0x40000000;
         var address = ClientRequests.EndPoint(3);
         var ephemeral = await Topology.Replica(3).ReadSettingAsync("net.ipv4.ip_local_port_range");
         var timestamps = await Topology.Client.ReadSettingAsync("net.ipv4.tcp_timestamps");
         try
         {
             await Topology.Client.SetAsync("net.ipv4.tcp_timestamps", "0"); // A later one would do for the node to take the SYN.
-            await Topology.Replica(3).SetAsync("net.ipv4.ip_local_port_range", $"1024 {ushort.MaxValue - Ports}");
+            await Topology.Replica(3).SetAsync("net.ipv4.ip_local_port_range", $"1024 {FirstPort - 1}");
             foreach (var node in new[] { 2, 3 })
             {
                 await Cluster.Api(1).WriteAsync(HttpMethod.Post, $"/api/v1/nodes/node-{node}/drain");
             }
 
+            await StartWithoutFlowsAsync(3);
+            // The first port is random, and the next ones follow it.
+            using var first = await Topology.Client.ConnectAsync(address, CancellationToken.None);
+            var last = await SourcePortAsync(first);
+            var next = Enumerable.Range(last + 1 - FirstPort, 4 * Challenged).Select(number => FirstPort + (number % Ports));
+
             // A client that has closed answers a late duplicate segment with a RST. It must not end TIME_WAIT on the node.
             await Topology.Node(1).SetAsync("net.ipv4.tcp_rfc1337", "1");
-            await StartWithoutFlowsAsync(3);
-            (await ClientRequests.ManyAsync(address, Ports, First)).Should().OnlyContain(answer => answer.Failure == null);
-            await Eventually.HoldsAsync("each connection had a port of its own", async () => await InTimeWaitAsync() == Ports);
+            (await Task.WhenAll(next.Select(port => AskNodeAsync(port, First)))).Should().OnlyContain(answer => answer.Failure == null);
+            await Eventually.HoldsAsync("the node has these ports in TIME_WAIT", async () => !next.Except(await InTimeWaitAsync()).Any());
             await Topology.Node(1).SetAsync("net.ipv4.tcp_rfc1337", "0");
 
-            await StartWithoutFlowsAsync(3);
             var before = await ResetsAsync();
             (await ClientRequests.ManyAsync(address, Challenged, First / 2)).Should().OnlyContain(answer => answer.Failure == null);
             (await ResetsAsync() - before).Should().BeGreaterThanOrEqualTo(Challenged, "the node took none of them at once");
@@ -326,12 +332,29 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         (await NetworkState.OfAsync(Topology.Replica(replica))).HasPrograms.Should().BeFalse();
     }
 
-    /// <summary>Returns the number of clients' connections that node-1 has in TIME_WAIT.</summary>
-    private static async Task<int> InTimeWaitAsync() =>
+    /// <summary>Returns the source port that lb-3 has given to a client's connection.</summary>
+    private async Task<int> SourcePortAsync(Socket client)
+    {
+        var connections = (await Cluster.Api(3).GetAsync("/api/v1/connections")).GetProperty("connections").EnumerateArray();
+        var connection = connections.Single(one => one.GetProperty("client").GetString() == $"{client.LocalEndPoint}");
+        return IPEndPoint.Parse($"{connection.GetProperty("source")}").Port;
+    }
+
+    /// <summary>Sends a request to node-1 from a port of lb-3's kernel, so that lb-3 has no flow for it.</summary>
+    private static Task<Answer> AskNodeAsync(int port, int firstSequence)
+    {
+        IPEndPoint from = new(Topology.PrivateAddress(3), port);
+        ServiceClient client = new(
+            (to, cancellation) => Topology.Replica(3).ConnectAsync(to, cancellation, firstSequence, from), Eventually.Patience);
+        return client.GetAsync(new IPEndPoint(Topology.NodeAddress(1), Topology.ClientsPort));
+    }
+
+    /// <summary>Returns the ports of lb-3 that node-1 has in TIME_WAIT.</summary>
+    private static async Task<IEnumerable<int>> InTimeWaitAsync() =>
         (await Command.InAsync(
             Topology.Node(1), "ss", "-Htn", "state", "time-wait", "dst", $"{Topology.PrivateAddress(3)}", "sport", "=",
             $"{Topology.ClientsPort}"))
-        .Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length;
+        .Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => int.Parse(line.Split(':')[^1]));
 
     /// <summary>Returns the number of connections that the kernel of lb-3 has reset so far.</summary>
     private static async Task<long> ResetsAsync()
