@@ -11,6 +11,7 @@ internal sealed class Faults(Site site, Oracle oracle, Promises promises, Action
         public Func<Task> Check { get; init; } = () => Task.CompletedTask;
     }
 
+    private readonly List<(int Replica, DateTime From, DateTime To)> _offline = [];
     private int _writes;
 
     private Cluster Cluster => site.Cluster;
@@ -25,6 +26,10 @@ internal sealed class Faults(Site site, Oracle oracle, Promises promises, Action
         ClusterFault.FloatingServerStops => !site.Present.Floating.IsEmpty,
         _ => true,
     };
+
+    /// <summary>Returns the replicas that no packet could reach at that moment.</summary>
+    public IEnumerable<int> OfflineAt(DateTime? at) =>
+        _offline.Where(time => time.From <= at && at <= time.To).Select(time => time.Replica);
 
     public async Task SufferAsync(Step step)
     {
@@ -55,6 +60,7 @@ internal sealed class Faults(Site site, Oracle oracle, Promises promises, Action
         promises.Suffer(damage, began, step.Seconds);
         await Task.Delay(TimeSpan.FromSeconds(step.Seconds));
         await Task.WhenAll(faults.Select(fault => fault.End()));
+        _offline.AddRange(damage.Replicas.Where(_ => damage.IsOffline).Select(offline => (offline, began, DateTime.UtcNow)));
         promises.Heal(damage, began);
         tell("healed");
         await faults[0].Check();

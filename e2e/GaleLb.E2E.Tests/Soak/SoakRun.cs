@@ -19,6 +19,7 @@ internal sealed class SoakRun : IDisposable
     private readonly Floods _floods;
     private readonly Stalls _stalls;
     private readonly ConcurrentQueue<string> _broken = [];
+    private readonly HashSet<(int Replica, string Connection)> _unheardEnds = [];
     private readonly Lock _writing = new();
 
     private SoakRun(Plan plan, Site site)
@@ -134,6 +135,7 @@ internal sealed class SoakRun : IDisposable
         }
 
         Judge(seen);
+        _unheardEnds.UnionWith(seen.SelectMany(one => _faults.OfflineAt(one.ClosedAt).Select(replica => (replica, one.Name))));
         Tell($"    {seen.Count(c => c.Failure is not null)} of {seen.Count} connections failed or were given up; "
             + $"stalls have excused {_oracle.ExcusedByStalls} so far");
         _oracle.EndOutages();
@@ -228,9 +230,11 @@ internal sealed class SoakRun : IDisposable
         // Where addresses move, a former holder need not see the end of a connection.
         foreach (var replica in _site.Balancers.Where(_ => _plan.SetUp.Failover == Failover.None))
         {
+            // With the clients' low tcp_rto_max_ms, Linux repeats the FIN of a closed socket for only some seconds.
             await Eventually.HoldsAsync($"lb-{replica} holds no connection for open that its client has closed", async () =>
                 (await _site.Cluster.Api(replica).GetAsync("/api/v1/connections?state=established&protocol=tcp"))
-                    .GetProperty("connections").GetArrayLength() == 0);
+                    .GetProperty("connections").EnumerateArray()
+                    .All(open => _unheardEnds.Contains((replica, $"tcp {open.GetProperty("client")} {open.GetProperty("service")}"))));
         }
     }
 

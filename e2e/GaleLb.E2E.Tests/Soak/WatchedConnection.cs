@@ -41,6 +41,8 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
 
     public DateTime FailedAt { get; private set; }
 
+    public DateTime? ClosedAt { get; private set; }
+
     public string? Failure { get; private set; }
 
     /// <summary>Whether the bytes, the PROXY header or the server were wrong. Nothing excuses that.</summary>
@@ -94,7 +96,11 @@ internal sealed class WatchedConnection(DefinedService service, int clientPort) 
     /// <summary>Lets the client close the connection after one more answer.</summary>
     public void Finish() => _finishing.TrySetResult();
 
-    public void Dispose() => _socket?.Dispose();
+    public void Dispose()
+    {
+        _socket?.Dispose();
+        ClosedAt ??= DateTime.UtcNow;
+    }
 
     public override string ToString() =>
         $"s{service.Number} {service.Keys["forwarding"] ?? "floating"} {Name} of {OpenedAt:HH:mm:ss.fff}, server {Server}"
