@@ -60,10 +60,9 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     private bool CanElect => site.World.Machines.Any(candidate => site.Layout.Replicas < 2 * site.World.Machines.Count(
         voter => _links.AreLinked(candidate.Number, voter.Number) && !voter.Log.IsNewerThan(candidate.Log)));
 
-    /// <summary>Whether the leader of five has removed all nodes, while each replica misses some balancer.</summary>
-    private bool HasBlindLeader => site.Layout.Replicas == 5
-        && site.World.Leader?.Replica?.State.Services[Layout.ServiceName] is { Ring: null }
-        && !site.Layout.All.Any(replica => site.Layout.Balancers.All(balancer => _links.AreLinked(replica, balancer)));
+    /// <summary>Whether the leader has removed all nodes, which follows from its links.</summary>
+    private bool HasBlindLeader => site.World.Leader is { } leader && IsBlind(leader.Number)
+        && leader.Replica?.State.Services[Layout.ServiceName] is { Ring: null };
 
     /// <summary>Called several times a second.</summary>
     public void Look()
@@ -80,6 +79,11 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
         if (violation is not null)
             Violation ??= $"after {Age.TotalSeconds:F0} s, {violation}";
     }
+
+    /// <summary>Whether no balancer that a leader of five reaches hears the nodes, while each replica misses some balancer.</summary>
+    private bool IsBlind(int leader) => site.Layout.Replicas == 5
+        && !site.Layout.Balancers.Any(balancer => _links.AreLinked(leader, balancer) && _links.ReachesNodes(balancer))
+        && !site.Layout.All.Any(replica => site.Layout.Balancers.All(balancer => _links.AreLinked(replica, balancer)));
 
     private bool CanServe(int balancer) => ReachesClients(balancer) && _links.ReachesNodes(balancer) && ReachesMajority(balancer);
 
