@@ -12,7 +12,8 @@ public sealed class PartitionTests
     /// <summary>A cluster must be in its first state during so many requests before its links fail.</summary>
     private const int FirstRequests = 50;
 
-    private const int UsualLanes = 8;
+    /// <summary>More clusters can overload a small machine.</summary>
+    private static readonly int UsualLanes = Math.Min(3 * Environment.ProcessorCount, 8);
 
     private static readonly JsonSerializerOptions Json = new()
     {
