@@ -141,6 +141,9 @@ static __always_inline bool copy_misses_end(const struct gale_flow_slot *slot, c
 /* Whether a copy is a new connection at the same ports, or one that has gone on after a stray FIN or reset (slot_resume). */
 static __always_inline bool copy_reopens(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later, int is_news)
 {
+	/* A report does not say which FINs a reset only implies. Taking them over would keep the flow closed after a stray reset. */
+	if (slot->state == GALE_FLOW_CLOSED && copy->flow.state == GALE_FLOW_CLOSED)
+		return false;
 	if (state_is_over(slot->state) && copy_misses_end(slot, copy, is_later, is_news))
 		return false;
 	if (state_is_over(slot->state) && is_later)

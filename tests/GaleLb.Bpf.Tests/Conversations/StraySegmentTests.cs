@@ -204,6 +204,21 @@ public sealed class StraySegmentTests(ReplicaPair pair)
     }
 
     [RootFact]
+    public void StrayReset_ComesBackInTheReportThatAFinWasAStrayOne_IsTakenBackOnBoth()
+    {
+        Connect(moves: true);
+        Send(Side.Client, FinAck, Wrong);
+        Send(Side.Client, Ack, Next, 10);
+        Send(Side.Node, Rst, Wrong);
+        _cluster.SendPass(_cluster.Other);
+        ShouldBe(Closed);
+
+        Talk();
+
+        ShouldBe(Established);
+    }
+
+    [RootFact]
     public void Reset_AnswersALateSegmentOfAHalfClosedConnection_ClosesItAgain()
     {
         Connect(moves: true);
