@@ -25,7 +25,9 @@ public abstract class FuzzTests(PacketRig rig)
 
     [RootTheory]
     [InlineData(119)] // two equal datagrams to an L2 service
+    [InlineData(300)] // with a PROXY protocol header, the first flow goes on after a second handshake was refused
     [InlineData(753)] // without source NAT, one port of a client at two services
+    [InlineData(920)] // a later fragment follows a datagram that has left a node given up, but was too big for the next one
     [InlineData(20261138)] // with a PROXY protocol header, a second handshake at the same ports whose segments are both refused
     public void Fuzzer_RareSession_BreaksNoRule(int seed) =>
         new FuzzRunner(rig, new FuzzOptions { Packets = FuzzSession.PacketsMax, Seed = seed }).Run().Should().BeNull();

@@ -67,9 +67,8 @@ internal sealed partial class PacketChecker
             return CheckRepeatedSyn(client, before, view, after);
         if (IsTurned(before, after))
         {
-            // Neither the SYN nor its answer has passed, so nothing is known of the header of the flow that they may have opened.
             if ((view.TcpFlags & SynFlag) != 0 && _openedUnseen.Contains(client))
-                _proxied.Remove(client);
+                _proxied.GetValueOrDefault(client)?.MayBeReplaced();
             return CheckPrivateRefusal(before, view, after, leaving);
         }
 

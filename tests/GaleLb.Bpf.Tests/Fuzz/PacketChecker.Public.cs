@@ -114,7 +114,7 @@ internal sealed partial class PacketChecker
         Translation translation = new(now.Tuple.Source, now.Tuple.SourcePort, now.Tuple.Destination, now.Tuple.DestinationPort);
         if (view.Fragment != FragmentKind.Later)
             CheckFlow(view.Tuple, opens, service, node, translation);
-        else if (_forward.TryGetValue(view.Tuple, out Translation known))
+        else if (_forward.TryGetValue(view.Tuple, out Translation known) && !MayHaveMovedUnseen(view.Tuple, known))
             translation = known;
         else
             Check(_unseen.Contains(view.Tuple), "a later fragment opens nothing", "there was no flow");
@@ -176,6 +176,14 @@ internal sealed partial class PacketChecker
             || _openedUnseen.Any(other => (other.Source, other.SourcePort) == (client.Source, client.SourcePort));
     }
 
+    /// <summary>A SYN may open a new flow with the ports of a closed one. Datagrams keep their node as long as it is alive.</summary>
+    private bool MayOpenAnew(in FiveTuple client, in Translation known) =>
+        client.Protocol == PacketBuilder.Tcp || _ended.Contains(client) || world.IsGivenUp(world.NodeOf(known.Node));
+
+    /// <summary>Whether a packet that was not forwarded may have given the flow another translation.</summary>
+    private bool MayHaveMovedUnseen(in FiveTuple client, in Translation known) =>
+        _openedUnseen.Contains(client) && MayOpenAnew(client, known);
+
     /// <summary>
     /// Checks that a flow keeps its translation. A new flow must get the node that the ring selects and a source that no other flow uses.
     /// </summary>
@@ -183,13 +191,10 @@ internal sealed partial class PacketChecker
     {
         if (_forward.TryGetValue(client, out Translation known) && known == translation)
             return;
-        // A SYN may open a new flow with the ports of a closed one. Datagrams keep their node as long as it is alive.
         bool openedBefore = _openedUnseen.Remove(client);
         opens |= openedBefore;
-        bool anew = opens
-            && (known == default || client.Protocol == PacketBuilder.Tcp || _ended.Remove(client) || world.IsGivenUp(
-                world.NodeOf(known.Node)));
-        Check(anew, "a flow keeps its translation", $"{known} became {translation}");
+        Check(opens && (known == default || MayOpenAnew(client, known)), "a flow keeps its translation", $"{known} became {translation}");
+        _ended.Remove(client);
         int chosen = world.NodeOf(translation.Node);
         bool avoidsCollision = FuzzWorld.AreInOneRing(service, node, chosen) && MayCollide(client, service, node);
         Check(

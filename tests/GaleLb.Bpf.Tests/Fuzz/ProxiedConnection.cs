@@ -16,6 +16,7 @@ internal sealed class ProxiedConnection(uint length)
     private const long ResetMs = 180;
 
     private uint _nodeStart;
+    private uint? _formerStart;
     private bool _isSent;
     private bool _isTaken;
     private bool _isDoubted;
@@ -48,6 +49,16 @@ internal sealed class ProxiedConnection(uint length)
     /// <summary>A SYN may have opened another flow at the same ports, even if it was not forwarded.</summary>
     public void MayReopen() => (IsAcknowledged, _hasNodeClosed) = (false, false);
 
+    /// <summary>
+    /// Neither a SYN nor its answer has passed. They may have opened another flow at the same ports, or the former one may go on.
+    /// </summary>
+    public void MayBeReplaced()
+    {
+        (_formerStart, Start) = (Start ?? _formerStart, null);
+        (_isDoubted, _resetMs) = (false, long.MinValue / 2);
+        MayReopen();
+    }
+
     public void SendHeader() => _isSent = true;
 
     /// <summary>Follows a segment of the node, with the numbers that the node has sent.</summary>
@@ -61,9 +72,10 @@ internal sealed class ProxiedConnection(uint length)
         if ((flags & PacketBuilder.Syn) != 0)
         {
             // The first SYN/ACK may have been too big to pass. The programs then have 0 as the start.
-            if (_isDoubted || acknowledged != (Start ?? 0))
+            bool isRepeated = acknowledged == (Start ?? 0) || acknowledged == _formerStart;
+            if (_isDoubted || !isRepeated)
                 (_isSent, _isTaken, _isDoubted, _resetMs) = (false, false, false, long.MinValue / 2);
-            (Start, _nodeStart, IsAcknowledged, _hasNodeClosed) = (acknowledged, sequence + 1, false, false);
+            (Start, _formerStart, _nodeStart, IsAcknowledged, _hasNodeClosed) = (acknowledged, null, sequence + 1, false, false);
             return;
         }
 
