@@ -58,6 +58,11 @@ static void add_members(const struct world *world, uint32_t id)
 	}
 }
 
+__attribute__((weak)) uint8_t default_extras(uint8_t forwarding __attribute__((unused)), uint8_t protocol __attribute__((unused)))
+{
+	return 0;
+}
+
 static void add_service(const struct world *world, enum scheduler scheduler, enum target target, uint32_t id)
 {
 	static const uint8_t forwardings[] = { [TO_L4] = GALE_FORWARD_L4, [TO_L3] = GALE_FORWARD_L3, [TO_L2] = GALE_FORWARD_L2 };
@@ -75,7 +80,7 @@ static void add_service(const struct world *world, enum scheduler scheduler, enu
 		.target_port = htons(8080),
 		.forwarding = forwardings[target],
 		.flags = schedulers[scheduler].flags,
-		.extras = schedulers[scheduler].extras | (target == TO_L4 && scheduler != PER_DATAGRAM ? GALE_EXTRA_COOKIES : 0),
+		.extras = schedulers[scheduler].extras | default_extras(forwardings[target], key.protocol),
 	};
 
 	if (scheduler == LEAST_CONNECTIONS)
