@@ -16,7 +16,7 @@ public sealed partial class DotNextReplica
             int reached = 0;
             foreach (MemberId voter in members.Voters)
             {
-                if (voter == Self || Calls.Transport.CanCall(voter))
+                if (voter == Self || Calls.Transport.ExchangesCalls(voter))
                     reached++;
             }
 

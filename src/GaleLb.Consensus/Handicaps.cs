@@ -18,7 +18,7 @@ public enum Handicaps
     /// <summary>It does not reach the only balancer that can serve some clients.</summary>
     MissesOnlyServer = 8,
 
-    /// <summary>It exchanges heartbeats, but its other calls reach no quorum, as when its link loses large packets.</summary>
+    /// <summary>It exchanges calls with no quorum, as when its link loses large packets, or a firewall admits one direction.</summary>
     FailingCalls = 16,
 
     /// <summary>It lacks committed entries, or has not applied them. Until it has, it would renew no lease of an address.</summary>

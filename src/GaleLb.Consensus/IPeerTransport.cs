@@ -12,8 +12,8 @@ public interface IPeerTransport
     /// <summary>The handicaps that the engine cannot see itself, of a member that may be this replica.</summary>
     Handicaps HandicapsOf(MemberId member);
 
-    /// <summary>Whether the last ordinary call to another member has worked. Unlike heartbeats, such calls need large packets.</summary>
-    bool CanCall(MemberId member);
+    /// <summary>Whether ordinary calls to another member and from it work. Unlike heartbeats, such calls need large packets.</summary>
+    bool ExchangesCalls(MemberId member);
 }
 
 /// <summary>What another replica reports about itself.</summary>

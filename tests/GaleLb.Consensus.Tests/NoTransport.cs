@@ -7,7 +7,7 @@ internal sealed class NoTransport : IPeerTransport
 {
     public Handicaps HandicapsOf(MemberId member) => Handicaps.None;
 
-    public bool CanCall(MemberId member) => false;
+    public bool ExchangesCalls(MemberId member) => false;
 
     public void Send(Message message)
     {

@@ -283,7 +283,7 @@ internal sealed partial class TestCluster(int count, SnapshotPolicy? snapshots =
         public Handicaps HandicapsOf(MemberId member) =>
             NumberOf(member) is { } number && number == cluster.Witness ? Handicaps.Witness : Handicaps.None;
 
-        public bool CanCall(MemberId member) => NumberOf(member) is { } number && cluster.CanCall(from.Number, number);
+        public bool ExchangesCalls(MemberId member) => NumberOf(member) is { } number && cluster.CanCall(from.Number, number);
 
         private int? NumberOf(MemberId member) => cluster.Running.FirstOrDefault(n => n.Replica.Self == member)?.Number;
 

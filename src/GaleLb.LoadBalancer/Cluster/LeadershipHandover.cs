@@ -80,8 +80,8 @@ internal sealed class LeadershipHandover(
         if (own.HasFlag(Handicaps.FailingCalls))
         {
             Log.LogWarning(
-                "This replica {Result} leadership to {Member}: its heartbeats reach the others, but its calls do not. Check the MTU of its "
-                + "private network, and its load", result, successor.Id);
+                "This replica {Result} leadership to {Member}: its heartbeats reach the others, but calls between them fail. Check the MTU "
+                + "and firewalls of its private network, and its load", result, successor.Id);
         }
         else if (reason is not null)
         {

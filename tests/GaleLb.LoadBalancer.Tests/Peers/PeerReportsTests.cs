@@ -103,6 +103,22 @@ public sealed class PeerReportsTests : IAsyncDisposable
         _side.Network.HandicapsOf(new MemberId(2)).Should().Be(handicaps);
     }
 
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("it cannot call back", false)]
+    [InlineData("it runs 0.4.0", true)]
+    [InlineData("the last call has failed", false)]
+    public void ExchangesCalls_WithAMember_NeedsBothDirections(string obstacle, bool isExchanged)
+    {
+        Introduction other = Meet(2);
+        other.Fitness.Calls.Add(obstacle is "it cannot call back" or "it runs 0.4.0" ? 3 : SoleReplica.Id.Value);
+        if (obstacle == "it runs 0.4.0")
+            other.Fitness.ClearLeaderRank();
+        _side.Directory.Update(Address(2), peer => peer with { HasCallFailed = obstacle == "the last call has failed" });
+
+        _side.Network.ExchangesCalls(new MemberId(2)).Should().Be(isExchanged);
+    }
+
     private static string Address(int replica) => $"127.0.0.{replica}:9090";
 
     private static Introduction Report(int replica) =>

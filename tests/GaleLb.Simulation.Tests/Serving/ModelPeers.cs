@@ -28,6 +28,7 @@ internal sealed class ModelPeers(Site site, ModelBalancer replica) : ICopyFlushe
 
     public void Start()
     {
+        Network.Self = replica.Machine.Id;
         foreach (ModelBalancer other in site.Replicas.Where(other => other != replica))
             site.World.Every(Interval, () => Call(other));
     }
@@ -79,6 +80,6 @@ internal sealed class ModelPeers(Site site, ModelBalancer replica) : ICopyFlushe
         HasCallFailed = peer.HasCallFailed && !isAnswer,
     });
 
-    /// <summary>Whether its calls reach no quorum.</summary>
-    public bool HasFailingCalls(Membership members) => 1 + members.Voters.Count(Network.CanCall) < members.Quorum;
+    /// <summary>Whether it exchanges calls with no quorum.</summary>
+    public bool HasFailingCalls(Membership members) => 1 + members.Voters.Count(Network.ExchangesCalls) < members.Quorum;
 }
