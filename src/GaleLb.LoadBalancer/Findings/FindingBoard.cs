@@ -112,8 +112,8 @@ internal sealed class FindingBoard(
         HashSet<FindingKey> seen = [];
         foreach (ReplicaFindings report in reports)
         {
-            VisibleFinding[] visible =
-                [.. report.Findings.Where(f => IsVisible(f, refuted)).Select(f => VisibleFinding.Of(f, report.Replica))];
+            IEnumerable<Finding> standing = report.Findings.Where(f => IsVisible(f, refuted) && !UnservedAddresses.IsRefuted(f, reports));
+            VisibleFinding[] visible = [.. standing.Select(f => VisibleFinding.Of(f, report.Replica))];
             foreach (IGrouping<FindingKey, VisibleFinding> same in visible.GroupBy(f => f.Key))
             {
                 if (seen.Add(same.Key))

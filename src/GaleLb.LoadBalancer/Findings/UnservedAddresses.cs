@@ -46,16 +46,22 @@ internal static class UnservedAddresses
         ];
     }
 
+    /// <summary>Whether a replica reports the address of such a finding. A follower can hear of one of which the leader does not.</summary>
+    public static bool IsRefuted(Finding finding, IEnumerable<ReplicaFindings> reports) =>
+        finding.Code == FindingCode.AddressUnserved && IPAddress.TryParse(finding.Subject, out IPAddress? address)
+        && IsServed(address, reports);
+
     /// <summary>Returns whether the finding applies to an address. The list of findings may be too short to name all addresses.</summary>
     public static Func<IPAddress, bool> In(FindingsView view)
     {
         HashSet<string> named = [.. view.Visible.Where(one => one.Key.Code == FindingCode.AddressUnserved).Select(one => one.Key.Subject)];
         bool mayOmitSome = named.Count > 0
             && view.Reports.Any(report => report.Served is not null && report.Omitted + report.OthersOmitted > 0);
-        return address => named.Contains(address.ToString()) || (mayOmitSome && !IsServed(address));
-
-        bool IsServed(IPAddress address) => view.Reports.Any(report => report.Served?.Contains(address) == true);
+        return address => named.Contains(address.ToString()) || (mayOmitSome && !IsServed(address, view.Reports));
     }
+
+    private static bool IsServed(IPAddress address, IEnumerable<ReplicaFindings> reports) =>
+        reports.Any(report => report.Served?.Contains(address) == true);
 
     private static IEnumerable<Finding> Each(IEnumerable<IPAddress> addresses, string message) =>
         addresses.Select(address => new Finding(FindingCode.AddressUnserved, message) { Subject = address.ToString() });

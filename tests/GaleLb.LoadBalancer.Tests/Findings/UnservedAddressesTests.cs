@@ -27,4 +27,17 @@ public sealed class UnservedAddressesTests
 
         message.Contains("stop the routing daemon", StringComparison.Ordinal).Should().Be(isNamed);
     }
+
+    [Theory]
+    [InlineData("address_unserved", "192.0.2.1", true)]
+    [InlineData("address_unserved", "192.0.2.2", false)]
+    [InlineData("address_unserved", "", false)]
+    [InlineData("address_conflict", "192.0.2.1", false)]
+    public void IsRefuted_OneReplicaReportsAnAddress_ConcernsOnlyThatAddress(string code, string subject, bool isRefuted)
+    {
+        ReplicaFindings witness = new("a", Forwards: false, [], 0, []);
+        ReplicaFindings holder = new("b", Forwards: true, [], 0, []) { Served = new HashSet<IPAddress> { IPAddress.Parse("192.0.2.1") } };
+
+        UnservedAddresses.IsRefuted(new(code, "why") { Subject = subject }, [witness, holder]).Should().Be(isRefuted);
+    }
 }
