@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
+using GaleLb.State.Events;
 
 namespace GaleLb.Simulation.Tests.Serving;
 
@@ -9,8 +10,9 @@ namespace GaleLb.Simulation.Tests.Serving;
 /// expects follows from the links, and never from a decision of the replicas.
 /// </summary>
 /// <remarks>
-/// <see cref="Promised"/>, <see cref="Quiet"/>, <see cref="HasSplitRacks"/>, <see cref="CanElect"/> and <see cref="HasBlindLeader"/> are
-/// exceptions that docs/reference/addresses.md names. A link that fails for only some nodes is the sixth one, and no scenario has it.
+/// <see cref="Promised"/>, <see cref="Quiet"/>, <see cref="HasSplitRacks"/>, <see cref="CanElect"/> and <see cref="HasBlindLeader"/> with
+/// <see cref="ReturnTime"/> are exceptions that docs/reference/addresses.md names. A link that fails for only some nodes is the sixth one,
+/// and no scenario has it.
 /// </remarks>
 internal sealed class PromiseChecker(Site site, Scenario scenario)
 {
@@ -22,10 +24,15 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     /// <summary>Findings take some seconds to end and to spread, after the last client has failed.</summary>
     private static readonly TimeSpan HealthDelay = TimeSpan.FromSeconds(15);
 
+    /// <summary>When the nodes that a blind leader has removed return, the replicas probe them anew to find out who reaches them.</summary>
+    private static readonly TimeSpan ReturnTime = TimeSpan.FromSeconds(20);
+
     private readonly TimeSpan _begunAt = site.World.Now;
     private readonly FailedLinks _links = site.World.Links;
     private (bool AreServed, TimeSpan Since) _clients = (true, site.World.Now);
     private string? _places;
+    private bool _wasBlind;
+    private TimeSpan? _returnedAt;
 
     public bool CanBeServed => site.Layout.Balancers.Any(CanServe);
 
@@ -72,7 +79,10 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
             _clients = (areServed, site.World.Now);
         if (!areServed)
             Outage = Age;
-        if (Age < Promised)
+        _wasBlind |= HasBlindLeader;
+        if (_wasBlind && site.World.Leader?.Replica?.State.Services[Layout.ServiceName] is { Ring: not null })
+            _returnedAt ??= site.World.Now;
+        if (Age < Promised || site.World.Now - _returnedAt < ReturnTime)
             return;
         string? violation = CanBeServed && CanElect && !HasSplitRacks && !HasBlindLeader ? FindOutage() ?? FindMove() : null;
         violation ??= site.Replicas.Select(FindWrongHealth).OfType<string>().FirstOrDefault();
@@ -143,12 +153,18 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
 
         bool reachesHolders =
             site.Layout.Addresses.All(address => site.ReceiversOf(address).Any(one => HearsOf(replica.Number, one.Number)));
-        // Nodes that no leader hears may still serve. No replica can tell that from their failure.
-        bool saysOutage = health.Visible.Any(f => f.Severity == Severity.Outage && (CanBeServed || f.Key.Code != FindingCode.NodesSuspect));
+        bool saysOutage = health.Visible.Any(f => f.Severity == Severity.Outage && (CanBeServed || !IsAboutUnheardNodes(f.Key, health)));
         return lasted >= HealthDelay && reachesHolders && saysOutage
             ? $"clients are served, but replica {replica.Number} says: {health.Summary}"
             : null;
     }
+
+    /// <summary>
+    /// Nodes that no leader hears may still serve, also after their removal at a replica that has no leader and so keeps its table. No
+    /// replica can tell that from their failure.
+    /// </summary>
+    private static bool IsAboutUnheardNodes(FindingKey finding, FindingsView health) =>
+        finding.Code == FindingCode.NodesSuspect || (finding.Code == FindingCode.NoNodes && !health.HasLeader);
 
     /// <summary>A replica cannot know that clients fail at another one of which it does not hear, even through a third one.</summary>
     private bool CanObserveOutage(ModelBalancer replica) => site.Layout.Addresses.Any(address =>

@@ -101,6 +101,18 @@ public sealed class PromiseTests
 
     [Theory]
     [Trait("Category", "Extended")]
+    [InlineData(1291)] // followers hear of a replica that serves, and the leader does not
+    [InlineData(2167)]
+    [InlineData(2940)]
+    [InlineData(2836)] // the best successor calls a quorum, but no quorum can call it
+    [InlineData(3117)]
+    [InlineData(222)] // the nodes return after a blind leader
+    [InlineData(1417)]
+    [InlineData(2735)] // a replica without a leader serves with nodes that the leader has removed
+    public void Run_RareSeed_KeepsThePromise(ulong seed) => PromiseRun.Of(Scenario.Draw(seed)).Violation.Should().BeNull();
+
+    [Theory]
+    [Trait("Category", "Extended")]
     [InlineData("arp/sources/2+witness/gale-node/leader1/holder2", 67)]
     [InlineData("bgp/no-sources/3/gale-node", 90)]
     public void Run_EveryCombinationOfALayout_KeepsThePromise(string words, int runs)
