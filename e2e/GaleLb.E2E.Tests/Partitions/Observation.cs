@@ -24,6 +24,9 @@ internal sealed record Observation(
     /// <summary>When the fault began, to find it in the logs.</summary>
     public DateTime Began { get; init; }
 
+    /// <summary>The last failed requests with their addresses and errors, which tell a lost packet from a refusal.</summary>
+    public IReadOnlyList<string> LastErrors { get; init; } = [];
+
     /// <summary>When the last failed request began; 0 if none failed.</summary>
     public double LastFailure => Failures is [.., var last] ? last : 0;
 
@@ -69,6 +72,11 @@ internal sealed record Observation(
             [.. clients.Answers.Where(answer => answer.Failure is not null).Select(answer => Since(answer.At))], moves, answers)
         {
             Began = start,
+            LastErrors =
+            [
+                .. clients.Answers.Where(answer => answer.Failure is not null).TakeLast(10)
+                    .Select(answer => $"{Since(answer.At),5:0.0} s: {answer.Through}: {answer.Failure}"),
+            ],
         };
 
         async Task FollowAsync()

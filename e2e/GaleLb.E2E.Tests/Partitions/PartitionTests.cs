@@ -80,6 +80,7 @@ public sealed class PartitionTests
 
     private static string Describe(SetResult result) => result.Seen is { } seen
         ? $"{result}\nThe fault began at {seen.Began:O}.{string.Concat(seen.Moves.Select(move => $"\n{move.At,5:0.0} s: {move.To}"))}\n"
+            + $"The last failed requests:\n{string.Join('\n', seen.LastErrors)}\n"
         : $"{result}";
 
     /// <summary>Starts a cluster, and tries sets of its variant until none is left or it does not recover.</summary>
