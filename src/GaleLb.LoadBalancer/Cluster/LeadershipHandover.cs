@@ -46,8 +46,11 @@ internal sealed class LeadershipHandover(
         // The state of a new cluster comes from the file of a balancer.
         bool isUrgent = own.HasFlag(Handicaps.Witness) && !store.State.IsBootstrapped;
         TimeSpan delay = own.HasFlag(Handicaps.MissesOnlyServer) ? _outageDelay : _delay;
-        if (isUrgent || Time.GetElapsedTime(_since.Value) >= delay)
+        // Replicas that have just met lack reports of each other, so only a handicap that has lasted is a cause.
+        if (Time.GetElapsedTime(_since.Value) >= delay)
             await TransferAsync(own, successor, stop);
+        else if (isUrgent)
+            await TransferAsync(Handicaps.Witness, successor, stop);
     }
 
     private static (Handicaps Own, MemberProgress Successor)? FindBetter(ReplicaStatus status)
@@ -73,7 +76,7 @@ internal sealed class LeadershipHandover(
     private async Task TransferAsync(Handicaps own, MemberProgress successor, CancellationToken stop)
     {
         (_since, _triedAt) = (null, Time.GetTimestamp());
-        string? reason = fitness.Decision.RankReason;
+        string? reason = own == Handicaps.Witness ? null : fitness.Decision.RankReason;
         bool isTransferred = await replica.TransferLeadershipAsync(successor.Id, stop);
         BackOff(own, isTransferred);
         string result = isTransferred ? "transferred" : "could not transfer";

@@ -150,6 +150,20 @@ public sealed class LeadershipHandoverTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Round_ReplicasOfANewClusterHaveJustMet_WarnsOfNoFault()
+    {
+        await using NodeSide side = new(founded: false);
+        Rank(side, SoleReplica.Id, Handicaps.Witness | Handicaps.FailingCalls);
+        Join(side, Balancer, "10.98.2.2:9090", Handicaps.FailingCalls, match: 1);
+        ToldLogger<LeadershipHandover> log = new();
+        await using LeadershipHandover leadership = new(side.Replica, side.Store, side.Facts.Fitness, side.Time, log);
+
+        await leadership.RunOnceAsync(CancellationToken.None);
+
+        log.Lines.Should().ContainSingle().Which.Should().Contain("This witness");
+    }
+
+    [Fact]
     public async Task Round_WitnessFollows_TransfersNothing()
     {
         Join(_side, Balancer, "10.98.2.2:9090", Handicaps.None, match: 5);
