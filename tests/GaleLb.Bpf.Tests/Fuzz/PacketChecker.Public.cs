@@ -180,9 +180,9 @@ internal sealed partial class PacketChecker
     private bool MayOpenAnew(in FiveTuple client, in Translation known) =>
         client.Protocol == PacketBuilder.Tcp || _ended.Contains(client) || world.IsGivenUp(world.NodeOf(known.Node));
 
-    /// <summary>Whether a packet that was not forwarded may have given the flow another translation.</summary>
+    /// <summary>Whether a datagram that was not forwarded may have given its flow another translation.</summary>
     private bool MayHaveMovedUnseen(in FiveTuple client, in Translation known) =>
-        _openedUnseen.Contains(client) && MayOpenAnew(client, known);
+        client.Protocol == PacketBuilder.Udp && _openedUnseen.Contains(client) && MayOpenAnew(client, known);
 
     /// <summary>
     /// Checks that a flow keeps its translation. A new flow must get the node that the ring selects and a source that no other flow uses.

@@ -42,8 +42,8 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     /// <summary>The time for which no client tries. Only clients show a fault that looks like a firewall which drops probes.</summary>
     public TimeSpan Quiet => scenario.IsQuiet && !site.Layout.Balancers.Any(HasFlappedTwice) ? Promised : TimeSpan.Zero;
 
-    /// <summary>How long to watch, so that each path gets a further probe when all has settled.</summary>
-    public TimeSpan Watched => Settled + ProbePause;
+    /// <summary>How much longer to watch, so that each path gets a further probe when all has settled.</summary>
+    public TimeSpan Remaining => new[] { _begunAt + Settled, _returnedAt + ReturnTime ?? _begunAt }.Max() + ProbePause - site.World.Now;
 
     /// <summary>The time from the last change of links to the last moment at which clients failed.</summary>
     public TimeSpan Outage { get; private set; }
@@ -160,11 +160,12 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     }
 
     /// <summary>
-    /// Nodes that no leader hears may still serve, also after their removal at a replica that has no leader and so keeps its table. No
-    /// replica can tell that from their failure.
+    /// Nodes that no leader hears may still serve, and no replica can tell that from their failure. A replica without a leader keeps its
+    /// table, so it may even serve with nodes that the leader has removed.
     /// </summary>
-    private static bool IsAboutUnheardNodes(FindingKey finding, FindingsView health) =>
-        finding.Code == FindingCode.NodesSuspect || (finding.Code == FindingCode.NoNodes && !health.HasLeader);
+    private bool IsAboutUnheardNodes(FindingKey finding, FindingsView health) => finding.Code == FindingCode.NoNodes
+        ? !health.HasLeader && site.Replicas.Any(replica => replica.State.Services[Layout.ServiceName].Ring is null)
+        : finding.Code == FindingCode.NodesSuspect;
 
     /// <summary>A replica cannot know that clients fail at another one of which it does not hear, even through a third one.</summary>
     private bool CanObserveOutage(ModelBalancer replica) => site.Layout.Addresses.Any(address =>

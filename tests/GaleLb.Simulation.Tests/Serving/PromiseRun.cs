@@ -66,7 +66,8 @@ internal sealed class PromiseRun
         _site.HasClients = checker.Quiet == TimeSpan.Zero;
         _world.Every(Step, checker.Look);
         _world.After(checker.Quiet, () => _site.HasClients = true);
-        RunFor(checker.Watched);
+        while (checker.Remaining > TimeSpan.Zero && _world.Oracle.Violation is null)
+            RunFor(checker.Remaining);
         return new PromiseResult(checker.CanBeServed, checker.Outage, _world.Oracle.Violation ?? checker.Violation);
     }
 
