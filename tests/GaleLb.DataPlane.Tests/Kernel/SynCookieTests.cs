@@ -79,6 +79,9 @@ public sealed class SynCookieTests
         lab.Connect(service, 1).Should().Equal(proxy ? $"node1 {client} {service} {Lab.ServicePort}" : "node1");
         lab.Lose(every: 47);
         NetworkNamespace[] ends = [lab.Client, lab.Nodes[0]];
+        // Segmentation copies the report of a duplicate into each segment of a burst. Linux counts the copies as discarded SACKs.
+        foreach (NetworkNamespace end in ends)
+            end.Run("sysctl", "-qw", "net.ipv4.tcp_dsack=0");
 
         // Merged segments are few, so one transfer may lose none that a SACK reports.
         Wait.Until(TransferAndLookForSacks, "both ends have recovered by SACKs");
