@@ -23,6 +23,7 @@ public sealed class PartitionTests
 
     private readonly List<FaultSet> _waiting = [];
     private readonly List<SetResult> _results = [];
+    private readonly LaneTurns _turns = new();
     private readonly string _directory = Repository.Scratch("partitions");
 
     [RoutingFact]
@@ -37,9 +38,19 @@ public sealed class PartitionTests
         {
             Lane.Enter(lane + 1);
             var variant = sets[lane * sets.Count / lanes].Variant;
-            while (Take(variant, orAnother: true) is { } first)
+            PartitionSite? site = null;
+            try
             {
-                await UseClusterAsync(first);
+                while (Take(variant, orAnother: true) is { } first)
+                {
+                    (var former, site) = (site, null);
+                    site = await _turns.ChangeAsync(() => ReplaceAsync(former, first));
+                    await (site is null ? Task.CompletedTask : UseClusterAsync(site, first));
+                }
+            }
+            finally
+            {
+                await _turns.ChangeAsync(() => ReplaceAsync(site, first: null));
             }
         })));
 
@@ -51,7 +62,7 @@ public sealed class PartitionTests
         Assert.True(_results.Count(result => result.Problems is []) == sets.Count, summary);
     }
 
-    private static async Task<SetResult> TryAsync(PartitionSite site, FaultSet set, bool isFirst)
+    private async Task<SetResult> TryAsync(PartitionSite site, FaultSet set, bool isFirst)
     {
         var result = new SetResult(set, Seen: null, []);
         try
@@ -61,7 +72,7 @@ public sealed class PartitionTests
                 await site.WaitForFirstStateAsync(FirstRequests);
             }
 
-            result = SetResult.Of(set, await Observation.WatchAsync(site, set));
+            result = SetResult.Of(set, await _turns.WatchAsync(() => Observation.WatchAsync(site, set)));
             if (result.Problems is not [])
             {
                 result = result with { Kept = await site.KeepAsync(set, new InvalidOperationException(Describe(result))) };
@@ -83,32 +94,38 @@ public sealed class PartitionTests
             + $"The last failed requests:\n{string.Join('\n', seen.LastErrors)}\n"
         : $"{result}";
 
-    /// <summary>Starts a cluster, and tries sets of its variant until none is left or it does not recover.</summary>
-    private async Task UseClusterAsync(FaultSet first)
+    /// <summary>Stops the lane's cluster, and starts one for a set. Returns null if there is no set, or the start has failed.</summary>
+    private async Task<PartitionSite?> ReplaceAsync(PartitionSite? former, FaultSet? first)
     {
-        PartitionSite site;
+        await (former?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (first is null)
+        {
+            return null;
+        }
+
         try
         {
-            site = await PartitionSite.StartAsync(first.Variant);
+            return await PartitionSite.StartAsync(first.Variant);
         }
         catch (Exception error)
         {
             Record(new(first, Seen: null, [new(Breach.Error, $"the cluster did not start: {error.Message}")]));
-            return;
+            return null;
         }
+    }
 
-        await using (site)
+    /// <summary>Tries sets of a cluster's variant until none is left or it does not recover.</summary>
+    private async Task UseClusterAsync(PartitionSite site, FaultSet first)
+    {
+        List<string> before = [];
+        for (var set = first; set is not null; set = Take(set.Variant, orAnother: false))
         {
-            List<string> before = [];
-            for (var set = first; set is not null; set = Take(set.Variant, orAnother: false))
+            var result = await TryAsync(site, set, isFirst: before is []);
+            Record(result with { After = [.. before] });
+            before.Add(set.Name);
+            if (result.Problems.Any(problem => problem.Kind == Breach.Error))
             {
-                var result = await TryAsync(site, set, isFirst: before is []);
-                Record(result with { After = [.. before] });
-                before.Add(set.Name);
-                if (result.Problems.Any(problem => problem.Kind == Breach.Error))
-                {
-                    return;
-                }
+                return;
             }
         }
     }
