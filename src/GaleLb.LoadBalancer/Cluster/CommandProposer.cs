@@ -29,6 +29,9 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
     private static readonly TimeSpan NoLeaderRetry = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan DecisionTimeout = TimeSpan.FromSeconds(2);
 
+    private static readonly CommandResult UnknownResult =
+        new(null, "leadership changed during the request; it may or may not have been carried out", Unknown: true);
+
     /// <summary>Encodes a command so that all members can read it.</summary>
     public byte[] Encode(CommandEnvelope envelope) => CommandCodec.Encode(envelope, store.State.StateVersion);
 
@@ -39,19 +42,19 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
         return SubmitAsync(
             () => ProposeHereAsync(command, cancellation),
             (leader, options) => leader.ProposeAsync(new ProposeRequest { Command = UnsafeByteOperations.UnsafeWrap(command) }, options),
-            cancellation);
+            isIdempotent: envelope.IdempotencyKey is not null, cancellation);
     }
 
-    /// <summary>
-    /// Retries without a leader until <paramref name="cancellation"/>. A request that may have been committed is never submitted again.
-    /// </summary>
+    /// <summary>Retries without a leader until <paramref name="cancellation"/>.</summary>
     /// <param name="here">Carries out the request if this replica leads.</param>
     /// <param name="there">Sends the request to the leader.</param>
+    /// <param name="isIdempotent">Whether a request that may have been committed is submitted again.</param>
     public async Task<CommandResult> SubmitAsync(
-        Func<Task<ProposalResult>> here, Func<PeerServiceClient, CallOptions, AsyncUnaryCall<ProposeResponse>> there,
+        Func<Task<ProposalResult>> here, Func<PeerServiceClient, CallOptions, AsyncUnaryCall<ProposeResponse>> there, bool isIdempotent,
         CancellationToken cancellation)
     {
         string failure = "no known leader";
+        bool mayBeCommitted = false;
         while (!cancellation.IsCancellationRequested)
         {
             ReplicaStatus status = replica.Status;
@@ -64,9 +67,11 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
             {
                 case ProposalOutcome.Committed:
                     return new CommandResult(CommandAnswerCodec.Decode(result.Value.Answer.Span), null, Unknown: false);
+                case ProposalOutcome.Unknown when isIdempotent:
+                    mayBeCommitted = true;
+                    break;
                 case ProposalOutcome.Unknown:
-                    return new CommandResult(
-                        null, "leadership changed during the request; it may or may not have been carried out", Unknown: true);
+                    return UnknownResult;
                 case ProposalOutcome.Busy or ProposalOutcome.MembershipChangePending:
                     failure = "the leader is busy: too many requests wait to be committed, or disks are full (see galectl health)";
                     break;
@@ -77,7 +82,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
             await Task.Delay(NoLeaderRetry, time, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
-        return new CommandResult(null, failure, Unknown: false);
+        return mayBeCommitted ? UnknownResult : new CommandResult(null, failure, Unknown: false);
     }
 
     /// <summary>Proposes a decision of this leader once, and logs its failures. It never passes the decision to another leader.</summary>

@@ -20,6 +20,7 @@ namespace GaleLb.LoadBalancer.Tests.Cluster;
 public sealed class CommandProposerTests : IAsyncDisposable
 {
     private static readonly MemberId Two = new(0x22);
+    private static readonly CommandEnvelope Keyed = new(new RaiseStateVersion(ClusterState.StateVersionMax)) { IdempotencyKey = "k" };
 
     private readonly string _gone = NobodysAddress();
     private readonly ManualTime _time = new();
@@ -102,6 +103,55 @@ public sealed class CommandProposerTests : IAsyncDisposable
 
         (await command).Failure.Should().Contain(failure);
         (await command).Unknown.Should().Be(isUnknown);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Submit_WithAKeyAndAnUnknownOutcome_IsCarriedOutOnce(bool wasCommitted)
+    {
+        LogIndex next = _replica.Status.AppliedIndex.Next();
+        (_replica.Role, _replica.Delays) = (RaftRole.Leader, _ => true);
+
+        Task<CommandResult> command = _proposer.SubmitAsync(Keyed, CancellationToken.None);
+        if (wasCommitted)
+            _replica.Apply(Keyed);
+        _replica.Delays = _ => false;
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        (await command).Should().Match<CommandResult>(
+            result => result.Answer != null && result.Answer.IsOk && result.Answer.Index == next && !result.Unknown);
+    }
+
+    [Theory]
+    [InlineData(ProposalOutcome.NotLeader)]
+    [InlineData(ProposalOutcome.Busy)]
+    public async Task Submit_WithAKeyAndNoLeaderAfterAnUnknownOutcome_SaysThatItMayHaveTakenEffect(ProposalOutcome later)
+    {
+        (_replica.Role, _replica.Refuses) = (RaftRole.Leader, ProposalOutcome.Unknown);
+        using CancellationTokenSource timeout = new();
+
+        Task<CommandResult> command = _proposer.SubmitAsync(Keyed, timeout.Token);
+        _replica.Refuses = later;
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await Task.WhenAny(command, _time.UntilAsync(() => _time.Pending > 0));
+        command.IsCompleted.Should().BeFalse("a leader may still answer");
+        await timeout.CancelAsync();
+
+        (await command).Failure.Should().Contain("may or may not have been carried out");
+        (await command).Unknown.Should().BeTrue();
+    }
+
+    [Fact]
+    public async Task Submit_WithoutAKeyAndAnUnknownOutcome_IsNotRepeated()
+    {
+        (_replica.Role, _replica.Refuses) = (RaftRole.Leader, ProposalOutcome.Unknown);
+
+        Task<CommandResult> command = _proposer.SubmitAsync(Keyed with { IdempotencyKey = null }, CancellationToken.None);
+        _replica.Refuses = null;
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        (await command).Should().Match<CommandResult>(result => result.Answer == null && result.Unknown);
     }
 
     private async Task IsCarriedOutByTheNextLeaderAsync()
