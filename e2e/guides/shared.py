@@ -76,6 +76,9 @@ def lose_machine(balancer: SharedBalancer, lost: int, write: Session, report: Re
     time.sleep(2)
     groups.pop(lost).stop()
     began = balancer.lab.say(f"{balancer.name}: node-{lost} dies with the address and the writer")
+    if isinstance(balancer, Gale):
+        # The lost replica might still reach its server. So that server stays in use, and fails its probes, until another one writes.
+        balancer.expected_findings.add(rf"node_unreached, service \S+, node \w+-{lost}")
     balancer.lab.power_off(lost)
     balancer.machines = tuple(n for n in SERVERS if n != lost)
     time.sleep(3)  # until no answer of the lost writer counts as recent
