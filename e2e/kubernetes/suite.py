@@ -21,6 +21,8 @@ from services import Service, service_manifest
 from workers import Pod
 
 PROBLEMS = (Failed, OSError, RuntimeError, LookupError, subprocess.TimeoutExpired)
+# A finding can begin just after its cause has ended. Replicas probe every 2 s, and publish their findings every second.
+FINDING_DELAY = 4
 
 
 class Run:
@@ -144,6 +146,8 @@ def run_case(lab: Lab, selected: Case) -> tuple[bool, bool]:
         lab.save_state(selected.name)
     try:
         lab.gale.wait_until_ready()
+        if run.unplugged_replicas:
+            time.sleep(FINDING_DELAY)
         for n in run.unplugged_replicas:
             becomes(f"public_side_silent on lb-{n}", lambda: any(code == "public_side_silent" for code, _ in lab.gale.findings(n)), False)
         lab.controllers.require_running()
