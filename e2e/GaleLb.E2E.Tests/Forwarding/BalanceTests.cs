@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Forwarding;
@@ -16,14 +18,13 @@ public sealed class BalanceTests(ChangingNodesFixture fixture) : ClusterTests(fi
             ring.Keys.Should().BeEquivalentTo("node-1", "node-2", "node-3");
             ring.Values.Sum().Should().BeApproximately(1.0, 0.001);
 
-            var answers = await ClientRequests.ManyAsync(replica, Count);
+            var nodes = await RequestFromPortsAsync(replica, firstPort: 20_000, Count);
 
-            answers.Should().OnlyContain(answer => answer.Failure == null);
             foreach (var (node, share) in ring)
             {
-                // Source ports are practically random. Allow five standard deviations of a binomial distribution.
+                // Each cluster has its own seed for the hash. Allow five standard deviations of a binomial distribution.
                 var deviation = Math.Sqrt(Count * share * (1 - share));
-                answers.Count(answer => answer.Node == node)
+                nodes.Count(name => name == node)
                     .Should().BeInRange(
                         (int)((Count * share) - (5 * deviation)), (int)((Count * share) + (5 * deviation)),
                         $"{node} has {share:P1} of lb-{replica}'s ring");
@@ -45,7 +46,7 @@ public sealed class BalanceTests(ChangingNodesFixture fixture) : ClusterTests(fi
         foreach (var replica in Cluster.AllReplicas)
         {
             (await Cluster.Api(replica).RingAsync(Cluster.Service))["node-4"].Should().BeApproximately(0.25, 0.02);
-            (await ClientRequests.ManyAsync(replica, 400)).Count(answer => answer.Node == "node-4").Should().BeInRange(57, 143);
+            (await RequestFromPortsAsync(replica, firstPort: 21_000, 400)).Count(node => node == "node-4").Should().BeInRange(57, 143);
         }
 
         (await Cluster.Node(4).TerminateAsync()).Should().Be(0);
@@ -54,4 +55,33 @@ public sealed class BalanceTests(ChangingNodesFixture fixture) : ClusterTests(fi
             answer => answer.Failure == null, "a node that comes or leaves costs nobody a request");
         Cluster.KillNode(4);
     });
+
+    /// <summary>Sends a request from each port, checks that the node of its slot in the ring answers, and returns these nodes.</summary>
+    /// <remarks>
+    /// The kernel's own choice of ports is no fair sample. It skips those in TIME_WAIT, and the connections of a node that an earlier test
+    /// has killed leave none.
+    /// </remarks>
+    private async Task<List<string>> RequestFromPortsAsync(int replica, int firstPort, int count)
+    {
+        List<string> nodes = [];
+        foreach (var ports in Enumerable.Range(firstPort, count).Chunk(16))
+        {
+            nodes.AddRange(await Task.WhenAll(ports.Select(port => RequestFromPortAsync(replica, port))));
+        }
+
+        return nodes;
+    }
+
+    private async Task<string> RequestFromPortAsync(int replica, int port)
+    {
+        var (from, to) = (new IPEndPoint(Topology.Address(1, 100, AddressFamily.InterNetwork), port), ClientRequests.EndPoint(replica));
+        var expected = await Cluster.Api(replica).GetAsync($"/api/v1/explain?src={from}&dst={to}&consistency=local");
+        expected.GetProperty("slot").GetInt32().Should().BeGreaterThanOrEqualTo(0, "the ring chooses the node");
+
+        var answer = await ClientRequests.FromAsync(from, to);
+
+        answer.Failure.Should().BeNull();
+        answer.Node.Should().Be(expected.GetProperty("node").GetString(), $"it has the slot of {from} in lb-{replica}'s ring");
+        return answer.Node!;
+    }
 }

@@ -16,6 +16,9 @@ public static class ClientRequests
     public static Task<ImmutableArray<Answer>> ManyAsync(IPEndPoint to, int count, int? firstSequence = null) =>
         Client(firstSequence).GetAsync(to, count);
 
+    /// <summary>Sends one request from this address and port of the client.</summary>
+    public static Task<Answer> FromAsync(IPEndPoint from, IPEndPoint to) => Client(from: from).GetAsync(to);
+
     /// <summary>Sends 50 requests a second through the given replicas in turn.</summary>
     public static Load LoadThrough(params IEnumerable<int> replicas) => LoadThrough(TimeSpan.FromMilliseconds(20), replicas);
 
@@ -63,8 +66,8 @@ public static class ClientRequests
         }
     }
 
-    private static ServiceClient Client(int? firstSequence = null) =>
-        new((to, cancellation) => Topology.Client.ConnectAsync(to, cancellation, firstSequence), Patience);
+    private static ServiceClient Client(int? firstSequence = null, IPEndPoint? from = null) =>
+        new((to, cancellation) => Topology.Client.ConnectAsync(to, cancellation, firstSequence, from), Patience);
 
     public static IPEndPoint EndPoint(int replica) => new(Topology.PublicAddress(replica), Topology.ClientsPort);
 }
