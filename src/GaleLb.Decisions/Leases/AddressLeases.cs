@@ -111,7 +111,8 @@ public sealed partial class AddressLeases
         _machines[request.From] = request.Machine;
         _offers[request.From] = request.Floating;
         FollowNetworks(request, now);
-        if (now > _answeredAt + Silence)
+        // A replica may have asked one interval before the last answer, so a shorter pause than Silence can make it look silent.
+        if (now > _answeredAt + Silence - _times.Granted.Interval)
             _answersSince = now;
         if (now > _answeredAt)
             _answeredAt = now;
@@ -170,7 +171,7 @@ public sealed partial class AddressLeases
         foreach ((IpKey key, IPAddress address) in _addresses)
         {
             AddressAssignment? present = state.Addresses.GetValueOrDefault(key);
-            bool isDue = present is null ? HaveAllAsked(membership.Voters, now) : HasHadTime(key, present.Epoch, now);
+            bool isDue = present is null ? HaveAllAsked(membership.Voters, now) : HasHadTime(key, present, now);
             if (!isDue || !IsFree(key, now))
                 continue;
             AssignmentReason reason = ReasonToAssign(key, present);
@@ -327,13 +328,15 @@ public sealed partial class AddressLeases
         : now > _earlierGrantsAt + _earlierWait;
 
     /// <summary>
-    /// Whether the holder had time to ask since it got the address, or gave it up. It could not while this leader had no quorum or no
-    /// processor.
+    /// Whether the holder had time to ask since it got the address. If it has given the address up, the target of its move needs that time.
+    /// No replica could ask while this leader had no quorum or no processor.
     /// </summary>
-    private bool HasHadTime(IpKey key, LogIndex epoch, TimeSpan now)
+    private bool HasHadTime(IpKey key, AddressAssignment present, TimeSpan now)
     {
-        TimeSpan seenAt = _seen[key].At;
-        return now > (seenAt > _answersSince ? seenAt : _answersSince) + Silence || IsClosed(key, epoch);
+        bool hasListened = now > _answersSince + Silence;
+        if (IsClosed(key, present.Epoch))
+            return hasListened || present.Next.IsNone || CanHold(present.Next, isSource: true, now);
+        return hasListened && now > _seen[key].At + Silence;
     }
 
     private bool HaveAllAsked(ImmutableArray<MemberId> voters, TimeSpan now) =>

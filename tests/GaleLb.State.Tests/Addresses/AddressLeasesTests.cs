@@ -112,6 +112,42 @@ public sealed class AddressLeasesTests
         IsHeldBy(from, Vip).Should().BeFalse();
     }
 
+    [Theory]
+    [InlineData(160)]
+    [InlineData(300)]
+    public void Move_NobodyWasAnsweredForAWhile_GoesToItsTargetAsSoonAsThatAsks(int pauseMs)
+    {
+        (_, MemberId to) = ReturnAfterAPause(pauseMs);
+
+        Ask(to);
+
+        HolderOf(Vip).Should().Be(to);
+    }
+
+    [Fact]
+    public void Move_TheTargetStaysSilentAfterAPause_GoesToAnotherReplica()
+    {
+        (MemberId from, MemberId to) = ReturnAfterAPause(300);
+
+        Run(FailoverTime.Default.Silence + (FailoverTime.Default.Interval * 2), [.. Voters.Remove(to)]);
+
+        HolderOf(Vip).Should().NotBe(from).And.NotBe(to);
+    }
+
+    [Fact]
+    public void Answer_ReplicaStopsAfterAPause_ItsAddressWaitsForNobody()
+    {
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+        MemberId leaving = HolderOf(Vip), other = Voters.First(v => v != leaving);
+        _now += TimeSpan.FromMilliseconds(300);
+        Ask(other);
+
+        Ask(leaving, takes: false);
+        Ask(leaving, takes: false);
+
+        HolderOf(Vip).Should().Be(other);
+    }
+
     [Fact]
     public void Answer_ReplicaIsAboutToStop_RecallsItsAddresses()
     {
@@ -283,6 +319,20 @@ public sealed class AddressLeasesTests
 
     private bool IsHeldBy(MemberId member, IPAddress address) =>
         _replicas[member].All.Any(h => h.Address.Address.Equals(address) && h.Until > _now);
+
+    /// <summary>Begins a move. The holder returns the address in the first request after a pause of the leader.</summary>
+    private (MemberId From, MemberId To) ReturnAfterAPause(int pauseMs)
+    {
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+        MemberId from = HolderOf(Vip), to = Voters.First(v => v != from);
+        _cluster.Apply(new MoveAddress(Vip, to)).IsOk.Should().BeTrue();
+        Ask(from);
+        _now += TimeSpan.FromMilliseconds(pauseMs);
+        LogIndex epoch = _cluster.State.Addresses[IpKey.Of(Vip)].Epoch;
+        Ask(from);
+        _cluster.State.Addresses[IpKey.Of(Vip)].Epoch.Should().Be(epoch, "the leader has not heard the target since its pause");
+        return (from, to);
+    }
 
     /// <summary>These replicas ask in turn, each every 50 ms.</summary>
     private void Run(TimeSpan time, params MemberId[] asking)
