@@ -42,18 +42,18 @@ static __always_inline bool flow_is_stale(const struct gale_flow *flow, __u32 no
 	return (__u32)(now_ms - flow->last_seen_ms) >= LAST_SEEN_GRAIN_MS;
 }
 
-/* A packet of a confirmed entry. */
-static __always_inline void flow_touch(int slot, const struct gale_flow *flow, __u32 now_ms)
+/* Notes a packet of the confirmed flow that was found last. The time stamp of a copy is ahead, so it may look recent by chance. */
+static __always_inline void flow_touch(const struct flow_args *args, __u32 now_ms)
 {
-	if (unlikely(flow_is_stale(flow, now_ms)))
-		flow_note_seen(slot, now_ms);
+	if (unlikely(flow_is_stale(&args->found, now_ms) || args->is_copy))
+		flow_note_seen(args->slot, now_ms);
 }
 
 /* The same for a client's packet that may be a SYN. A SYN does not show that a connection is in use, and must not confirm its copy. */
-static __always_inline void flow_touch_unless_syn(int slot, const struct gale_flow *flow, const struct packet *packet, __u32 now_ms)
+static __always_inline void flow_touch_unless_syn(const struct flow_args *args, const struct packet *packet, __u32 now_ms)
 {
-	if (unlikely(flow_is_stale(flow, now_ms)) && !(flow->state == GALE_FLOW_ESTABLISHED && packet->tcp_flags & TCP_SYN))
-		flow_note_seen(slot, now_ms);
+	if (likely(!(packet->tcp_flags & TCP_SYN) || args->found.state != GALE_FLOW_ESTABLISHED))
+		flow_touch(args, now_ms);
 }
 
 static __always_inline bool flow_is_half_open(const struct gale_flow *flow)

@@ -29,7 +29,7 @@ static __always_inline int flow_find_by_tag(struct flow_args *args, __u32 number
 
 /*
  * Calls flow_find_by_tag with the args of the packet.
- * Reads args->key. Writes args->found, slot, version, port_index and has_cookie.
+ * Reads args->key. Writes args->found, slot, version, port_index, has_cookie and is_copy.
  */
 __attribute__((noinline)) int flow_find_by_tag_global(__u32 number, __u64 pattern, __u32 preferred)
 {
@@ -50,7 +50,7 @@ static __always_inline int_bool flow_find_preferred(struct flow_args *args, cons
 
 /*
  * Finds the flow of a client's packet, by the requested key. Returns its slot, or -1 if there is none or it is being replaced right now.
- * Reads args->key. Writes args->found, slot, version, port_index and has_cookie.
+ * Reads args->key. Writes args->found, slot, version, port_index, has_cookie and is_copy.
  */
 __attribute__((noinline)) int flow_find_global(__u32 args_index)
 {
@@ -118,7 +118,7 @@ static __always_inline bool port_has_tag(__u64 word, __u64 tag)
 
 /*
  * Finds the flow of a node's packet, by the requested key. Returns its slot or -1, like flow_find_global.
- * Reads args->key. Writes args->found, slot, version, port_index and has_cookie.
+ * Reads args->key. Writes args->found, slot, version, port_index, has_cookie and is_copy.
  */
 __attribute__((noinline)) int flow_find_reverse_global(__u32 args_index)
 {

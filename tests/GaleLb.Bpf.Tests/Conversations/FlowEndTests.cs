@@ -121,13 +121,19 @@ public sealed class FlowEndTests(ReplicaPair pair)
         cluster.StatesAfterReports(route).Should().Equal(GaleFlowState.None, GaleFlowState.Udp);
     }
 
-    [RootFact]
-    public void Datagram_WithoutAnAnswerAtTheOtherReplica_IsReportedToTheOwnerAtOnce()
+    /// <summary>The time stamp of a copy is 55 s ahead. After about that time, it looks like that of a packet of the last second.</summary>
+    [RootTheory]
+    [InlineData(53_500)]
+    [InlineData(54_000)]
+    [InlineData(54_500)]
+    [InlineData(55_000)]
+    [InlineData(100_000)]
+    public void Datagram_WithoutAnAnswerAtTheOtherReplica_IsReportedToTheOwnerAtOnce(int pauseMs)
     {
         Cluster cluster = new(pair);
         Route route = Lasting(cluster, Client);
         cluster.Move();
-        cluster.Time.Pass(100_000);
+        cluster.Time.Pass(pauseMs);
 
         Ask(cluster, Client).Should().Be(route);
 
