@@ -208,6 +208,7 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 	__u32 how = 0, now_ms = clock_ms(), last_seen_ms, *start, *changes = bpf_map_lookup_elem(&flow_changes, &number);
 	int error = 0, is_later, is_news;
 	__s64 later_ms;
+	__u16 disputed = 0;
 
 	if (!lock || !set)
 		return -EINVAL;
@@ -241,6 +242,9 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 		/* A report from here may have crossed this one, and closed the flow at its sender. */
 		if (is_later && !copy->copied)
 			*changes |= 1u << (slot_number & SLOT_MASK);
+		/* A reset that has passed here may have closed the flow at its owner since the owner sent this report. */
+		if (slot->state == GALE_FLOW_CLOSED && !slot->copied)
+			disputed = GALE_COPY_DISPUTED;
 		slot->state = flow->state;
 		slot->node_generation = flow->node_generation;
 		slot->client_progress = flow->client_progress;
@@ -271,7 +275,7 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 			slot->last_seen_ms = last_seen_ms;
 		cpu_fence();
 		if (copy->copied)
-			slot->copied = copy->copied;
+			slot->copied = copy->copied | disputed;
 		*mark_at(set->rank, slot_number) = flow_rank(slot_keeping_state(slot), slot->last_seen_ms);
 		mark = port_mark(slot_keeping_state(slot));
 	}

@@ -38,6 +38,7 @@ enum gale_limit {
 	GALE_RING_NONE = 0x7fffffff,	    /* the ring number of a service without nodes */
 	GALE_TRACE_ANY = 0x7ffffffe,	    /* matches any service or node */
 	GALE_GENERATION_ENDED = 0x7ffffffd, /* the node generation of flows that GaleLB has ended */
+	GALE_COPY_DISPUTED = 0x8000,	    /* a bit beside the number of a copy: its last report has taken back a reset */
 };
 
 struct gale_address {

@@ -63,7 +63,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         using BpfMap map = obj.OpenMap("copies");
         _copies = map.MapMemory();
         // Copies that an earlier process has left must not look like those of the next pass.
-        _number = (ushort)Random.Shared.Next();
+        _number = (ushort)Random.Shared.Next(GaleLimit.CopyDisputed);
     }
 
     public ImmutableHashSet<GaleAddress> AllSources => _allSources();
@@ -151,7 +151,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     {
         lock (_inserting)
         {
-            if (++_number == 0)
+            if (++_number >= GaleLimit.CopyDisputed)
                 _number = 1;
             return _number;
         }
@@ -203,7 +203,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
                 for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
                 {
                     // If the flow is reported after this, it gets another number, and the program leaves it.
-                    if (_table.CopiedIn(set, slot) is not { } copied || copied == current)
+                    if (_table.CopiedIn(set, slot) is not { } copied || (copied & ~GaleLimit.CopyDisputed) == current)
                         continue;
                     bool hasNamedSource = _table.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow) && from.Contains(flow.Source);
                     if (!hasNamedSource)

@@ -1067,6 +1067,8 @@ public static class GaleLimit
     public const int TraceAny = 2147483646;
     /// <summary>the node generation of flows that GaleLB has ended</summary>
     public const int GenerationEnded = 2147483645;
+    /// <summary>a bit beside the number of a copy: its last report has taken back a reset</summary>
+    public const int CopyDisputed = 32768;
 }
 
 /// <summary>The event that has ended a flow. User space combines it with the flow's state and with the forwarding table.</summary>

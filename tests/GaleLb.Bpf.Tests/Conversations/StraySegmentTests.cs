@@ -236,6 +236,21 @@ public sealed class StraySegmentTests(ReplicaPair pair)
         ShouldBe(Closed);
     }
 
+    /// <summary>The connection is too old for the report that completes a handshake.</summary>
+    [RootFact]
+    public void StrayReset_CrossesThePassOfTheOwner_IsTakenBackOnBoth()
+    {
+        Connect(moves: true, ageMs: 50_000);
+        Send(Side.Client, Rst, Wrong);
+        _cluster.Time.Pass(50);
+        _cluster.SendPass(_cluster.Other);
+        _cluster.StatesAfterReports(_route).Should().Equal(Closed, Established);
+
+        Talk();
+
+        ShouldBe(Established);
+    }
+
     [RootFact]
     public void StrayReset_CrossesTheReportOfARealFin_IsTakenBackOnBoth()
     {

@@ -152,6 +152,16 @@ public sealed class FlowCopierTests : IDisposable
     }
 
     [RootFact]
+    public void NextNumber_AlsoAfterItWraps_LeavesZeroAndTheMarkOfADisputeFree()
+    {
+        using KernelDataPlane plane = Start();
+
+        HashSet<int> numbers = [.. Enumerable.Range(0, 70_000).Select(_ => (int)plane.Copier!.NextNumber())];
+
+        numbers.Order().Should().Equal(Enumerable.Range(1, GaleLimit.CopyDisputed - 1));
+    }
+
+    [RootFact]
     public void ReadChanged_YoungConnections_WaitsAndOmitsThoseThatEnd()
     {
         const int Hour = 3_600_000;
