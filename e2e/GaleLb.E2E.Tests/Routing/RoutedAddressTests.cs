@@ -16,7 +16,7 @@ public class RoutedAddressFixture : ClusterFixture
     /// <summary>
     /// The intervals of BFD. Processes wait for each other on a busy machine, and no connection may move for that reason.
     /// </summary>
-    protected virtual string Detection => "interval 500 ms; multiplier 20;";
+    private const string Detection = "interval 500 ms; multiplier 20;";
 
     public override async Task InitializeAsync()
     {

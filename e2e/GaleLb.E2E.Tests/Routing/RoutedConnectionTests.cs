@@ -12,9 +12,6 @@ public sealed class RoutedConnectionFixture : RoutedAddressFixture
     protected override string[] Settings => [.. base.Settings, "GALE_MOVING_SOURCES=true"];
 
     protected override ClusterShape Shape => ClusterShape.Dual with { HasDatagrams = true, HasPriority = true };
-
-    /// <summary>If a busy machine makes the router send connections elsewhere, they continue there.</summary>
-    protected override string Detection => "interval 200 ms; multiplier 5;";
 }
 
 /// <summary>
