@@ -106,6 +106,19 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Drain_WithoutASession_ExpectsNoCopiesOnceTheRoutesAreGone()
+    {
+        _lacksSession = true;
+        _side.Replica.Apply(new SetMemberDrain(SoleReplica.Id, IsDrained: true));
+        (await CountRoutesAsync()).Should().Be(0);
+        _side.DataPlane.ExpectsCopies = false;
+
+        await CountRoutesAsync();
+
+        _side.DataPlane.ExpectsCopies.Should().BeFalse();
+    }
+
+    [Fact]
     public async Task Drain_AnotherReplicaDoesNotAnswer_WithdrawsAfterAShortWait()
     {
         await CountRoutesAsync();

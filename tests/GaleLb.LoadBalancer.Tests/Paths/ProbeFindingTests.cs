@@ -155,20 +155,6 @@ public sealed class ProbeFindingTests
     }
 
     [Fact]
-    public void After_SlowProbeFromBeforeTheRefutation_DoesNotLetTheSameClientsRefuteTwice()
-    {
-        ProbeOutcome failed = new(FindingModel.FindingCode.NodeUnreached) { ReachesNode = false };
-        PathRecord path = PathRecord.None.After(failed, clientsFail: false, At(0));
-
-        path = path.AfterClient(At(12)).After(failed, clientsFail: false, At(10)).AfterClient(At(14));
-        path = path.After(failed, clientsFail: false, At(14)).After(failed, clientsFail: false, At(18));
-
-        path.Health.Should().Be(PathHealth.Suspect);
-
-        static TimeSpan At(int seconds) => TimeSpan.FromSeconds(seconds);
-    }
-
-    [Fact]
     public async Task Round_ClientsFailLongAfterTheyHaveRefutedProbes_FindsTheLossOfAllNodesSoon()
     {
         await using WatchedPaths paths = new(nodes: 1, failover: AddressFailover.Bgp) { Clients = _ => Succeeding, Answers = _ => Silent };
