@@ -8,7 +8,7 @@ cd "$root"
 
 logs=$root/.build/logs
 stamps=$root/.build/stamps
-readonly last_release=081d0db0
+readonly last_release=0250af76
 # Another prefix lets a second clone run beside this one.
 export GALE_DEMO_PREFIX=${GALE_DEMO_PREFIX:-galedemo-} GALE_E2E_PREFIX=${GALE_E2E_PREFIX:-galee2e-}
 # The scripts read numbers and the messages of apt and dotnet. LANGUAGE would override LC_ALL.

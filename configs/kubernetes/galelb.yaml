@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: galelb
     app.kubernetes.io/name: galelb
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -26,7 +26,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: galelb
     app.kubernetes.io/name: galelb
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 data:
   # This continues the lb.toml of the pods. Running replicas follow it.
   lb-end.toml: |
@@ -47,7 +47,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: galelb
     app.kubernetes.io/name: galelb
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 rules:
   - apiGroups: [""]
     resources: [services, nodes]
@@ -70,7 +70,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: galelb
     app.kubernetes.io/name: galelb
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -88,7 +88,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: galelb
     app.kubernetes.io/name: galelb
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 rules:
   - apiGroups: [""]
     resources: [configmaps]
@@ -103,7 +103,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: galelb
     app.kubernetes.io/name: galelb
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -121,7 +121,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: galelb
     app.kubernetes.io/name: galelb
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   selector:
     matchLabels:
@@ -136,7 +136,7 @@ spec:
       labels:
         app.kubernetes.io/instance: galelb
         app.kubernetes.io/name: galelb
-        app.kubernetes.io/version: 0.5.0
+        app.kubernetes.io/version: 0.6.0
       # The files are part of the pod. So a change restarts one replica after the other, and an invalid one stops at the first.
       # Each pod appends the ConfigMap to lb.toml. It fills in _INTERFACE_, which has the replica's address, and _INSTALLATION_.
       annotations:

@@ -23,7 +23,7 @@ public sealed record ClusterState
     /// <summary>
     /// The highest state version that this program supports. docs/internals/state-format.md lists what each version added.
     /// </summary>
-    public const uint StateVersionMax = 11;
+    public const uint StateVersionMax = 12;
     public const int EventsMax = 10_000;
     public const int AnswersMax = 10_000;
 

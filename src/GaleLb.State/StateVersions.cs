@@ -208,6 +208,9 @@ public static class StateVersions
     /// <summary>A reload brings back the addresses of the files that a restore has replaced.</summary>
     public const uint MovedClusters = 11;
 
+    /// <summary>Omitted keys have their safe meanings. docs/internals/state-format.md lists them.</summary>
+    public const uint SafeDefaults = 12;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -265,6 +268,7 @@ public static class StateVersions
         (HeldLists, "services that switch to another list of nodes with one edit"),
         (Notes, "note of services"),
         (MovedClusters, "reloads that bring back the addresses which a restore has replaced"),
+        (SafeDefaults, "the safe defaults that the release notes list"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>
