@@ -1,5 +1,6 @@
 """Clients that ask again and again, and record what they get."""
 
+import itertools
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -12,6 +13,11 @@ from lab import Network
 # A session connects to an address, and yields an answer for each request: the name of the server, or a word such as READONLY.
 Session = Callable[[str], Iterator[str]]
 FAILED = "failed"
+
+
+def once(session: Session) -> Session:
+    """Returns a session that connects again for each request."""
+    return lambda address: itertools.islice(session(address), 1)
 
 
 @dataclass(frozen=True)

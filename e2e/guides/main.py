@@ -17,6 +17,7 @@ from lab import Lab
 from pages_in_lab import follow
 from report import Report
 from shared import SharedGale
+from upgrade import upgrade
 
 
 def compare(lab: Lab, guide: str, scenario: types.ModuleType, options: argparse.Namespace, report: Report) -> None:
@@ -42,6 +43,7 @@ def main() -> int:
     usage.add_argument("--import", dest="imported", action="store_true")
     usage.add_argument("--json", type=pathlib.Path)
     usage.add_argument("--quick", action="store_true")
+    usage.add_argument("--release", type=pathlib.Path)
     options = usage.parse_args()
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
 
@@ -58,10 +60,15 @@ def main() -> int:
     with Lab(options.prefix, options.usr, logs) as lab:
         # The clients' libraries exist only now, with the packages over /usr.
         importlib.invalidate_caches()
-        guide = options.name.removesuffix("-shared").removesuffix("-pages")
+        guide = options.name.removesuffix("-shared").removesuffix("-pages").removesuffix("-upgrade")
         scenario = importlib.import_module(f"scenarios.{guide.replace('-', '_')}")
         if options.name.endswith("-pages"):
             follow(lab, guide, scenario, report)
+        elif options.release:
+            try:
+                upgrade(lab, guide, scenario, options.release, report)
+            except Failed as failure:
+                report.require(str(failure), False)
         else:
             compare(lab, guide, scenario, options, report)
     report.print()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # e2e/guides/run.sh - runs the files of configs/examples with real servers, beside HAProxy. Needs root.
 #
-#   run.sh [NAME...] [--config FILE | --import] [--quick] [--json FILE] [--unpack]
+#   run.sh [NAME...] [--config FILE | --import] [--quick] [--json FILE] [--unpack] [--release TREE]
 #
 # NAME is a page of docs/guides: postgresql, pgbouncer, redis, galera, nginx, unbound, mosquitto or consul. The default is all of them.
 # Three replicas get configs/examples/NAME.toml with their own interfaces and addresses. HAProxy gets e2e/guides/others/NAME.cfg.
@@ -15,6 +15,7 @@
 # --quick        for redis: without Sentinel and HAProxy, and without limits of time
 # --json FILE    writes the figures of one guide to a file
 # --unpack       only gets the packages
+# --release TREE a built clone of the last release: NAME-upgrade upgrades its file of each guide, and that of its tutorial, under load
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/bench/packages.sh"
@@ -23,7 +24,9 @@ source "$root/eng/build/totals.sh"
 readonly all=(postgresql pgbouncer redis galera nginx unbound mosquitto consul)
 readonly shared=(postgresql-shared redis-shared galera-shared)
 readonly pages=("${all[@]/%/-pages}" kubernetes-api-pages ftp-pages)
+readonly upgrades=(tutorial-upgrade "${pages[@]/%-pages/-upgrade}")
 declare -rA packages=(
+	[tutorial]=""
 	[postgresql]="patroni postgresql etcd-server python3-psycopg2 python3-dnspython"
 	[pgbouncer]="postgresql pgbouncer python3-psycopg2"
 	[redis]="redis-server python3-redis"
@@ -42,7 +45,7 @@ die() { # STATUS MESSAGE
 	exit "$1"
 }
 
-names=() options=() unpack=false import=false
+names=() options=() unpack=false import=false release=()
 while (($#)); do
 	case $1 in
 	--config | --json)
@@ -51,12 +54,17 @@ while (($#)); do
 		options+=("$1" "$(realpath -m "$2")")
 		shift
 		;;
+	--release)
+		[[ -x ${2:-}/bin/gale-lb ]] || die 2 "--release needs a clone with bin/gale-lb"
+		release=(--release "$(realpath "$2")")
+		shift
+		;;
 	--quick) options+=(--quick) ;;
 	--import) import=true ;;
 	--unpack) unpack=true ;;
-	-*) die 2 "unknown option $1; --config, --import, --quick, --json and --unpack are known" ;;
+	-*) die 2 "unknown option $1; --config, --import, --quick, --json, --unpack and --release are known" ;;
 	*)
-		[[ $1 != *" "* && " ${all[*]} ${shared[*]} ${pages[*]} keepalived " == *" $1 "* ]] ||
+		[[ $1 != *" "* && " ${all[*]} ${shared[*]} ${pages[*]} ${upgrades[*]} keepalived " == *" $1 "* ]] ||
 			die 2 "there is no guide $1; names: ${all[*]} ${shared[*]} ${pages[*]} keepalived"
 		names+=("$1")
 		;;
@@ -69,7 +77,13 @@ done
 ! $import || options+=(--import)
 [[ ! ${names[*]} =~ -|keepalived || ! " ${options[*]} " =~ \ --(config|import)\  ]] ||
 	die 2 "--config and --import are not for -shared, -pages or keepalived"
-if ((${#names[@]} == 0)); then
+for name in "${names[@]}"; do
+	[[ $name == *-upgrade ]] && needed=2 || needed=0
+	((${#release[@]} == needed)) || die 2 "--release and the names that end with -upgrade need each other"
+done
+if ((${#names[@]} == 0 && ${#release[@]})); then
+	names=("${upgrades[@]}")
+elif ((${#names[@]} == 0)); then
 	names=("${all[@]}")
 	$import || names+=("${shared[@]}" "${pages[@]}" keepalived)
 fi
@@ -109,8 +123,8 @@ for name in "${names[@]}"; do
 	if [[ $name == keepalived ]]; then
 		program=(e2e/guides/from_keepalived.py)
 	else
-		usr=$({ flock 9 && get "$name"; } 9<bench/packages.sh) # two tests can need the same packages at once
-		program=(e2e/guides/main.py "$name" --prefix "$prefix" --usr "$usr")
+		usr=$({ flock 9 && get "${name%-upgrade}"; } 9<bench/packages.sh) # two tests can need the same packages at once
+		program=(e2e/guides/main.py "$name" --prefix "$prefix" --usr "$usr" "${release[@]}")
 	fi
 	if $unpack; then continue; fi
 	if $import && [[ ! -f e2e/guides/others/$name.cfg ]]; then

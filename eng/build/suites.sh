@@ -112,6 +112,12 @@ verb_upgrade() {
 		run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
 		# Several clusters of this size would lose their leases to each other's load.
 		GALE_E2E_LANES=1 GALE_E2E_REPLICAS=5 run_tests --partial --filter 'Category=Release&Replicas!=3' e2e/GaleLb.E2E.Tests
+		install_deps suites
+		if step "the files of that release's guides" upgrade-guides e2e/guides/run.sh --release "$tree"; then
+			passed=$((passed + 1))
+		else
+			failed=$((failed + 1))
+		fi
 	else
 		# Older releases lack the keys that the other cases set.
 		run_tests --partial --filter 'FullyQualifiedName~.Upgrades.ReleaseTests.' e2e/GaleLb.E2E.Tests

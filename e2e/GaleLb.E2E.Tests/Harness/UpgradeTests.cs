@@ -42,10 +42,7 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
     /// <summary>Releases before this state version cannot follow an upgraded member from the built-in engine.</summary>
     private const int FollowsFromVersion = 6;
 
-    private const string KeyOption = "--idempotency-key";
-
     private readonly List<string> _written = [];
-    private readonly HashSet<int> _upgraded = [];
 
     private ImmutableArray<IPEndPoint> Services => fixture.HasFailover
         ? [.. Enumerable.Range(50, 3).Select(host => Topology.Address(1, host, AddressFamily.InterNetwork))
@@ -75,7 +72,6 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
         {
             (await Cluster.Replica(replica).TerminateAsync()).Should().Be(0);
             Cluster.StartReplica(replica);
-            _upgraded.Add(replica);
             await Eventually.HoldsAsync(
                 $"lb-{replica} is ready as the new release",
                 async () => await Cluster.Api(replica).IsReadyAsync() || (mayWait && await AsksToGoOnAsync(replica)));
@@ -122,7 +118,7 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
             foreach (var galectl in new[] { Repository.ReleasedBinary("galectl"), Repository.Binary("galectl") })
             {
                 var cidr = $"203.0.113.{_written.Count + 1}/32";
-                var blocked = await BlockAsync(replica, galectl, cidr);
+                var blocked = await Command.InAsync(Topology.Replica(replica), galectl, "block", cidr);
                 blocked.ExitCode.Should().Be(0, "{0}", blocked);
                 _written.Add(cidr);
                 var status = await Command.InAsync(Topology.Replica(replica), galectl, "cluster");
@@ -130,15 +126,5 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
                 status.Output.Should().NotContain("refused");
             }
         }
-    }
-
-    /// <summary>If the leader changes during a write, replicas up to 0.4.0 leave it to the user to repeat it, as galectl advises.</summary>
-    private async Task<CommandResult> BlockAsync(int replica, string galectl, string cidr)
-    {
-        var first = await Command.InAsync(Topology.Replica(replica), galectl, "block", cidr);
-        bool mustRepeat = !_upgraded.Contains(replica) && first.Errors.Contains("leadership changed", StringComparison.Ordinal);
-        return mustRepeat && first.Errors.Split(KeyOption) is [_, var key]
-            ? await Command.InAsync(Topology.Replica(replica), galectl, "block", cidr, KeyOption, key.Trim())
-            : first;
     }
 }

@@ -37,13 +37,7 @@ public sealed class ReleasedGalectlTests(ReleasedGalectlFixture fixture) : HelpE
     private async Task ShouldBackUpAsync()
     {
         var after = await BackUpAsync("after.backup");
-        // The one expected failure, of which docs/operations/upgrade.md warns.
-        var fails = (await Repository.ReleaseAsync()).Version == "0.4.0";
-        (after.ExitCode, File.Exists(PathOf("after.backup"))).Should().Be(fails ? (1, false) : (0, true), "{0}", after);
-        if (fails)
-        {
-            after.Errors.Should().Contain("the backup has state version");
-        }
+        (after.ExitCode, File.Exists(PathOf("after.backup"))).Should().Be((0, true), "{0}", after);
     }
 
     private async Task ShouldReadNewKeysAsync()

@@ -117,3 +117,6 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
     report.figure(f"{QUIET} s without a change: lines logged", {gale.name: own, haproxy.name: other})
     report.require("the log is quiet while nothing changes", entries == 0 and own == 0)
     report.require("every healthy instance stays in the ring", in_use(gale, set(map(endpoint, running))))
+
+
+SESSIONS = (nginx.fetch,)

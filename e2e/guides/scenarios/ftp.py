@@ -3,7 +3,9 @@
 import ftplib
 import itertools
 import pathlib
+from collections.abc import Iterator
 
+from clients import once
 from harness.checks import Failed, wait
 from lab import AUXILIARY, SERVERS, Lab
 from pages import Reader
@@ -80,3 +82,12 @@ def follow(lab: Lab, reader: Reader, page: str, report: Report) -> None:
         2, "curl -sS http://127.0.0.1:5555/metrics"))
     report.require("sessions continue after the move", clients.servers() == {1, 2, 3})
     reader.follow(page, "Bring the server back")
+
+
+def download(address: str) -> Iterator[str]:
+    with ftplib.FTP(address, "anonymous", timeout=30) as session:
+        while True:
+            yield str(fetch(session))
+
+
+SESSIONS = (download, once(download))

@@ -195,3 +195,6 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
     blocked = {each.name: len({ip for ip, errors in hosts if errors and ip in each.private}) for each in (gale, haproxy)}
     report.figure("blocked addresses", blocked)
     report.require("the servers know all replicas, and block none", set(gale.private) <= {ip for ip, _ in hosts} and not blocked[gale.name])
+
+
+SESSIONS = (write, write_once)

@@ -4,8 +4,10 @@ import random
 import select
 import socket
 import time
+from collections.abc import Iterator
 
 from balancers import Balancer, Gale, HAProxy
+from clients import once
 from harness.checks import Failed
 from harness.processes import Process
 from lab import SERVERS, Lab, node
@@ -97,3 +99,17 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
     # Each replica balances its own clients, and can be off by one.
     difference = abs(counts[gale.name][2] - counts[haproxy.name][2])
     report.require("renewed connections fill it as with leastconn", difference <= len(gale.machines))
+
+
+def ping(address: str) -> Iterator[str]:
+    with socket.create_connection((address, PORT), timeout=10) as connection:
+        packet, expected = CONNECT, ACCEPTED
+        while True:
+            connection.sendall(packet)
+            if connection.recv(len(expected), socket.MSG_WAITALL) != expected:
+                raise OSError("the broker has ended the session")
+            yield "connected"
+            packet, expected = bytes.fromhex("c000"), bytes.fromhex("d000")  # PINGREQ and PINGRESP
+
+
+SESSIONS = (ping, once(ping))

@@ -129,3 +129,6 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
     pauses = {clients.name: clients.longest_pause([*names, "maintenance"], began) for clients in visitors}
     report.figure("all fail: the page appears after, s", pauses)
     report.require("the maintenance page appears", visitors[0].answers() == {"maintenance"})
+
+
+SESSIONS = (fetch,)

@@ -10,6 +10,7 @@ import re
 import signal
 import time
 import urllib.request
+from collections.abc import Iterator
 from typing import Any
 
 import psycopg2
@@ -135,7 +136,7 @@ def start_servers(lab: Lab) -> Process:
 
 
 def add_service(gale: Gale, port: int, target: int, check: Check) -> None:
-    body = json.dumps({"name": f"port-{port}", "port": port, "target_port": target, "check": {**LOGIN, **check}})
+    body = json.dumps({"name": f"port-{port}", "port": port, "target_port": target, "nodes": ["*"], "check": {**LOGIN, **check}})
     headers = {"Content-Type": "application/json", "Authorization": f"Bearer {gale.galectl('tokens', 'local').strip()}"}
     request = urllib.request.Request("http://127.0.0.1:5555/api/v1/services", body.encode(), headers)
     with gale.lab.as_client(gale.machine(1)):
@@ -193,3 +194,10 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
     gale.wait_for(WRITE, node(2))
     with lab.as_client():
         report.require("clients reach the new primary", not ask(gale.public[0], "SELECT pg_is_in_recovery()", WRITE))
+
+
+def find_primary(address: str) -> Iterator[str]:
+    yield ask(address, "SELECT host(inet_server_addr())", WRITE)
+
+
+SESSIONS = (find_primary,)

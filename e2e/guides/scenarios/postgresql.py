@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import psycopg2
 import psycopg2.errors
 from balancers import Gale, HAProxy
-from clients import Clients
+from clients import Clients, once
 from harness.checks import wait
 from harness.etcd import etcd_options
 from harness.processes import call
@@ -134,3 +134,6 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
         report.require(f"{event}: all connections of the write port are on the primary", writers[0].answers() == {"primary"})
         report.require(f"{event}: all connections of the read port are on standbys", readers[0].answers() == {"standby"})
         report.require(f"{event}: writers pause at most one check longer", pauses[gale.name] <= pauses[haproxy.name] + allowance)
+
+
+SESSIONS = (write, once(write), read, once(read))

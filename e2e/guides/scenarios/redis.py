@@ -6,7 +6,7 @@ from typing import Any
 
 import redis
 from balancers import Gale, HAProxy
-from clients import FAILED, Clients
+from clients import FAILED, Clients, once
 from harness.checks import wait
 from lab import SERVERS, Lab, node
 from report import Report
@@ -137,3 +137,6 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
         report.figure(f"{event}: writers pause, s", {each.name: each.longest_pause(map(node, SERVERS), began) for each in writers})
         report.require(f"{event}: all writers are on the new primary", writers[0].answers() == {node(primary)})
         report.require(f"{event}: READONLY only until the check notices", spans[gale.name] <= gale.time_to_notice(PORT))
+
+
+SESSIONS = (write, once(write))

@@ -106,3 +106,6 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
             last = {clients.name: max(clients.times([FAILED, "SERVFAIL"], began), default=began) - began for clients in sides}
             report.figure(f"{event}: {kind}, queries fail for, s", {name: span if span < 20 else "no end" for name, span in last.items()})
             report.require(f"{event}: clients by {kind} move to the others", last[gale.name] < 20 and sides[0].answers() <= remaining)
+
+
+SESSIONS = (ask_by_tcp, ask_by_udp, ask_from_fixed_port)
