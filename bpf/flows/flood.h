@@ -115,7 +115,7 @@ __attribute__((noinline)) int_bool flood_goes_on(void)
 
 	if (!flood || !settings || !flood_stamp_is_recent(&flood->flooded_ms, FLOODED_MS))
 		return false;
-	return opening->service.ring != GALE_RING_NONE && !dead_man_expired(settings);
+	return opening->service.ring != GALE_RING_NONE && !dead_man_expired(settings) && !writer_is_unknown(&opening->service);
 }
 
 /* Whether the SYNs of the service in opening get cookies now. */

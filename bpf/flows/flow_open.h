@@ -37,6 +37,8 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 		return GALE_DROP_NO_NODES;
 	if (dead_man_expired(settings))
 		return GALE_DROP_DEAD_MAN;
+	if (writer_is_unknown(service))
+		return GALE_DROP_WRITER_UNKNOWN;
 	if (is_from_service(packet))
 		return GALE_DROP_MALFORMED;
 	node_index = packet->key.protocol == IPPROTO_TCP || opening->moves ? opening->node_index : choose_node(packet, service, settings);

@@ -70,7 +70,8 @@ struct gale_source_ports {
  */
 struct gale_small_tables {
 	__u64 services_version; /* another one after each change of services or ranges; 0 during a change. See service_of_client */
-	__u64 spare[63];
+	__u64 writers_until;	/* CLOCK_MONOTONIC in ns, for GALE_EXTRA_ONE_WRITER; 0: no limit */
+	__u64 spare[62];
 	struct gale_control_ports control_ports;
 	struct gale_source_ports source_ports;
 	__u64 unused[GALE_PORT_WORDS]; /* 0.3.0 writes here */

@@ -33,6 +33,8 @@ enum gale_service_extra {
 	GALE_EXTRA_PERSISTENCE = 4,  /* clients stay with their node in client_nodes */
 	GALE_EXTRA_PER_DATAGRAM = 8, /* each datagram takes the next slot */
 	GALE_EXTRA_COOKIES = 16,     /* L4: SYNs get cookies during a flood */
+	GALE_EXTRA_ONE_WRITER = 32,  /* first: new flows only before writers_until */
+	GALE_EXTRA_NO_WRITER = 64,   /* with GALE_EXTRA_ONE_WRITER: no new flows, because another replica may use the former node */
 };
 
 enum gale_node_flag {

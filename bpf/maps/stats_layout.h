@@ -66,7 +66,8 @@ enum gale_reason {
 	GALE_ANSWERED_COOKIE = 43,    /* a SYN in a flood, or a probe of a client that has a cookie and no flow */
 	/* dropped */
 	GALE_DROP_COOKIE = 44, /* a segment that does not fit a handshake that the replica makes for a client with a cookie */
-	GALE_REASONS = 45,
+	GALE_DROP_WRITER_UNKNOWN = 45, /* first: a new flow while replicas may disagree about its node. The client repeats it */
+	GALE_REASONS = 46,
 };
 
 /* Value of reason_stats (PERCPU_ARRAY by enum gale_reason), and in block_pages (by the index in blocks). */

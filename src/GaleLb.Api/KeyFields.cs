@@ -90,14 +90,15 @@ public sealed partial record ServiceRequest
 
     /// <summary>
     /// Nodes of the service in order, at most 1024. A weight replaces that of the node in this service. A '*' at the end of a name stands
-    /// for any text. Empty: all nodes that offer the service. ["(none)"]: no node (docs/operations/scheduling.md). Default: [].
+    /// for any text. ["*"]: all nodes that offer the service. ["(none)"]: no node. Empty: like "*", but the service takes no servers from
+    /// another one, and no registered nodes while it has only static ones (docs/operations/scheduling.md). Default: [].
     /// </summary>
     [KeyField("nodes")]
     public IReadOnlyList<ListedNodeFields>? Nodes { get; set; }
 
     /// <summary>
-    /// For the scheduler "first": whether a node that returns takes over from a later one of the list. With false, a node stays until it
-    /// fails. Default: true.
+    /// For the scheduler "first": whether a node that returns takes over from a later one of the list. Otherwise, a node stays until it
+    /// fails. Default: false.
     /// </summary>
     [KeyField("failback")]
     public bool? Failback { get; set; }
@@ -423,17 +424,18 @@ public sealed partial record ServicePolicyDocument
 {
     /// <summary>
     /// Nodes of the service in order, at most 1024. A weight replaces that of the node in this service. A '*' at the end of a name stands
-    /// for any text. Empty: all nodes that offer the service. ["(none)"]: no node (docs/operations/scheduling.md). Default: [].
+    /// for any text. ["*"]: all nodes that offer the service. ["(none)"]: no node. Empty: like "*", but the service takes no servers from
+    /// another one, and no registered nodes while it has only static ones (docs/operations/scheduling.md). Default: [].
     /// </summary>
     [KeyField("nodes")]
     public IReadOnlyList<ListedNodeFields> Nodes { get; set; } = [];
 
     /// <summary>
-    /// For the scheduler "first": whether a node that returns takes over from a later one of the list. With false, a node stays until it
-    /// fails. Default: true.
+    /// For the scheduler "first": whether a node that returns takes over from a later one of the list. Otherwise, a node stays until it
+    /// fails. Default: false.
     /// </summary>
     [KeyField("failback")]
-    public bool Failback { get; set; } = true;
+    public bool? Failback { get; set; }
 
     /// <summary>
     /// Backup nodes that get connections when they are needed. "first": only the first one of backup_nodes that can take them. One of all,

@@ -122,6 +122,10 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
     {
     }
 
+    public void AdmitWriters(TimeSpan? time)
+    {
+    }
+
     public bool TakesNewFlows { get; private set; } = true;
 
     public void RefuseNewFlows(bool on) => TakesNewFlows = !on;

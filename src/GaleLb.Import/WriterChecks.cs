@@ -35,8 +35,6 @@ internal static class WriterChecks
                     Scheduler = Scheduler.First,
                     Hash = HashPolicy.FiveTuple,
                     BackupUse = BackupUse.All,
-                    // A former primary that restarts can pass the check until it learns of its successor.
-                    Failback = false,
                     FlowGraceMs = 0,
                 },
             };

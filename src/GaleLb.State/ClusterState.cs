@@ -112,6 +112,12 @@ public sealed record ClusterState
     /// <summary>The service addresses that no replica announces by BGP, because they had no node; in order.</summary>
     public ImmutableArray<System.Net.IPAddress> WithdrawnAddresses { get; init; } = [];
 
+    /// <summary>
+    /// While a balancer is unheard and may still open connections: the last entry that it has. Writers that were chosen later get no new
+    /// connections. Otherwise null.
+    /// </summary>
+    public LogIndex? WriterFence { get; init; }
+
     public EventList Events { get; init; } = [];
 
     /// <summary>Nodes that were removed automatically within the last checks_timeout, for max_eject_share.</summary>

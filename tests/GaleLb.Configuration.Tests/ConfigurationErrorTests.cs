@@ -38,8 +38,6 @@ public sealed class ConfigurationErrorTests
         { "private_interface", "api_port", "-1", $"-1 is out of range; {Port}" },
         { "private_interface", "api_port", "5555.0", $"5555 is a float; {Port}" },
         { "public_interface", "failover", "'vrrp'", "\"vrrp\" is not known; expected \"none\" or \"arp\" or \"bgp\"" },
-        { "public_interface", "without_quorum", "'keep'", "applies to public_interface.failover = \"arp\" only; expected that, or no "
-        + "without_quorum" },
         { "public_interface", "refuse_other_ports", "'on'", "\"on\" is a string; expected true or false" },
         { "public_interface", "without_quorum", "true", "true is a boolean; expected \"stop\" or \"keep\"" },
         { "public_interface", "failover", "'arp'", "\"arp\" is for service addresses, but no service has any; expected a service with "

@@ -14,6 +14,8 @@ internal sealed class Cluster
 {
     public static readonly ServiceDefinition Web = Service("web", 8080);
 
+    public static readonly NodeList AllNodes = new([new("*")]);
+
     private readonly ClusterStateMachine _machine = new();
 
     public ClusterState State => _machine.Current;
@@ -37,6 +39,10 @@ internal sealed class Cluster
 
     public static ServiceDefinition Service(string name, ushort port, params string[] addresses) => new(
         name, [.. addresses.Select(IPAddress.Parse)], port, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, port);
+
+    /// <summary>Returns a service that may take the nodes of others, and registered nodes beside static ones.</summary>
+    public static ServiceDefinition Shared(string name, ushort port, params string[] addresses) =>
+        Service(name, port, addresses) with { Nodes = AllNodes };
 
     public static NodeDescription At(string address, ulong instance = 1, ushort weight = 100, ushort port = 0, params string[] services) =>
         new(instance, IPAddress.Parse(address), port, weight, [.. services]);

@@ -115,13 +115,6 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
     {
         ConfigurationKey<AddressFailover> key = LoadBalancerSchema.PublicInterface.Failover;
         AddressFailover failover = publicSide.Get(key);
-        if (failover != AddressFailover.Arp && publicSide.IsGiven(LoadBalancerSchema.PublicInterface.WithoutQuorum)
-            && !publicSide.IsWrong(key))
-        {
-            publicSide.Error(LoadBalancerSchema.PublicInterface.WithoutQuorum,
-                $"applies to {publicSide.PathOf(key)} = \"arp\" only; expected that, or no without_quorum");
-        }
-
         if (failover != AddressFailover.Bgp && publicSide.Get(LoadBalancerSchema.PublicInterface.RefuseOtherPorts)
             && !publicSide.IsWrong(key))
         {

@@ -59,9 +59,10 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<QuorumLoss> WithoutQuorum = Section.Key("without_quorum", LoadBalancerKinds.WithoutQuorum,
             "\"stop\"",
-            "Behavior of a replica with service addresses after the cluster has lost its quorum, with failover \"arp\". \"stop\": the "
-            + "replica removes them, so that two replicas never have the same address. \"keep\": it keeps each address until another "
-            + "machine claims it.");
+            "Behavior of a replica without a leader. \"stop\": with failover \"arp\", it removes its service addresses, so that two "
+            + "replicas never have the same one. After 5 s, it drops new connections of services with the scheduler \"first\", so that "
+            + "these never have two writers. \"keep\": it keeps each address until another machine claims it, and goes on using the last "
+            + "writer. Use the same value on all replicas.");
 
         public static readonly ConfigurationKey<bool> RefuseOtherPorts = Section.Key("refuse_other_ports", ValueKinds.Boolean, "false",
             "For failover \"bgp\": whether the service addresses on lo offer only their services and ICMP. Without it, clients also reach "

@@ -91,7 +91,7 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
         GaleReason.DropNoSource => ConnectionReason.NoSourceAddress,
         GaleReason.DropTableFull => ConnectionReason.TableFull,
         GaleReason.DropHandshakes => ConnectionReason.SynFlood,
-        GaleReason.DropDeadMan => ConnectionReason.DeadMan,
+        GaleReason.DropDeadMan or GaleReason.DropWriterUnknown => ConnectionReason.DeadMan,
         _ => ConnectionReason.None,
     };
 }

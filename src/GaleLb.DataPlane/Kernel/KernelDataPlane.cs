@@ -124,6 +124,8 @@ public sealed partial class KernelDataPlane : IDataPlane
 
     public void ConfirmControl() => _deadMan.Confirm();
 
+    public void AdmitWriters(TimeSpan? time) => _deadMan.AdmitWriters(time);
+
     public void RefuseNewFlows(bool on)
     {
         lock (_state.Gate)

@@ -708,7 +708,9 @@ public partial struct GaleSmallTables
 {
     /// <summary>another one after each change of services or ranges; 0 during a change. See service_of_client</summary>
     [FieldOffset(0)] public ulong ServicesVersion;
-    [FieldOffset(8)] public InlineArray63<ulong> Spare;
+    /// <summary>CLOCK_MONOTONIC in ns, for GALE_EXTRA_ONE_WRITER; 0: no limit</summary>
+    [FieldOffset(8)] public ulong WritersUntil;
+    [FieldOffset(16)] public InlineArray62<ulong> Spare;
     [FieldOffset(512)] public GaleControlPorts ControlPorts;
     [FieldOffset(16896)] public GaleSourcePorts SourcePorts;
     /// <summary>0.3.0 writes here</summary>
@@ -1229,6 +1231,8 @@ public enum GaleReason : byte
     AnsweredCookie = 43,
     /// <summary>a segment that does not fit a handshake that the replica makes for a client with a cookie</summary>
     DropCookie = 44,
+    /// <summary>first: a new flow while replicas may disagree about its node. The client repeats it</summary>
+    DropWriterUnknown = 45,
 }
 
 public static class GaleRouteLimit
@@ -1258,6 +1262,10 @@ public enum GaleServiceExtra : byte
     PerDatagram = 8,
     /// <summary>L4: SYNs get cookies during a flood</summary>
     Cookies = 16,
+    /// <summary>first: new flows only before writers_until</summary>
+    OneWriter = 32,
+    /// <summary>with GALE_EXTRA_ONE_WRITER: no new flows, because another replica may use the former node</summary>
+    NoWriter = 64,
 }
 
 [Flags]
@@ -1339,8 +1347,8 @@ public struct InlineArray32<T>
     private T _first;
 }
 
-[InlineArray(63)]
-public struct InlineArray63<T>
+[InlineArray(62)]
+public struct InlineArray62<T>
 {
     private T _first;
 }

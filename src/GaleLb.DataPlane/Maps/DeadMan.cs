@@ -37,6 +37,10 @@ internal sealed class DeadMan(KernelMaps maps, TimeSpan? limit, TimeProvider tim
         }
     }
 
+    /// <summary>Sets the deadline of services with one writer; null for none.</summary>
+    public void AdmitWriters(TimeSpan? length) => maps.Small.SetWritersUntil(
+        length is { } left ? MonotonicClock.Nanoseconds(time) + (ulong)(left.Ticks * TimeSpan.NanosecondsPerTick) : 0);
+
     /// <summary>Refuses new flows, or opens them again. The caller lets no other map be written meanwhile.</summary>
     public void Refuse(bool on)
     {

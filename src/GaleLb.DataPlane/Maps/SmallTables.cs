@@ -8,6 +8,8 @@ namespace GaleLb.DataPlane.Maps;
 internal sealed class SmallTables : IDisposable
 {
     private readonly BpfMappedArray _memory;
+    private readonly Lock _disposal = new();
+    private bool _isDisposed;
 
     public SmallTables(BpfObject obj)
     {
@@ -23,5 +25,20 @@ internal sealed class SmallTables : IDisposable
     /// <summary>The version is random, because the programs may have copies from the time of an earlier process.</summary>
     public void AllowCopiesOfServices() => Volatile.Write(ref Value.ServicesVersion, (ulong)Random.Shared.NextInt64());
 
-    public void Dispose() => _memory.Dispose();
+    /// <summary>Unlike the other members, this may be called during and after the disposal. It has no effect then.</summary>
+    public void SetWritersUntil(ulong nanoseconds)
+    {
+        lock (_disposal)
+        {
+            if (!_isDisposed)
+                Volatile.Write(ref Value.WritersUntil, nanoseconds);
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_disposal)
+            _isDisposed = true;
+        _memory.Dispose();
+    }
 }

@@ -328,6 +328,10 @@ public static class Planner
             extras |= GaleServiceExtra.PerDatagram;
         if (row.SynCookies)
             extras |= GaleServiceExtra.Cookies;
+        if (row.HasOneWriter)
+            extras |= GaleServiceExtra.OneWriter;
+        if (row.AwaitsWriter)
+            extras |= GaleServiceExtra.NoWriter;
         return extras;
     }
 

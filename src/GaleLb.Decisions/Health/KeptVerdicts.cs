@@ -52,7 +52,8 @@ internal sealed class KeptVerdicts(ClusterState state, Dictionary<string, string
         if (login.Outcome == LoginOutcome.Refused)
             return !(PassOfAnother(service, node)?.PassedAt > login.BlockedAt);
         IEnumerable<NodeRecord> others = state.Nodes.Values.Where(other => other.Name != node.Name && service.CanServe(other));
-        return !hasWriter || NodeChoice.Of(service, others) is not { } next || !IsPromoted(LoginOf(next, service), login);
+        NodeRecord? next = hasWriter ? NodeChoice.Of(service, others, state.StateVersion) : null;
+        return next is null || !IsPromoted(LoginOf(next, service), login);
     }
 
     private LoginResult? PassOfAnother(ServiceRecord service, NodeRecord node)
@@ -72,7 +73,7 @@ internal sealed class KeptVerdicts(ClusterState state, Dictionary<string, string
             return null;
         NodeRecord serving = node with { Phase = NodePhase.Routable, SuspectSince = null, NotServing = [] };
         NodeRecord[] both = [.. new[] { writer, serving }.OrderBy(one => one.Name, StringComparer.Ordinal)];
-        return NodeChoice.Of(service, both)?.Name == chosen ? null : chosen;
+        return NodeChoice.Of(service, both, state.StateVersion)?.Name == chosen ? null : chosen;
     }
 
     private static bool IsPromoted(LoginResult? login, LoginResult full) =>

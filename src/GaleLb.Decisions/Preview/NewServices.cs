@@ -5,7 +5,7 @@ using GaleLb.State.Services;
 
 namespace GaleLb.Decisions.Preview;
 
-/// <summary>Names the nodes of new services. A node without a list of services also gets their clients, which is easy to miss.</summary>
+/// <summary>Names the nodes of new services.</summary>
 public static class NewServices
 {
     private const int ServicesMax = 20;
@@ -29,9 +29,6 @@ public static class NewServices
             yield return $"service {service.Name} gets these nodes: {Names(nodes)}";
         else if (notesEmpty)
             yield return $"service {service.Name} has no node yet; the key services of a node says what it serves";
-        NodeRecord[] unlisted = [.. nodes.Where(node => node.Services.IsEmpty)];
-        if (unlisted.Length > 0 && service.Definition.Nodes.IsEmpty && state.Services.Count > 1)
-            yield return $"nodes without the key services serve every service, also {service.Name}: {Names(unlisted)}";
     }
 
     private static string Names(NodeRecord[] nodes) => string.Join(", ", nodes.Take(NodesMax).Select(node => node.Name))

@@ -349,14 +349,14 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
     }
 
     private static ImportedService BySource(ImportedService service) =>
-        service with { Definition = service.Definition with { Hash = HashPolicy.Source, Scheduler = Scheduler.Maglev, Failback = true } };
+        service with { Definition = service.Definition with { Hash = HashPolicy.Source, Scheduler = Scheduler.Maglev, Failback = null } };
 
     private ImportedService OneAtATime(ImportedService service, bool failback, SourceLine at)
     {
         if (service.Definition.FlowGraceMs != 0)
             setup.Note(at, "one server at a time: GaleLB also ends the connections to the former server when it changes");
         return new ImportedService(
-            service.At, service.Definition with { Scheduler = Scheduler.First, Failback = failback, FlowGraceMs = 0 },
+            service.At, service.Definition with { Scheduler = Scheduler.First, Failback = failback ? true : null, FlowGraceMs = 0 },
             [.. service.Servers.OrderBy(server => server.IsBackup).Select(server => server with { IsBackup = false })]);
     }
 }

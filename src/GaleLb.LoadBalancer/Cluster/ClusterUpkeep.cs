@@ -128,7 +128,7 @@ internal sealed class ClusterUpkeep(
         ClusterState state = store.State;
         if (_refusedBootstrap == state.SettingsLastChange)
             return;
-        CommandEnvelope bootstrap = new(new Bootstrap(state.ClusterId, state.HashSeed, file.Cluster));
+        CommandEnvelope bootstrap = new(new Bootstrap(state.ClusterId, state.HashSeed, file.Cluster.SpelledFor(state.StateVersion)));
         if (await proposer.ProposeDecisionAsync(bootstrap, WithoutRejections, log, stop) is not { IsOk: false } answer)
             return;
 

@@ -126,7 +126,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
 
     private static bool KeepsAddressesUp(Command command) => command is Batch batch
         ? batch.Commands.All(KeepsAddressesUp)
-        : command is AssignAddress or MoveAddress or SetSourceAddresses or InheritSourceAddress or SetFailoverTime;
+        : command is AssignAddress or MoveAddress or SetSourceAddresses or InheritSourceAddress or SetFailoverTime or SetWriterFence;
 
     private async Task<ProposalResult> SendAsync(
         PeerLink leader, Func<PeerServiceClient, CallOptions, AsyncUnaryCall<ProposeResponse>> there, CancellationToken cancellation)

@@ -24,12 +24,13 @@ internal sealed class FileComparison
     {
         (_state, _self, _replica) = (state, self, replica);
         File = file with { Services = [.. file.Services.Select(WithoutOwnAddresses)] };
+        File = File.SpelledFor(state.StateVersion);
         bool hasJoinedSince = !state.MemberFiles.IsEmpty && !state.MemberFiles.ContainsKey(self);
         // A replica that has joined with an outdated file must not undo what was applied before it came.
         ClusterSettings taken = hasJoinedSince
             ? replica.ToClusterSettings() with { Services = [.. replica.Services.Select(WithoutOwnAddresses)] }
             : state.MemberFiles.GetValueOrDefault(self)?.Taken ?? state.Baseline;
-        Edits = SettingsChange.Between(taken, File);
+        Edits = SettingsChange.Between(taken.SpelledFor(state.StateVersion), File);
         IsTaken = Edits.IsEmpty && !hasJoinedSince;
 
         bool AddsOwnAddress(ServiceDefinition service, ServiceDefinition shared) =>
@@ -52,6 +53,15 @@ internal sealed class FileComparison
 
     /// <summary>Whether the log knows the file as this replica's.</summary>
     public bool IsTaken { get; }
+
+    /// <summary>
+    /// Whether the only edits are keys that this process has started with, and that the cluster could not store before its state version
+    /// was raised. A command that has set such a key since takes precedence.
+    /// </summary>
+    public bool LacksOnlyRaisedKeys => !Edits.IsEmpty && Edits.All(edit =>
+        edit.Keys is [{ Key: "failback", Ours: null, Theirs: "true" }]
+        && _state.FindService(edit.Entry.Name)?.Definition is { Failback: null }
+        && _replica.Services.Any(started => (started.Name, started.Failback) == (edit.Entry.Name, true)));
 
     /// <summary>Whether the edits only lead back to a file that the members had before.</summary>
     public bool IsFormer => FormerFiles.Contains(_state, File);

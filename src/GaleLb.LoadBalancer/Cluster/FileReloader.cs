@@ -42,6 +42,7 @@ internal sealed class FileReloader(
     private volatile Finding[] _findings = [];
     private string? _failure;
     private bool _isUnapplied;
+    private bool _lacksRaisedKeys;
     private long _reloadedAt;
 
     /// <summary>The state of the last comparison; null to compare again.</summary>
@@ -100,7 +101,8 @@ internal sealed class FileReloader(
     {
         await WatchAsync(stop);
         bool isDue = _isUnapplied || (_failure is not null && Time.GetElapsedTime(_reloadedAt) >= RetryInterval);
-        if (!running.Started.Quorum.AutoReload || !isDue || !replica.Status.LeaderContact)
+        bool isWanted = running.Started.Quorum.AutoReload && isDue, completesUpgrade = _lacksRaisedKeys && _failure is null;
+        if (!(isWanted || completesUpgrade) || !replica.Status.LeaderContact)
             return;
         (_isUnapplied, _reloadedAt) = (false, Time.GetTimestamp());
         await ReloadAsync(stop);
@@ -268,6 +270,7 @@ internal sealed class FileReloader(
             FileComparison file = Compare(state);
             if (file.IsTaken)
                 running.Adopt(onDisk.Settings);
+            _lacksRaisedKeys = !isReplaying && file.LacksOnlyRaisedKeys;
             if (!isReplaying && (file.IsTaken || !await AcknowledgeAsync(file, state, stop)))
                 found.AddRange(FindDifferences(file, state));
         }

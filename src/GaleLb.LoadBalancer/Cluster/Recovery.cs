@@ -62,6 +62,7 @@ internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeP
                 + "from the time of the backup");
         }
 
+        file = file.SpelledFor(saved.StateVersion);
         if (keepsAddresses)
             saved = FileAddresses.Keep(saved, file);
         using FileDisk disk = FileDisk.Open(directory);

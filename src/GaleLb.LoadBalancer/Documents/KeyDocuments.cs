@@ -26,11 +26,14 @@ internal static class KeyDocuments
         return document;
     }
 
-    /// <summary>Returns null if all keys of the policy have their defaults.</summary>
-    public static ServicePolicyDocument? PolicyOf(ServiceDefinition service) =>
-        ServiceKeys.All.Keys.Any(key => KeyField<ServicePolicyDocument>.Has(key.Name) && key.IsSetIn(service))
-            ? new ServicePolicyDocument().With(ServiceKeys.All.Keys, service)
+    /// <summary>Returns null if all keys of the policy have their defaults. failback shows what applies.</summary>
+    public static ServicePolicyDocument? PolicyOf(ServiceDefinition service, uint stateVersion)
+    {
+        bool failsBack = service.FailsBackIn(stateVersion);
+        return !failsBack || ServiceKeys.All.Keys.Any(key => KeyField<ServicePolicyDocument>.Has(key.Name) && key.IsSetIn(service))
+            ? new ServicePolicyDocument().With(ServiceKeys.All.Keys, service with { Failback = failsBack })
             : null;
+    }
 
     private static object Convert(KeyKind kind, object? value) => value switch
     {

@@ -35,7 +35,7 @@ internal static class StateDocuments
         NodeHealth = Keys(new ClusterSettings(state.NodeHealth, [])),
         Baseline = Keys(state.Baseline),
         Staged = state.Staged is { } staged ? Keys(staged.Settings) : null,
-        Services = [.. state.Services.Values.Select(Of)],
+        Services = [.. state.Services.Values.Select(service => Of(service, state.StateVersion))],
         Nodes = [.. state.Nodes.Values.Select(Of)],
         RetiredPlaces = [.. state.Retired.Values.Select(Of)],
         LingeringPlaces = [.. state.Lingering.Select(Of)],
@@ -48,7 +48,7 @@ internal static class StateDocuments
     private static Dictionary<string, string> Keys(ClusterSettings settings) =>
         SettingsDigest.List(settings).ToDictionary(s => s.Key, s => s.Value, StringComparer.Ordinal);
 
-    private static ServiceStateDocument Of(ServiceRecord service)
+    private static ServiceStateDocument Of(ServiceRecord service, uint stateVersion)
     {
         ServiceDefinition defined = service.Definition;
         return new ServiceStateDocument
@@ -58,7 +58,7 @@ internal static class StateDocuments
             TargetPort = defined.TargetPort,
             TargetPortSet = defined.TargetPortSet,
             SlowStartMs = defined.SlowStartMs,
-            Policy = KeyDocuments.PolicyOf(defined),
+            Policy = KeyDocuments.PolicyOf(defined, stateVersion),
             Chosen = service.Chosen,
             Ids = [.. service.Endpoints.Select(e => (int)e.Id.Value)],
             Ring = service.Ring?.Value,

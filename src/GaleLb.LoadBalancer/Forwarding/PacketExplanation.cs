@@ -59,6 +59,13 @@ internal sealed record PacketExplanation(
             return new PacketExplanation(
                 verdict, service?.Name, Node: null, NodePort: null, Slot: null, KnownFlow, [asked, NoLease, .. Why]);
         }
+        if (decision.Reason == "drop_writer_unknown")
+        {
+            const string Unknown = "The service has one writer, and this replica has no leader, or another one is unheard and may still "
+                + "use the former writer. The client repeats its packet. Otherwise, this would apply:";
+            return new PacketExplanation(
+                verdict, service?.Name, Node: null, NodePort: null, Slot: null, KnownFlow, [asked, Unknown, .. Why]);
+        }
         // The model also knows the flows of L4.
         if (verdict == Verdict && service is { Forwarding: not ForwardingMode.L4 })
         {

@@ -1,3 +1,4 @@
+using GaleLb.Configuration.Options;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
@@ -23,7 +24,14 @@ internal sealed class MonitorsModule : IAsyncDisposable
         Unanswered = new UnansweredNodeMonitor(
             replica, context.Network, nodes.Health, plane.DataPlane.ReadUnansweredNodes, connects, time,
             context.Log<UnansweredNodeMonitor>());
+        bool keeps = context.File.Started.PublicInterface.WithoutQuorum == QuorumLoss.Keep;
+        ILogger<WriterFenceLeader> fenceLog = context.Log<WriterFenceLeader>();
         _work = new WorkList(
+            new WriterLease(replica, plane.Tables, plane.DataPlane, keeps, time, context.Log<WriterLease>()),
+            new WriterFenceLeader(
+                replica, store, context.Network.Directory.IsWitness,
+                (command, stop) => cluster.Proposer.ProposeDecisionAsync(new(command), DecisionTexts.General, fenceLog, stop), keeps, time,
+                fenceLog),
             new FailedNodeMonitor(ofSuspects: false, replica, nodes.Health, connects, time, context.Log<FailedNodeMonitor>()),
             new FailedNodeMonitor(ofSuspects: true, replica, nodes.Health, connects, time, context.Log<FailedNodeMonitor>()),
             new ClosedPortMonitor(replica, nodes.Health, connects, time, context.Log<ClosedPortMonitor>()),

@@ -76,6 +76,8 @@ public static partial class CommandCodec
             SetFailoverTime.Fields(ref codec, (SetFailoverTime?)value),
         CommandKind.SetWithdrawal when codec.StateVersion >= StateVersions.Withdrawals =>
             SetWithdrawal.Fields(ref codec, (SetWithdrawal?)value),
+        CommandKind.SetWriterFence when codec.StateVersion >= StateVersions.SafeDefaults =>
+            SetWriterFence.Fields(ref codec, (SetWriterFence?)value),
         CommandKind.ChangeClaims when codec.StateVersion >= StateVersions.Pools => codec.Claims((ChangeClaims?)value),
         CommandKind.RestoreState when codec.StateVersion >= StateVersions.Restore => Fields(ref codec, (RestoreState?)value),
         CommandKind.RestoreMovedState when codec.StateVersion >= StateVersions.MovedClusters =>

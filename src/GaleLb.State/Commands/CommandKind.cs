@@ -75,6 +75,9 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 8.</summary>
     RetryCheck = 43,
+
+    /// <summary>Requires state version 12.</summary>
+    SetWriterFence = 49,
     BlockClients = 50,
     UnblockClients = 51,
 

@@ -146,6 +146,12 @@ public sealed record ServiceRow(ServiceId Id, IPAddress? Address, ServiceDefinit
     /// </summary>
     public bool SynCookies { get; init; }
 
+    /// <summary>Whether new connections need a replica that has had the newest table within <see cref="FirstScheduler.Lease"/>.</summary>
+    public bool HasOneWriter { get; init; }
+
+    /// <summary>Whether new connections must wait, because an unheard balancer may still send some to the former writer.</summary>
+    public bool AwaitsWriter { get; init; }
+
     public string Name => Definition.Name;
 
     public ushort Port => Definition.Port;

@@ -66,7 +66,7 @@ public sealed class ForwardingTableBuilder
         bool hasSameRecords =
             ReferenceEquals(a.Nodes, b.Nodes) && ReferenceEquals(a.Services, b.Services) && ReferenceEquals(a.Retired, b.Retired);
         bool hasSameLists = ReferenceEquals(a.Lingering, b.Lingering) && ReferenceEquals(a.Blacklist, b.Blacklist);
-        return hasSameRecords && hasSameLists && (a.HashSeed, a.StateVersion) == (b.HashSeed, b.StateVersion);
+        return hasSameRecords && hasSameLists && (a.HashSeed, a.StateVersion, a.WriterFence) == (b.HashSeed, b.StateVersion, b.WriterFence);
     }
 
     /// <summary>Returns a row for each address of each service, in the order of their ids.</summary>
@@ -80,8 +80,16 @@ public sealed class ForwardingTableBuilder
             if (!knowsSetPorts && defined.TargetPortSet)
                 defined = defined with { TargetPortSet = false };
             bool synCookies = defined.HasSynCookiesIn(state.StateVersion);
+            bool hasOneWriter = defined.Scheduler == Scheduler.First && state.StateVersion >= StateVersions.SafeDefaults;
             foreach (ServiceEndpoint endpoint in service.Endpoints)
-                rows.Add(new ServiceRow(endpoint.Id, endpoint.Address, defined, service.Ring) { SynCookies = synCookies });
+            {
+                rows.Add(new ServiceRow(endpoint.Id, endpoint.Address, defined, service.Ring)
+                {
+                    SynCookies = synCookies,
+                    HasOneWriter = hasOneWriter,
+                    AwaitsWriter = hasOneWriter && service.WriterChange > state.WriterFence,
+                });
+            }
         }
 
         return [.. rows.OrderBy(r => r.Id.Value)];

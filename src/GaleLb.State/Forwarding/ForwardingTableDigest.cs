@@ -92,8 +92,10 @@ internal static class ForwardingTableDigest
     /// <summary>Added to the hash policy of a row that ends with tagged keys.</summary>
     private const byte Tagged = 0x80;
 
-    /// <summary>Added to the hash policy of a row with <see cref="ServiceRow.SynCookies"/>, which no earlier state version has.</summary>
+    /// <summary>Added to the hash policy of a row with the flags of these names, which no earlier state version has.</summary>
     private const byte SynCookies = 0x40;
+    private const byte OneWriter = 0x20;
+    private const byte AwaitsWriter = 0x10;
 
     /// <summary>Added to the flows of a node in the same way.</summary>
     private const byte MaxConnections = 0x80;
@@ -135,7 +137,8 @@ internal static class ForwardingTableDigest
         writer.U8((byte)((byte)service.Forwarding | (defined.TargetPortSet ? TargetPortSet : 0) | (service.IsRange ? Range : 0)
             | (defined.ProxyProtocol ? ProxyProtocol : 0) | (defined.Allow.IsEmpty ? 0 : Allow) | (hasPolicy ? Policy : 0)
             | (defined.LogConnections ? LogConnections : 0)));
-        writer.U8((byte)((byte)defined.Hash | (hasTagged ? Tagged : 0) | (service.SynCookies ? SynCookies : 0)));
+        writer.U8((byte)((byte)defined.Hash | (hasTagged ? Tagged : 0) | (service.SynCookies ? SynCookies : 0)
+            | (service.HasOneWriter ? OneWriter : 0) | (service.AwaitsWriter ? AwaitsWriter : 0)));
         writer.U16(defined.TargetPort);
         writer.Bool(service.Ring is not null);
         writer.U32(service.Ring?.Value ?? 0);

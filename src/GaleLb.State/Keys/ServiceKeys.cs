@@ -82,19 +82,24 @@ public static class ServiceKeys
         tag: 7, "nodes", ListedNodes, s => s.Nodes.Items, (s, v) => s with { Nodes = new NodeList(v) })
     {
         Help = $"Nodes of the service in order, at most {NodeList.ItemsMax}. A weight replaces that of the node in this service. A '*' at "
-            + "the end of a name stands for any text. Empty: all nodes that offer the service. [\"(none)\"]: no node "
+            + "the end of a name stands for any text. [\"*\"]: all nodes that offer the service. [\"(none)\"]: no node. "
+            + "Empty: like \"*\", but the service takes no servers from another one, and no registered nodes while it has only static ones "
             + "(docs/operations/scheduling.md).",
         Since = StateVersions.ServicePolicy,
         Option = "--node",
         ResetWord = "all",
     });
 
-    public static readonly Key<ServiceDefinition> Failback = All.Add<bool>(new(
-        tag: 8, "failback", KeyKinds.Flag, s => s.Failback, (s, v) => s with { Failback = v })
+    public static readonly Key<ServiceDefinition> Failback = All.Add<bool?>(new(
+        tag: 8, "failback", new OptionalFlagKind(), s => s.Failback, (s, v) => s with { Failback = v })
     {
-        Help = "For the scheduler \"first\": whether a node that returns takes over from a later one of the list. With false, a node "
+        Help = "For the scheduler \"first\": whether a node that returns takes over from a later one of the list. Otherwise, a node "
             + "stays until it fails.",
         Since = StateVersions.ServicePolicy,
+        ValueSince = s => s.Failback == true ? StateVersions.SafeDefaults : 1,
+        WhenOmitted = "false",
+        // A file keeps its digest when the default changes, and earlier state versions take true for omitted.
+        DigestText = s => s.Failback == false ? "false" : null,
         AppliesTo = s => s.Scheduler == Scheduling.Scheduler.First,
     });
 

@@ -117,7 +117,7 @@ internal static class ClusterRules
         return t.Ok();
     }
 
-    private static void Activate(Transition t, ClusterSettings settings)
+    public static void Activate(Transition t, ClusterSettings settings)
     {
         ClusterSettings old = t.State.Baseline;
         t.Record(EventKind.SettingsChanged, "baseline", DescribeDifference(old, settings));

@@ -28,6 +28,7 @@ public static class CommandRules
         LastNodeRules.BlacklistOrSpare(transition, state);
         AddressRules.Release(transition, state);
         ServiceIdRules.Follow(transition);
+        AdmissionRules.Follow(transition);
         transition.AssignRings(state);
         if (transition.HasChangedServices || envelope.Command is RestoreState)
             WithdrawalRules.Follow(transition, state);
@@ -54,7 +55,8 @@ public static class CommandRules
         _ => null,
     };
 
-    private static CommandAnswer Run(Transition transition, Command command) => SizeRules.Limit(transition, command, Dispatch);
+    private static CommandAnswer Run(Transition transition, Command command) =>
+        SizeRules.Limit(transition, command, static (t, limited) => SharedNodeRules.Guard(t, limited, Dispatch));
 
     private static CommandAnswer Dispatch(Transition transition, Command command)
     {
@@ -81,6 +83,7 @@ public static class CommandRules
                 AddressRules.Apply(transition, command),
             SetMemberDrain drain => MemberDrainRules.Apply(transition, drain),
             SetWithdrawal withdrawal => WithdrawalRules.Apply(transition, withdrawal),
+            SetWriterFence fence => ServiceRules.SetWriterFence(transition, fence),
             ChangeClaims claims => PoolRules.Apply(transition, claims),
             SetLoadShare share => HealthRules.SetLoadShare(transition, share),
             SetBypass bypass => FindingRules.SetBypass(transition, bypass),

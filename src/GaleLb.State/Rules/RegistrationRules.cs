@@ -24,6 +24,8 @@ internal static class RegistrationRules
             return t.Stale($"node '{command.Node}' has changed since index {command.Seen}");
         if (node is { IsStatic: true } && !isStatic)
             return t.Conflict($"node '{command.Node}' is defined by an operator", "node");
+        if (!isStatic && AdmissionRules.FindObstacle(t.State, command.Node, command.Description) is { } closed)
+            return t.Conflict(closed, "services");
 
         foreach (NodeRecord holder in t.State.NodesAt(command.Description.Address))
         {
@@ -46,7 +48,10 @@ internal static class RegistrationRules
         }
 
         SecondAddressRules.TakeFromOthers(t, command.Description.Address);
-        return node is null ? Add(t, command, isStatic, group) : Change(t, node, command, moves);
+        CommandAnswer answer = node is null ? Add(t, command, isStatic, group) : Change(t, node, command, moves);
+        if (!isStatic)
+            AdmissionRules.Note(t, t.State.Nodes[command.Node]);
+        return answer;
     }
 
     /// <summary>Whether a node can get a place at an address. Gives up that of a removed node if necessary.</summary>

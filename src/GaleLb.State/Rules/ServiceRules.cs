@@ -87,6 +87,13 @@ internal static class ServiceRules
         return t.Ok();
     }
 
+    /// <summary>Creates no event: most fences end before any writer changes.</summary>
+    public static CommandAnswer SetWriterFence(Transition t, SetWriterFence command)
+    {
+        t.State = t.State with { WriterFence = command.Known };
+        return t.Ok();
+    }
+
     public static CommandAnswer Remove(Transition t, ServiceRecord service)
     {
         t.DropService(service);

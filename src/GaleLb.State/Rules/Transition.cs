@@ -184,7 +184,9 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     {
         if (!service.ChoosesNode && service.Chosen is null)
             return;
-        ServiceRecord next = service.Choose(NodeChoice.Of(service, State.Nodes.Values));
+        ServiceRecord next = service.Choose(NodeChoice.Of(service, State.Nodes.Values, State.StateVersion));
+        if (next.Chosen != service.Chosen && State.StateVersion >= StateVersions.SafeDefaults)
+            next = next.WithWriterAfter(service.Chosen, Index);
         State = State with { Services = State.Services.SetItem(service.Name, next) };
         if (next.Chosen != service.Chosen && service.Definition.Scheduler == Scheduler.First)
         {

@@ -5,6 +5,9 @@ namespace GaleLb.State.Scheduling;
 /// <summary>A ring with one node, which <see cref="NodeChoice"/> selects.</summary>
 public sealed class FirstScheduler : SchedulerKind
 {
+    /// <summary>How long a replica opens connections to the chosen node after it last had the cluster's newest table.</summary>
+    public static readonly TimeSpan Lease = TimeSpan.FromSeconds(5);
+
     public override string Name => "first";
 
     public override string Help => "all to the first node of the list that can take them";

@@ -11,7 +11,7 @@ internal static class NodeChoice
 {
     /// <summary>Returns the node to use; null if the service needs none or has none.</summary>
     /// <param name="nodes">All nodes, in the order of their names.</param>
-    public static NodeRecord? Of(ServiceRecord service, IEnumerable<NodeRecord> nodes)
+    public static NodeRecord? Of(ServiceRecord service, IEnumerable<NodeRecord> nodes, uint stateVersion)
     {
         ServiceDefinition definition = service.Definition;
         if (definition.Scheduler != Scheduler.First)
@@ -31,7 +31,7 @@ internal static class NodeChoice
         if (present is null)
             return best;
         // A failure of all nodes may be that of the leader, so it is no reason for a change either.
-        bool mayStay = !definition.Failback || present.IsSuspect;
+        bool mayStay = !definition.FailsBackIn(stateVersion) || present.IsSuspect;
         return mayStay && Standing(service, present) == Standing(service, best) ? present : best;
     }
 

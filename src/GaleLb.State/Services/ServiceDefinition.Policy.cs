@@ -27,8 +27,8 @@ public sealed partial record ServiceDefinition
     /// <summary>The nodes of the service, beside its backup nodes. Empty: all nodes that offer it.</summary>
     public NodeList Nodes { get; init; } = NodeList.None;
 
-    /// <summary>With <see cref="Scheduler.First"/>: whether a node that returns takes over from one that is later in the list.</summary>
-    public bool Failback { get; init; } = true;
+    /// <summary>Null if the key is omitted. <see cref="FailsBackIn"/> says what applies.</summary>
+    public bool? Failback { get; init; }
 
     public BackupUse BackupUse { get; init; }
 
@@ -86,12 +86,20 @@ public sealed partial record ServiceDefinition
     public bool HasSynCookiesIn(uint stateVersion) =>
         IsTcpWithL4 && stateVersion >= StateVersions.SynCookies && (SynCookies ?? Allow.IsEmpty);
 
+    /// <summary>Whether a node that returns gets connections again at once. Only <see cref="Scheduler.First"/> can do otherwise.</summary>
+    public bool FailsBackIn(uint stateVersion) =>
+        Failback ?? (Scheduler != Scheduler.First || stateVersion < StateVersions.SafeDefaults);
+
+    /// <summary>Omits <c>failback = true</c> where that applies anyway. Earlier state versions cannot store it.</summary>
+    public ServiceDefinition SpelledFor(uint stateVersion) =>
+        Failback == true && (this with { Failback = null }) is var omitted && omitted.FailsBackIn(stateVersion) ? omitted : this;
+
     /// <summary>Returns the invalid field of the policy and the reason; null if it is valid and fits the other fields.</summary>
     public (string Field, string Message)? CheckPolicy()
     {
         if (Nodes.Check() is { } list)
             return ("nodes", list);
-        if (!Failback && Scheduler != Scheduler.First)
+        if (Failback == false && Scheduler != Scheduler.First)
             return ("failback", "it is for the scheduler \"first\"; expected that scheduler, or nothing");
         if ((Scheduler.Implementation().Check(this) ?? CheckChoice() ?? CheckKeeping()) is { } choice)
             return choice;

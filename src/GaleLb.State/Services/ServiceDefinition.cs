@@ -109,14 +109,16 @@ public sealed partial record ServiceDefinition(
     public uint StateVersionMin =>
         Math.Max(KeysVersionMin, TargetPortSet == (TargetPort != Port) ? 1 : StateVersions.TargetPortSet);
 
-    private uint KeysVersionMin => Math.Max(ServiceKeys.All.StateVersionMinOf(this), HealthCheck?.TimesVersionMin ?? 1);
+    private uint KeysVersionMin =>
+        Math.Max(ServiceKeys.All.StateVersionMinOf(SpelledFor(stateVersion: 1)), HealthCheck?.TimesVersionMin ?? 1);
 
     /// <summary>Returns the definition as a state version can store it; null if it would become a different service.</summary>
     public ServiceDefinition? For(uint stateVersion)
     {
         if (stateVersion < KeysVersionMin)
             return null;
-        return stateVersion >= StateVersions.TargetPortSet ? this : this with { TargetPortSet = TargetPort != Port };
+        ServiceDefinition spelled = SpelledFor(stateVersion);
+        return stateVersion >= StateVersions.TargetPortSet ? spelled : spelled with { TargetPortSet = TargetPort != Port };
     }
 
     /// <summary>Returns the invalid field and the reason; null if the service can be added.</summary>

@@ -48,6 +48,15 @@ public sealed record ServiceRecord
 
     private RingInput ChosenInput { get; init; }
 
+    /// <summary>With the scheduler first: the node that was chosen last, while none is; otherwise empty.</summary>
+    internal string FormerWriter { get; init; } = "";
+
+    /// <summary>With the scheduler first: the index of the entry in which one node last took over from another; null for none.</summary>
+    internal LogIndex? WriterChange { get; init; }
+
+    /// <summary>Whether the service has no list of nodes, and has had a registered one. See <see cref="Rules.AdmissionRules"/>.</summary>
+    internal bool TakesRegistrations { get; init; }
+
     /// <summary>The nodes that do not have their whole weight yet.</summary>
     public SlowStart SlowStart { get; init; } = SlowStart.None;
 
@@ -249,6 +258,17 @@ public sealed record ServiceRecord
         Chosen = node?.Name,
         ChosenInput = node is null ? default : new RingInput(Definition.Scheduler, 0, 0).Add(node, ListedWeight(node)),
     };
+
+    /// <summary>Notes that the choice has changed. A node that returns after a time without any is no new writer.</summary>
+    internal ServiceRecord WithWriterAfter(string? chosenBefore, LogIndex index)
+    {
+        string former = chosenBefore ?? FormerWriter;
+        if (Definition.Scheduler != Scheduler.First)
+            return this;
+        if (Chosen is null)
+            return this with { FormerWriter = former };
+        return this with { FormerWriter = "", WriterChange = former.Length > 0 && former != Chosen ? index : WriterChange };
+    }
 
     private bool Works(NodeRecord node) => node.Passes(Name) || AsksForDrain(node);
 

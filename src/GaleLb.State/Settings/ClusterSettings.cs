@@ -44,7 +44,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
     public ClusterSettings For(uint stateVersion)
     {
         if (stateVersion >= StateVersionMin)
-            return this;
+            return SpelledFor(stateVersion);
         int rows = 0;
         IEnumerable<ServiceDefinition> services = Services.Select(s => s.For(stateVersion)).OfType<ServiceDefinition>()
             .TakeWhile(s => (rows += s.Rows) <= ForwardingTable.AddressesMaxIn(stateVersion));
@@ -57,6 +57,11 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
             Floating = [.. Floating.Where(f => stateVersion >= f.StateVersionMin)],
         };
     }
+
+    /// <inheritdoc cref="ServiceDefinition.SpelledFor"/>
+    public ClusterSettings SpelledFor(uint stateVersion) => Services.All(s => ReferenceEquals(s, s.SpelledFor(stateVersion)))
+        ? this
+        : this with { Services = [.. Services.Select(s => s.SpelledFor(stateVersion))] };
 
     /// <summary>Returns the invalid key and the reason; null if the settings are valid.</summary>
     /// <param name="mayNameOthers">Whether nodes may name services that these settings do not have.</param>

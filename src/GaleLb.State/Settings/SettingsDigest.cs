@@ -96,8 +96,8 @@ public static class SettingsDigest
     }
 
     /// <summary>
-    /// Returns the differences between two settings, including target ports that only one of them sets explicitly. The digest does not
-    /// contain those, because earlier releases did not distinguish them.
+    /// Returns the differences between two settings, including target ports and failbacks that only one of them sets explicitly. The
+    /// digest does not contain those, because earlier releases did not distinguish them.
     /// </summary>
     public static ImmutableArray<SettingDifference> Differences(ClusterSettings ours, ClusterSettings theirs)
     {
@@ -110,6 +110,11 @@ public static class SettingsDigest
                 .Select(
                     s => new SettingDifference(
                         $"services.{s.Name}.target_port", TargetPort(!s.TargetPortSet, s), TargetPort(s.TargetPortSet, s))),
+            .. theirs.Services
+                .Where(s => (present.GetValueOrDefault(s.Name), s.Failback) is ({ Failback: null }, true) or ({ Failback: true }, null))
+                .Select(
+                    s => new SettingDifference(
+                        $"services.{s.Name}.failback", s.Failback is null ? "true" : null, s.Failback is null ? null : "true")),
         ];
 
         static bool HaveSamePorts(ServiceDefinition one, ServiceDefinition other) =>

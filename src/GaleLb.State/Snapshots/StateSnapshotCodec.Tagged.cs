@@ -37,7 +37,10 @@ public static partial class StateSnapshotCodec
     private static readonly KeyTable<ServiceRecord> ServiceFields = new KeyTable<ServiceRecord>(
             new() { Definition = ServiceKeys.All.Blank, Endpoints = [], LastChange = default })
         .Field(tag: 1, new KeyKind<FormerCheck?>(FormerCheck), s => s.Pending?.Former, WithFormerCheck)
-        .Field(tag: 2, new KeyKind<NodeList?>(FormerNodes), s => s.Pending?.FormerNodes, WithFormerNodes);
+        .Field(tag: 2, new KeyKind<NodeList?>(FormerNodes), s => s.Pending?.FormerNodes, WithFormerNodes)
+        .Field(tag: 20, KeyKinds.Flag, s => s.TakesRegistrations, (s, v) => s with { TakesRegistrations = v })
+        .Field(tag: 21, KeyKinds.Text, s => s.FormerWriter, (s, v) => s with { FormerWriter = v })
+        .Field(tag: 22, new KeyKind<LogIndex?>(Entry), s => s.WriterChange, (s, v) => s with { WriterChange = v });
 
     private static readonly KeyTable<ClusterState> ClusterFields = new KeyTable<ClusterState>(ClusterState.Empty)
         .Field(tag: 1, Members, s => s.DrainedMembers, (s, v) => s with { DrainedMembers = v })
@@ -48,9 +51,12 @@ public static partial class StateSnapshotCodec
         .Field(tag: 8, ServiceIds, s => s.ServiceIdsFree, (s, v) => s with { ServiceIdsFree = v })
         .Field(tag: 9, FileDigests, s => s.FormerFiles, (s, v) => s with { FormerFiles = v })
         .Field(tag: 10, new KeyKind<AccessState>(AccessState.Fields), s => s.Access, (s, v) => s with { Access = v })
+        .Field(tag: 20, new KeyKind<LogIndex?>(Entry), s => s.WriterFence, (s, v) => s with { WriterFence = v })
         .WithFloating(tag: 11, s => s.Floating, (s, v) => s with { Floating = v });
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
+
+    private static LogIndex? Entry(scoped ref FieldCodec codec, LogIndex? index) => codec.Index(index);
 
     private static ServiceId FreeServiceId(scoped ref FieldCodec codec, ServiceId id) =>
         codec.U16(id.Value) is > 0 and <= ServiceId.Max and var value

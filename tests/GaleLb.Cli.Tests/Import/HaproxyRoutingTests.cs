@@ -139,7 +139,8 @@ public sealed class HaproxyRoutingTests
         {
             Section = ["stick on dst", "server c 10.0.0.3 weight 9 on-marked-up shutdown-backup-sessions"],
             ServerOptions = "backup",
-            Writes = ["nodes = [\"c\", \"a\", \"b\"]", "failback = false"],
+            Writes = ["nodes = [\"c\", \"a\", \"b\"]"],
+            Omits = ["failback"],
             Notes = ["3: one server at a time"],
         },
         new()

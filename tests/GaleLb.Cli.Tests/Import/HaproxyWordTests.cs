@@ -147,7 +147,8 @@ public sealed class HaproxyWordTests
         {
             Section = ["stick-table type ip size 1", "stick on dst"],
             ServerOptions = "on-marked-down shutdown-sessions",
-            Writes = ["scheduler = \"first\"", "nodes = [\"a\", \"b\"]", "failback = false"],
+            Writes = ["scheduler = \"first\"", "nodes = [\"a\", \"b\"]"],
+            Omits = ["failback"],
         },
         new()
         {

@@ -52,7 +52,7 @@ public sealed class WriterCheckTests
             + "|server d 10.0.0.4 check backup");
 
         ServiceDefinition service = ServiceOf(files);
-        (service.Scheduler, service.Failback, service.FlowGraceMs).Should().Be((Scheduler.First, false, 0));
+        (service.Scheduler, service.Failback, service.FlowGraceMs).Should().Be((Scheduler.First, null, 0));
         service.Nodes.Items.Select(node => node.Name).Should().StartWith(["b", "a"]);
         service.BackupNodes.Should().Equal("c", "d");
         files.ShouldHaveNotes($"2: {Note}");

@@ -84,6 +84,36 @@ public sealed class FileReloaderTests : IAsyncLifetime
         Services.Should().Equal("db");
     }
 
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData(false, false)]
+    public async Task Round_FileWithFailbackBeforeVersion12_KeepsItAfterTheRaiseUnlessACommandHasSetIt(bool? byCommand, bool expected)
+    {
+        const string First = Web + "scheduler = 'first'\n";
+        await CreateClusterAsync(11);
+        await StartAsync(First + "failback = true\n");
+        (await ReloadAsync()).IsOk.Should().BeTrue();
+        _reloader.Findings.Should().BeEmpty();
+        _replica.Apply(new ReplaceService(Settings(First).Services[0] with { Failback = byCommand })).IsOk.Should().BeTrue();
+
+        _replica.Apply(new RaiseStateVersion(12));
+        await _reloader.RunOnceAsync(CancellationToken.None);
+
+        _store.State.Services["web"].Definition.Failback.Should().Be(expected);
+    }
+
+    [Fact]
+    public async Task Round_FailbackAddedToTheFile_WaitsForTheReload()
+    {
+        const string First = Web + "scheduler = 'first'\n";
+        await StartAsync(First);
+        await ReloadAsync();
+
+        await EditAsync(First + "failback = true\n");
+
+        _store.State.Services["web"].Definition.Failback.Should().BeNull();
+    }
+
     [Fact]
     public async Task Round_AFileLikeTheCluster_WritesAndSaysNothing()
     {

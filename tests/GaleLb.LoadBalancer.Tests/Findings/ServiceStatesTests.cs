@@ -59,7 +59,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
         (await _api.GetAsync("service-states")).Column("services", "state").Count(state => state == "healthy").Should().Be(4);
         Apply(new DrainNode("node-2", Force: true));
         Apply(new NodeDown("node-3", _api.State.Nodes["node-3"].LastChange, DownReason.Leaving));
-        (await _api.SendAsync("POST", "services", """{"name":"new","port":70}""")).Being(200);
+        (await _api.SendAsync("POST", "services", """{"name":"new","port":70,"nodes":["*"]}""")).Being(200);
 
         ApiAnswer answer = (await _api.GetAsync("service-states")).Being(200);
 
@@ -287,6 +287,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
 
     private async Task AddAsync(string name, string keys)
     {
+        keys += keys.Contains("\"nodes\"", StringComparison.Ordinal) ? "" : """, "nodes":["*"] """;
         (await _api.SendAsync("POST", "services", $$"""{"name":"{{name}}","port":{{80 + _api.State.Services.Count}},{{keys}} }"""))
             .Being(200);
         if (_api.State.Services[name].Pending is null)

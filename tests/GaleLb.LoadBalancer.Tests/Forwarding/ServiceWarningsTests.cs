@@ -85,8 +85,8 @@ public sealed class ServiceWarningsTests : IAsyncDisposable
     {
         _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         _side.Apply(new AddService(Web with { Scheduler = scheduler }));
-        _side.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Parse("10.98.2.21"), 0, 100, [service])));
         Register("w1", 0);
+        _side.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Parse("10.98.2.21"), 0, 100, [service])));
 
         (WarningOfWeb is not null).Should().Be(warns);
     }

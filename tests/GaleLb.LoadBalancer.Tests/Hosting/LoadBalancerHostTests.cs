@@ -33,8 +33,8 @@ public sealed class LoadBalancerHostTests : IDisposable
                 "StateDigester", "DivergenceMonitor", "ClusterTraffic",
                 "SourceFollower", "NodeChecker", "LeaderLoop", "ObservationForwarder",
                 "ServingMonitor", "WithdrawalLeader", "RemovedSources",
-                "UnansweredNodeMonitor", "FailedNodeMonitor", "FailedNodeMonitor", "ClosedPortMonitor", "ReplicaStatusMonitor",
-                "NodeChangeLog", "LeadershipHandover",
+                "UnansweredNodeMonitor", "WriterLease", "WriterFenceLeader",
+                "FailedNodeMonitor", "FailedNodeMonitor", "ClosedPortMonitor", "ReplicaStatusMonitor", "NodeChangeLog", "LeadershipHandover",
                 "FileReloader",
                 "FindingBoard", "FindingLeader", "IdleCollector");
             (await host.RunAsync(Task.FromResult("SIGTERM"))).Should().Be(0);
@@ -46,6 +46,7 @@ public sealed class LoadBalancerHostTests : IDisposable
             "ServingMonitor", "TrafficMeter", "ConnectionLog", "IdleCollector", "LeaderLoop",
             "FileReloader",
             "LeadershipHandover", "NodeChangeLog", "ReplicaStatusMonitor", "ClosedPortMonitor", "FailedNodeMonitor", "FailedNodeMonitor",
+            "WriterFenceLeader", "WriterLease",
             "0 ports",
             "WithdrawalLeader", "RemovedSources",
             "UnansweredNodeMonitor",

@@ -12,7 +12,7 @@ namespace GaleLb.LoadBalancer.Tests.Nodes;
 public sealed class LocalNodesTests
 {
     private const string Balancer = "10.98.2.2", Key = "shared_machines = true";
-    private const string L3 = """{"name":"s","port":81,"forwarding":"l3","addresses":["10.98.1.50"]}""";
+    private const string L3 = """{"name":"s","port":81,"forwarding":"l3","addresses":["10.98.1.50"],"nodes":["*"]}""";
     private const string L3Keys = "forwarding = 'l3'\naddresses = ['10.98.1.50']";
     private const string OwnNode = $$"""{"name":"s","port":81,"addresses":["{{Balancer}}"]}""";
 

@@ -83,7 +83,10 @@ public sealed class SecondAddressTests : IAsyncDisposable
         await _group.RunAsync(10);
         bool wasUsed = false;
 
-        Side.Apply(new AddService(new("next", [OfService], 81, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 81)));
+        Side.Apply(new AddService(new("next", [OfService], 81, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 81)
+        {
+            Nodes = NodeSide.AllNodes,
+        }));
         await _group.RunAsync(3, () => wasUsed |= Side.State.Services["next"].UsesSecondOf(Side.Node("a")));
 
         wasUsed.Should().Be(listens);
@@ -95,6 +98,7 @@ public sealed class SecondAddressTests : IAsyncDisposable
     [InlineData(false, false, true)]
     public async Task Heartbeat_BesideASeparateNodeOfThatVersion_DropsOnlyANewAutomaticClaim(bool isAutomatic, bool hadIt, bool hasIt)
     {
+        Side.Apply(new ReplaceService(Side.State.Services["default"].Definition with { Nodes = NodeSide.AllNodes }));
         if (hadIt)
             await ClaimAsync(isAutomatic);
         Side.Apply(new DefineNode(new NodeDefinition("web-v6", IPAddress.Parse("fd98:2::12"), 0, 100, [])));

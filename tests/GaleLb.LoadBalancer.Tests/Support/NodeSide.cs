@@ -18,6 +18,7 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 using Microsoft.Extensions.Logging.Abstractions;
 using NodeService = GaleLb.LoadBalancer.Nodes.Heartbeats.NodeService;
 using ServingStatus = GaleLb.Decisions.Health.ServingStatus;
@@ -30,6 +31,9 @@ namespace GaleLb.LoadBalancer.Tests.Support;
 /// </summary>
 internal sealed class NodeSide : IAsyncDisposable
 {
+    /// <summary>Lets a service take the nodes of others, and registered nodes beside static ones.</summary>
+    public static readonly NodeList AllNodes = new([new("*")]);
+
     /// <summary>Long enough for a very busy machine.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 

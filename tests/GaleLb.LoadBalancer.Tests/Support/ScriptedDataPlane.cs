@@ -163,6 +163,11 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public void ConfirmControl() => Confirmations++;
 
+    /// <summary>The arguments of <see cref="AdmitWriters"/>, in order.</summary>
+    public System.Collections.Concurrent.ConcurrentQueue<TimeSpan?> Admissions { get; } = [];
+
+    public void AdmitWriters(TimeSpan? time) => Admissions.Enqueue(time);
+
     public bool TakesNewFlows => inner.TakesNewFlows;
 
     public void RefuseNewFlows(bool on) => inner.RefuseNewFlows(on);

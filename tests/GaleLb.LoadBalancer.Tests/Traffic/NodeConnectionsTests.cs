@@ -15,7 +15,8 @@ public sealed class NodeConnectionsTests : IAsyncLifetime
     {
         _api = (await ApiHarness.StartAsync()).WithRoutable(3);
         _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        (await _api.SendAsync("POST", "services", """{"name":"web","addresses":["10.98.1.50"],"port":80,"forwarding":"l3"}""")).Being(200);
+        const string Web = """{"name":"web","addresses":["10.98.1.50"],"port":80,"forwarding":"l3","nodes":["*"]}""";
+        (await _api.SendAsync("POST", "services", Web)).Being(200);
         _api.Open(("default", "node-1", 7));
         (_api.DataPlane.Direct["node-1"], _api.DataPlane.Direct["node-2"]) = (5, 2);
     }

@@ -144,6 +144,8 @@ internal static class CommandSamples
         new InheritSourceAddress(V4.Address, new MemberId(0x13), new MemberId(0x14)),
         new SetMemberDrain(new MemberId(0x13), IsDrained: true),
         new SetFailoverTime(FailoverTime.Shortest, new LogIndex(9)),
+        new SetWriterFence(new LogIndex(7)),
+        new SetWriterFence(null),
         new SetWithdrawal(IPAddress.Parse("2001:db8::1"), IsWithdrawn: true),
         new RestoreState([1, 2, 3], Force: true),
         new RestoreState([1, 2, 3], Force: true) { Members = [new(new(0x11), "digest")] },

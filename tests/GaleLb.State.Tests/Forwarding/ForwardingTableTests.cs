@@ -140,7 +140,7 @@ public sealed class ForwardingTableTests
 
         cluster.Apply(new SetNodeWeight("node-1", 50, Force: false));
         digests.Add(cluster.Table().Digest).Should().BeTrue("a ring changed");
-        cluster.Apply(new AddService(Cluster.Service("more", 99)));
+        cluster.Apply(new AddService(Cluster.Shared("more", 99)));
         digests.Add(cluster.Table().Digest).Should().BeTrue("a service came");
         cluster.Apply(new BanNode("node-1", null, "test", Force: false));
         digests.Add(cluster.Table().Digest).Should().BeTrue("flows are refused");

@@ -38,7 +38,7 @@ public sealed class ClosedPortTests
     [Fact]
     public void Remove_TheSuspectStillServesAnotherService_IsRefusedForThatOne()
     {
-        HealthSimulation simulation = Fail(other: Cluster.Service("db", 5432));
+        HealthSimulation simulation = Fail(other: Cluster.Shared("db", 5432));
         simulation.ProbePorts("web");
         simulation.Apply(new RemoveNode("n2", Force: true)).IsOk.Should().BeTrue();
 

@@ -205,6 +205,8 @@ public sealed class DefinedNodeHealthTests
     [Fact]
     public void Unanswered_ChecksStillPass_MustPassAgainForAWhile()
     {
+        _simulation.Apply(new ReplaceService(Cluster.Shared("web", 8080))).IsOk.Should().BeTrue();
+        _simulation.Apply(new ReplaceService(Cluster.Shared("read", 5433))).IsOk.Should().BeTrue();
         _simulation.Add("other", "10.0.0.22");
         Run(4);
 

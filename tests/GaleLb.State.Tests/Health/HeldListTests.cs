@@ -209,7 +209,7 @@ public sealed class HeldListTests
         ServiceDefinition blue = Blue with { FlowGraceMs = 0 };
         CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 4, blue);
         HealthSimulation simulation = nodes.Simulation;
-        simulation.Apply(new AddService(Cluster.Service("other", 81))).IsOk.Should().BeTrue();
+        simulation.Apply(new AddService(Cluster.Shared("other", 81))).IsOk.Should().BeTrue();
         NodeDefinition node = simulation.Record("n1").Definition!;
         Command leave = byList ? new ReplaceService(blue with { Nodes = Green.Nodes }) : new DefineNode(node with { Services = ["other"] });
         simulation.Apply(leave).IsOk.Should().BeTrue();

@@ -20,7 +20,7 @@ public sealed class IfAllFailTests
     {
         CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 3, Web with { KeepsFailedNodes = keeps });
         if (hasOther)
-            nodes.Simulation.Apply(new AddService(Cluster.Service("other", 81))).IsOk.Should().BeTrue();
+            nodes.Simulation.Apply(new AddService(Cluster.Shared("other", 81))).IsOk.Should().BeTrue();
         nodes.Run(3);
 
         nodes.Finds = (_, _, service) => service == "web" ? Finding.Refused : Finding.Passes;
@@ -138,7 +138,7 @@ public sealed class IfAllFailTests
     public void Key_IsSetDuringTheOutageAndRemoved_TakesEffectAtOnce()
     {
         HealthSimulation simulation = Start(Cluster.Web);
-        simulation.Apply(new AddService(Cluster.Service("other", 81))).IsOk.Should().BeTrue();
+        simulation.Apply(new AddService(Cluster.Shared("other", 81))).IsOk.Should().BeTrue();
         foreach (string node in simulation.State.Nodes.Keys)
             simulation[node].NotServing = ["web"];
         Ring(simulation.Run(5)).Should().BeEmpty();

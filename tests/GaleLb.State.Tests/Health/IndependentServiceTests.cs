@@ -9,8 +9,8 @@ namespace GaleLb.State.Tests.Health;
 /// <summary>The nodes serve "web", and two services of UDP without a check. Only "vpn" can be independent.</summary>
 public sealed class IndependentServiceTests
 {
-    private static readonly ServiceDefinition Dns = Cluster.Service("dns", 53) with { Protocol = Protocol.Udp };
-    private static readonly ServiceDefinition Vpn = Cluster.Service("vpn", 51820) with { Protocol = Protocol.Udp, IsIndependent = true };
+    private static readonly ServiceDefinition Dns = Cluster.Shared("dns", 53) with { Protocol = Protocol.Udp };
+    private static readonly ServiceDefinition Vpn = Cluster.Shared("vpn", 51820) with { Protocol = Protocol.Udp, IsIndependent = true };
 
     [Theory]
     [InlineData(true, false, "n1 n2 n3")]

@@ -369,7 +369,7 @@ public sealed class NodeHealthEvaluatorTests
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
         simulation.Losing = command => command is ServiceChecked;
-        simulation.Apply(new AddService(Cluster.Service("db", 5432)));
+        simulation.Apply(new AddService(Cluster.Shared("db", 5432)));
         simulation.Run(0.5).Proposed.OfType<ServiceChecked>().Should().ContainSingle();
 
         simulation.Check.Lost(simulation.Proposed.OfType<ServiceChecked>());

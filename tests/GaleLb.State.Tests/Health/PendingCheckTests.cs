@@ -13,7 +13,7 @@ namespace GaleLb.State.Tests.Health;
 /// <summary>Services are added or changed while their nodes are routable.</summary>
 public sealed class PendingCheckTests
 {
-    private static readonly ServiceDefinition Write = Cluster.Service("write", 5432);
+    private static readonly ServiceDefinition Write = Cluster.Shared("write", 5432);
     private static readonly ServiceDefinition Moved = Cluster.Web with { TargetPort = 9000 };
     private static readonly ServiceDefinition Stricter = Cluster.Web with { HealthCheck = new ServiceCheck { Type = CheckType.Http } };
 
@@ -25,7 +25,7 @@ public sealed class PendingCheckTests
         CheckedNodes nodes = new(version, nodes: 3);
         nodes.Finds = (_, node, service) => service == "web" || node == "n1" ? Finding.Passes : Finding.Refused;
 
-        Watch(nodes.Simulation, new AddService(Write), nodes.Run).Should().Equal(expected);
+        Watch(nodes.Simulation, new AddService(Write with { Nodes = NodeList.None }), nodes.Run).Should().Equal(expected);
     }
 
     [Theory]
@@ -36,7 +36,7 @@ public sealed class PendingCheckTests
         HealthSimulation simulation = new HealthSimulation(version).AddRoutable(3);
         simulation["n2"].NotServing = simulation["n3"].NotServing = ["write"];
 
-        Watch(simulation, new AddService(Write)).Should().Equal(expected);
+        Watch(simulation, new AddService(Write with { Nodes = NodeList.None })).Should().Equal(expected);
     }
 
     [Theory]
@@ -259,7 +259,7 @@ public sealed class PendingCheckTests
         HealthSimulation simulation = new HealthSimulation(new NodeHealthSettings { MinRoutable = minRoutable }).AddRoutable(2);
         simulation["n1"].Silent = true;
 
-        simulation.Run(6).Apply(new AddService(Cluster.Service("db", 5432)));
+        simulation.Run(6).Apply(new AddService(Cluster.Shared("db", 5432)));
 
         simulation.Run(2).Ring("db").Should().HaveCount(waits ? 0 : 1);
         simulation.Run(9).Ring("db").Should().Equal("n2");
@@ -270,8 +270,8 @@ public sealed class PendingCheckTests
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
         simulation.Losing = _ => true;
-        simulation.Apply(new Batch([new AddService(Cluster.Service("db", 5432)), new AddService(Cluster.Service("mail", 25))]));
-        simulation.Run(0.1).Apply(new ReplaceService(Cluster.Service("db", 5433)));
+        simulation.Apply(new Batch([new AddService(Cluster.Shared("db", 5432)), new AddService(Cluster.Service("mail", 25))]));
+        simulation.Run(0.1).Apply(new ReplaceService(Cluster.Shared("db", 5433)));
         simulation.Losing = _ => false;
 
         simulation.Run(3).State.Services.Values.Should().OnlyContain(service => service.Pending == null && service.Input.Nodes == 2);

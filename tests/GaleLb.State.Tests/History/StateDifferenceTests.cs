@@ -57,7 +57,7 @@ public sealed class StateDifferenceTests
         cluster.Apply(new RemoveNode("node-1", Force: true));
         cluster.Route("node-9", "10.0.9.9");
         cluster.Apply(new RemoveService("dns"));
-        cluster.Apply(new AddService(Cluster.Service("mail", 25)));
+        cluster.Apply(new AddService(Cluster.Shared("mail", 25)));
         cluster.Apply(new BlockClients(new ClientPrefix(IPAddress.Parse("192.0.2.0"), 24), null, "noise"));
         cluster.Apply(new BanNode("node-2", 60_000, "disk", Force: true));
 

@@ -28,7 +28,7 @@ public sealed class KeyTableTests
         new(5, "forwarding", "l4"),
         new(6, "scheduler", "maglev"),
         new(7, "nodes", ""),
-        new(8, "failback", "true"),
+        new(8, "failback", ""),
         new(9, "hash", "five_tuple"),
         new(10, "target_port", $"{long.MinValue}"),
         new(11, "target_port_set", "true"),

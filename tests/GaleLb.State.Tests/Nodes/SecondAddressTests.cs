@@ -200,11 +200,11 @@ public sealed class SecondAddressTests
     [InlineData("list")]
     public void Apply_ServiceBeginsToUseASecondAddress_AwaitsItsCheck(string added)
     {
-        ServiceDefinition shop = Cluster.Service("shop", 81, "192.0.2.50", "fd00::50");
+        ServiceDefinition shop = Cluster.Shared("shop", 81, "192.0.2.50", "fd00::50");
         if (added != "service")
         {
             _cluster.Apply(new AddService(
-                added == "list" ? shop with { Nodes = new([new("node-1")]) } : Cluster.Service("shop", 81, "192.0.2.50")));
+                added == "list" ? shop with { Nodes = new([new("node-1")]) } : Cluster.Shared("shop", 81, "192.0.2.50")));
             _cluster.Pass("shop");
         }
 
@@ -220,7 +220,7 @@ public sealed class SecondAddressTests
     public void Define_FurtherService_AwaitsItsCheckAtTheSecondAddress()
     {
         _cluster.Apply(new DefineNode(Dual with { Services = ["web"] }));
-        _cluster.Apply(new AddService(Cluster.Service("shop", 81, "fd00::50")));
+        _cluster.Apply(new AddService(Cluster.Shared("shop", 81, "fd00::50")));
 
         _cluster.Apply(new DefineNode(Dual));
 
@@ -247,7 +247,7 @@ public sealed class SecondAddressTests
     public void Apply_RenamedServiceGetsTheNode_AwaitsItsCheckAtTheSecondAddress()
     {
         ClusterSettings file = _cluster.State.Baseline;
-        ServiceDefinition shop = Cluster.Service("shop", 81, "192.0.2.50", "fd00::50");
+        ServiceDefinition shop = Cluster.Shared("shop", 81, "192.0.2.50", "fd00::50");
         _cluster.Route("early", "10.0.1.2", 100, "store", "web");
         Report("early", Reported).IsOk.Should().BeTrue();
         Add(shop);

@@ -101,7 +101,7 @@ public sealed class CommandPreviewTests
         cluster.Down("node-1", DownReason.AddressLost);
         cluster.Apply(new NodeServiceHealth("node-2", cluster.Seen("node-2"), ["db"]));
 
-        CommandPreview.Of(cluster.State, new(new AddService(Cluster.Service("db", 5432)))).Impacts.Single().Moves.Select(move => move.To)
+        CommandPreview.Of(cluster.State, new(new AddService(Cluster.Shared("db", 5432)))).Impacts.Single().Moves.Select(move => move.To)
             .Should().Equal("node-3");
     }
 }

@@ -26,7 +26,7 @@ public sealed class NewServicesTests
     {
         ClusterState before = _cluster.WithRoutable(nodes).State;
 
-        _cluster.Apply(new AddService(Cluster.Service("db", 5432))).IsOk.Should().BeTrue();
+        _cluster.Apply(new AddService(Cluster.Shared("db", 5432))).IsOk.Should().BeTrue();
 
         NewServices.Describe(before, _cluster.State).First().Should().EndWith(end);
     }

@@ -121,6 +121,7 @@ public sealed class DefinedNodeTests
     public void Define_WrongNode_IsRefusedAndChangesNothing(string name, string address, string service, string field, string message)
     {
         Cluster cluster = WithRoutableDb();
+        cluster.Apply(new ReplaceService(Cluster.Web with { Nodes = Cluster.AllNodes })).IsOk.Should().BeTrue();
         cluster.Route("web-1", "10.0.0.30");
         ImmutableSortedDictionary<string, NodeRecord> before = cluster.State.Nodes;
 

@@ -117,8 +117,8 @@ internal sealed class MixedLog(Cluster cluster)
     private ServiceDefinition Changed(ServiceDefinition service) => Next(14) switch
     {
         < 2 => service with { Nodes = new(Some<ListedNode>(new("n3"), new("n1", OneOf<ushort?>(null, 0, 20)), new("n0"), new("n*"))) },
-        2 => service with { Scheduler = Scheduler.First, Failback = Next(2) == 0, SlowStartMs = 0, MinNodes = 1 },
-        3 => service with { Scheduler = OneOf(Scheduler.Maglev, Scheduler.LeastLoad), Failback = true },
+        2 => service with { Scheduler = Scheduler.First, Failback = Next(2) == 0 ? null : false, SlowStartMs = 0, MinNodes = 1 },
+        3 => service with { Scheduler = OneOf(Scheduler.Maglev, Scheduler.LeastLoad), Failback = null },
         4 => service with { BackupNodes = Some("n2", "n1", "n4"), MinNodes = OneOf<ushort>(1, 1, 2), BackupUse = BackupUse.All },
         5 => service with { BackupUse = BackupUse.First },
         6 => service with { SlowStartMs = OneOf(0, 4000, 20_000) },

@@ -285,7 +285,7 @@ public sealed class NodeCommandTests
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(2);
 
-        cluster.Apply(new AddService(Cluster.Service("more", 99))).IsOk.Should().BeTrue();
+        cluster.Apply(new AddService(Cluster.Shared("more", 99))).IsOk.Should().BeTrue();
         cluster.Pass("more");
 
         ForwardingTable table = cluster.Table();
@@ -310,7 +310,7 @@ public sealed class NodeCommandTests
         Cluster cluster = Cluster.Bootstrapped(null, Cluster.Service("a", 1), Cluster.Service("b", 2)).WithRoutable(1);
         cluster.Apply(new RemoveService("a")).IsOk.Should().BeTrue();
 
-        cluster.Apply(new AddService(Cluster.Service("c", 3))).IsOk.Should().BeTrue();
+        cluster.Apply(new AddService(Cluster.Shared("c", 3))).IsOk.Should().BeTrue();
         cluster.Pass("c");
 
         cluster.Table().Services.Select(r => (r.Name, r.Id.Value)).Should().Equal(("b", 2), ("c", 3));

@@ -376,7 +376,7 @@ public sealed class RandomHistoryTests
         return service with
         {
             Scheduler = isFirst ? Scheduler.First : Scheduler.LeastConnections,
-            Failback = !isFirst || random.Next(2) == 0,
+            Failback = !isFirst || random.Next(2) == 0 ? null : false,
             Nodes = new([.. names[..random.Next(5)].Select(name => new ListedNode(name, random.Next(5) == 0 ? (ushort)0 : null))]),
             BackupNodes = hasBackups ? [.. names[^2..]] : [],
             BackupUse = hasBackups && random.Next(2) == 0 ? BackupUse.First : BackupUse.All,

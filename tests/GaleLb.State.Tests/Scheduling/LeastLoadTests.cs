@@ -92,7 +92,7 @@ public sealed class LeastLoadTests
     private static Cluster WithBalanced()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
-        cluster.Apply(new AddService(Balanced)).IsOk.Should().BeTrue();
+        cluster.Apply(new AddService(Balanced with { Nodes = Cluster.AllNodes })).IsOk.Should().BeTrue();
         cluster.Pass(Balanced.Name);
         return cluster;
     }

@@ -15,11 +15,15 @@ public sealed class NodeChoiceTests
         Cluster.Web with { Scheduler = Scheduler.First, Nodes = NodeListTests.List("node-3", "node-1", "node-2") };
 
     [Theory]
-    [InlineData(true, "node-3")]
-    [InlineData(false, "node-1")]
-    public void Ring_FirstNodeFailsAndReturns_TakesOverOnlyWithFailback(bool failback, string expected)
+    [InlineData(12, true, "node-3")]
+    [InlineData(12, false, "node-1")]
+    [InlineData(12, null, "node-1")]
+    [InlineData(11, false, "node-1")]
+    [InlineData(11, null, "node-3")]
+    public void Ring_FirstNodeFailsAndReturns_TakesOverOnlyWithFailback(uint version, bool? failback, string expected)
     {
-        Cluster cluster = Started(First with { Failback = failback });
+        Cluster cluster = Cluster.BootstrappedAt(version).WithRoutable(4);
+        cluster.Apply(new ReplaceService(First with { Failback = failback })).IsOk.Should().BeTrue();
         Used(cluster).Should().Equal("node-3");
 
         cluster.Down("node-3");

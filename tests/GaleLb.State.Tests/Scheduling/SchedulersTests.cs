@@ -90,5 +90,5 @@ public sealed class SchedulersTests
     public void Explanation_OfAnyScheduler_IsMissingOnlyForAHash() =>
         Schedulers.All.Should().OnlyContain(kind => (kind.Explanation == null) == (kind.Lookup == RingLookup.Hash));
 
-    private static ServiceDefinition Service(Scheduler scheduler) => Cluster.Service("db", 5432) with { Scheduler = scheduler };
+    private static ServiceDefinition Service(Scheduler scheduler) => Cluster.Shared("db", 5432) with { Scheduler = scheduler };
 }

@@ -114,7 +114,7 @@ public sealed class FlowGraceTests
     private void Start(long? grace)
     {
         _nodes = new CheckedNodes(ClusterState.StateVersionMax, 3, Cluster.Web with { FlowGraceMs = grace });
-        _nodes.Simulation.Apply(new AddService(Cluster.Service(Read, 81))).IsOk.Should().BeTrue();
+        _nodes.Simulation.Apply(new AddService(Cluster.Shared(Read, 81))).IsOk.Should().BeTrue();
         _nodes.Run(1);
     }
 

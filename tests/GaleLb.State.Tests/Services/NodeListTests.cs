@@ -147,7 +147,7 @@ public sealed class NodeListTests
         simulation.Run(5);
         simulation.Record("n1").NotServing.Should().BeEmpty();
 
-        simulation.Apply(new ReplaceService(other));
+        simulation.Apply(new ReplaceService(other with { Nodes = Cluster.AllNodes }));
         simulation.State.Services["other"].Input.Nodes.Should().Be(1);
         simulation.Run(5);
         simulation.State.Services["other"].Input.Nodes.Should().Be(1);

@@ -65,7 +65,7 @@ public sealed class PortRangeTests
         Cluster cluster = Cluster.Bootstrapped();
         cluster.Apply(new NodeRegister("node-1", LogIndex.Zero, Cluster.At("10.0.0.1", port: 8080), Serving: true)).IsOk
             .Should().BeTrue();
-        cluster.Apply(new AddService(Rtp)).IsOk.Should().BeTrue();
+        cluster.Apply(new AddService(Rtp with { Nodes = Cluster.AllNodes })).IsOk.Should().BeTrue();
         string digest = cluster.Table().Digest;
         Port(10500).Should().Be(10500);
 

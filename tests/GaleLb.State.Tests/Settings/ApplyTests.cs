@@ -10,7 +10,7 @@ namespace GaleLb.State.Tests.Settings;
 
 public sealed class ApplyTests
 {
-    private static readonly ServiceDefinition Db = Cluster.Service("db", 5432);
+    private static readonly ServiceDefinition Db = Cluster.Shared("db", 5432);
     private static readonly MemberId One = new(1), Two = new(2);
     private static readonly ClusterSettings First = new(new NodeHealthSettings(), [Cluster.Web]) { Nodes = [Node(1), Node(2)] };
 
@@ -52,7 +52,7 @@ public sealed class ApplyTests
     [InlineData(true, "web", "agent n-1 n-2")]
     public void Apply_AfterCommands_ResetsWhatTheFileNamesAndPrunesOnRequest(bool prune, string services, string nodes)
     {
-        _cluster.Route("agent", "10.0.9.9");
+        _cluster.Route("agent", "10.0.9.9", services: "db");
         Command[] commands =
         [
             new AddService(Db), new DefineNode(Node(9)), new ReplaceService(Cluster.Web with { SlowStartMs = 5000 }),
@@ -89,8 +89,8 @@ public sealed class ApplyTests
     {
         _cluster.Apply(new AddService(Db));
         _cluster.Apply(new DefineNode(Node(9)));
-        _cluster.Register("agent", "10.0.0.7");
-        ClusterSettings file = First with { Services = [Cluster.Web, Cluster.Service("new", 81)] };
+        _cluster.Apply(new NodeRegister("agent", LogIndex.Zero, Cluster.At("10.0.0.7", services: "db"), Serving: true));
+        ClusterSettings file = First with { Services = [Cluster.Web, Cluster.Shared("new", 81)] };
         ClusterState before = _cluster.State;
 
         CommandAnswer answer = Apply(fault switch

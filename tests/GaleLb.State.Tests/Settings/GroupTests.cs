@@ -9,7 +9,7 @@ namespace GaleLb.State.Tests.Settings;
 
 public sealed class GroupTests
 {
-    private static readonly ServiceDefinition Shop = Cluster.Service("shop", 81), Blog = Cluster.Service("blog", 82);
+    private static readonly ServiceDefinition Shop = Cluster.Shared("shop", 81), Blog = Cluster.Service("blog", 82);
 
     private readonly Cluster _cluster = Cluster.Bootstrapped().WithRoutable(1);
 
@@ -63,7 +63,7 @@ public sealed class GroupTests
     public void Put_WrongServices_AreReportedAndKeepTheirFormerDefinitions()
     {
         CommandAnswer answer = Put(
-            "a", [Cluster.Service("next", 81), Cluster.Service("shop", 82), Blog, Cluster.Web, Cluster.Service("good", 90)],
+            "a", [Cluster.Service("next", 81), Cluster.Service("shop", 82), Blog, Cluster.Web, Cluster.Shared("good", 90)],
             Node("a-1"), Node("node-1", 3));
 
         answer.Items.Select(item => $"{item.Field}: {item.Message}").Should().Equal(

@@ -20,7 +20,7 @@ public sealed class ServiceIdTests
         EditedCluster edited = new([Cluster.Service("web", 80, One, Two)], way);
         ushort[] before = Ids(edited, "web");
 
-        edited.Services = [Cluster.Service("web", 80, One), Cluster.Service("dns", 53, One), Cluster.Service(name, 80, Two)];
+        edited.Services = [Cluster.Service("web", 80, One), Cluster.Shared("dns", 53, One), Cluster.Shared(name, 80, Two)];
         edited.Edit([A, B, C]);
 
         Ids(edited, "web").Concat(Ids(edited, name)).Should().Equal(before);
@@ -52,7 +52,7 @@ public sealed class ServiceIdTests
         edited.Do(new ReplaceService(moved));
         Ids(edited, "web").Should().Equal(first);
 
-        edited.Services = [Cluster.Service("web", 83, One), moved with { Name = "zone" }];
+        edited.Services = [Cluster.Service("web", 83, One), moved with { Name = "zone", Nodes = Cluster.AllNodes }];
         edited.Edit([A, B, C]);
 
         Ids(edited, "zone").Should().Equal(first);
@@ -66,7 +66,7 @@ public sealed class ServiceIdTests
         RestoreState restore = RestoreState.Of(edited.State, force: true);
         edited.Do(new RemoveService("web"));
         edited.Do(new AddService(Db));
-        edited.Do(new AddService(Web));
+        edited.Do(new AddService(Web with { Nodes = Cluster.AllNodes }));
         ushort[] present = Ids(edited, "web");
 
         edited.Do(restore);

@@ -192,6 +192,10 @@ internal sealed class TextHistory
         }
     }
 
+    /// <summary>Returns a service that takes the nodes of others. The histories of closed versions must stay as they are.</summary>
+    private ServiceDefinition Shared(string name, ushort port) =>
+        _cluster.State.StateVersion >= StateVersions.SafeDefaults ? Cluster.Shared(name, port) : Cluster.Service(name, port);
+
     private void LoseAddresses()
     {
         Do(new NodeRegister("silent", LogIndex.Zero, Cluster.At("10.0.9.1"), Serving: false));
@@ -204,7 +208,7 @@ internal sealed class TextHistory
 
     private void ChangeServices()
     {
-        Do(new AddService(Cluster.Service("one", 8000) with { Protocol = Protocol.Udp, Hash = HashPolicy.Source, TargetPort = 9000 }));
+        Do(new AddService(Shared("one", 8000) with { Protocol = Protocol.Udp, Hash = HashPolicy.Source, TargetPort = 9000 }));
         Do(new ReplaceService(Cluster.Service("one", 8000) with { Hash = HashPolicy.Source, TargetPort = 9000 }));
         Do(new ReplaceService(Cluster.Service("one", 8000, "192.0.2.7", "2001:db8::7") with { Forwarding = ForwardingMode.L3 }));
         Do(new ReplaceService(Cluster.Service("one", 8000, "192.0.2.7") with { Forwarding = ForwardingMode.L2 }));
@@ -259,7 +263,7 @@ internal sealed class TextHistory
             Do(new RecordMemberCommand($"{One}", "remove 10.98.2.1:9090", MemberRequestKind.Remove));
         ClusterSettings settings = _cluster.State.Baseline;
         Do(new StageSettings(settings));
-        Do(new StageSettings(settings with { Services = [.. Enumerable.Range(1, 50).Select(n => Cluster.Service($"s{n}", (ushort)n))] }));
+        Do(new StageSettings(settings with { Services = [.. Enumerable.Range(1, 50).Select(n => Shared($"s{n}", (ushort)n))] }));
         Do(new UnstageSettings());
         Do(
             new StageSettings(

@@ -8,6 +8,7 @@ using GaleLb.LoadBalancer.Paths;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Nodes;
+using GaleLb.State.Rules;
 using Grpc.Core;
 using ServingStatus = GaleLb.Rpc.V1.ServingStatus;
 
@@ -138,6 +139,8 @@ internal sealed class NodeService(
 
         if (localNodes.FindObstacle(store.State, request.Node, description) is { } obstacle)
             throw Invalid("address", obstacle);
+        if (AdmissionRules.FindObstacle(store.State, request.Node, description) is { } closed)
+            throw Invalid("services", closed);
         string warning = Admit(request.Node, description.Address, source);
         string detail = Cut(request.Detail.Length > 0 ? request.Detail : warning);
         Heartbeat heartbeat = new(request.Node, description, (Decisions.Health.ServingStatus)request.Status, notServing, detail)

@@ -52,7 +52,7 @@ internal sealed class GroupRequestParser(
             Problem? outOfScope = scope is null ? null : FindForeignFile(service, group) ?? FindForeignAddress(service, scope, pools);
             if ((outOfScope ?? obstacles.Find(service)) is { } problem)
                 throw problem;
-            return service;
+            return service.SpelledFor(state.StateVersion);
         }
     }
 

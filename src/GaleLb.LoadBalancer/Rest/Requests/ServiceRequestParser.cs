@@ -48,12 +48,16 @@ internal sealed class ServiceRequestParser(
         service = service with { TargetPortSet = body.TargetPortSet ?? (service.TargetPortSet && !repeatsUnsetTarget) };
         if (request.IsWrittenBack)
             service = WithIntendedTarget(service, body, present?.Definition);
+        // An answer shows the failback that applies, also if nobody has set it.
+        uint stateVersion = store.State.StateVersion;
+        bool repeatsDefault = present?.Definition is { Failback: null } stored && service.Failback == stored.FailsBackIn(stateVersion);
+        if (request.IsWrittenBack && repeatsDefault)
+            service = service with { Failback = null };
         if (read is not null)
             service = KeepOmitted(service, request, read);
         if (service.Check() is { } wrong)
             throw Problem.Invalid(wrong.Field, wrong.Message);
         RefuseCollision(service);
-        uint stateVersion = store.State.StateVersion;
         return service.For(stateVersion)
             ?? throw Problem.TooNew(service.HealthCheck?.StateVersionMin > ServiceKeys.All.StateVersionMinOf(service)
                 ? "check"

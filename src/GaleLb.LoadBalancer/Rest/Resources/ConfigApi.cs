@@ -91,6 +91,7 @@ internal sealed class ConfigApi(
         RequestOptions options = RequestOptions.Read(request, ApiEndpoints.ApplyConfig);
         ClusterSettings settings = Require(file);
         await runner.RequireVersionAsync(StateVersions.AppliedFiles, request);
+        settings = settings.SpelledFor(states.State.StateVersion);
         bool prunes = TableQuery.Flag(request, "prune");
         return obstacles.Find(settings) ?? obstacles.FindOnBalancers(settings, prunes) ?? await runner.CarryOutAsync(
             request, options, _ => new ApplySettings(settings, members.List(), prunes, options.Overrides),

@@ -70,7 +70,7 @@ internal sealed class ServiceApi(
             ChangeHeld = service.HasFailedChange,
             Checking = service.Pending is not null,
             OnBackup = service.IsOnBackup,
-            Policy = KeyDocuments.PolicyOf(definition),
+            Policy = KeyDocuments.PolicyOf(definition, state.StateVersion),
             Chosen = service.Chosen,
             Starting = [.. service.SlowStart.Nodes.Keys],
             Nodes = service.Input.Nodes,

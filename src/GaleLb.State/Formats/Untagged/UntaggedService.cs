@@ -118,7 +118,7 @@ internal static class UntaggedService
             Nodes = new NodeList(codec.List(
                 value?.Nodes.Items, NodeList.ItemsMax, 3,
                 static (scoped ref c, node) => new ListedNode(c.Text(node?.Name), c.OptionalU16(node?.Weight)))),
-            Failback = codec.Bool(value?.Failback),
+            Failback = codec.Bool(value?.Failback ?? true) ? null : false,
             BackupUse = (BackupUse)codec.Choice((byte?)value?.BackupUse, (byte)BackupUse.First, "a use of backup nodes"),
             FlowGraceMs = codec.OptionalI64(value?.FlowGraceMs),
             IdleTimeoutMs = codec.I64(value?.IdleTimeoutMs),

@@ -360,7 +360,8 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     private async Task RefuseClientsAsync(ServiceDefinition service)
     {
         _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        _side.Apply(new AddService(service));
+        _side.Apply(new ReplaceService(_side.State.Services["default"].Definition with { Nodes = NodeSide.AllNodes }));
+        _side.Apply(new AddService(service with { Nodes = NodeSide.AllNodes }));
         _side.Apply(new NodeRegister("other", LogIndex.Zero, NodeSide.Heartbeat("other", "127.0.0.22").Description, Serving: true));
         _side.Route("other");
         _side.Route("db");

@@ -208,7 +208,7 @@ public sealed class KeptVerdictTests
     [Fact]
     public async Task FullWriter_EarlierNodeWaits_ItsReasonIsShown()
     {
-        await using Databases db = await StartAsync(First, Stopped, Primary, Stopped);
+        await using Databases db = await StartAsync(First with { Failback = true }, Stopped, Primary, Stopped);
         await db.AnswerAsync(Stopped, Full, Stopped);
 
         await db.AnswerAsync(Primary, Full, Primary);

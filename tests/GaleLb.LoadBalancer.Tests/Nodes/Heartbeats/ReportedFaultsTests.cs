@@ -21,6 +21,7 @@ public sealed class ReportedFaultsTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await _side.RunAsync(4, ("n1", "10.98.2.101"));
+        _side.Apply(new RemoveService("default"));
         _side.Apply(new AddService(Direct("web", 80)));
     }
 
@@ -80,7 +81,7 @@ public sealed class ReportedFaultsTests : IAsyncLifetime
     {
         string[] names = [.. Enumerable.Range(0, ReportedFaults.PerNodeMax).Select(i => $"s{i}")];
         foreach ((int i, string name) in names.Index())
-            _side.Apply(new AddService(Direct(name, (ushort)(1000 + i))));
+            _side.Apply(new AddService(Direct(name, (ushort)(1000 + i)) with { Nodes = NodeSide.AllNodes }));
         _side.Apply(new AddService(Direct("unlisted", 81) with { Nodes = new NodeList([new("w*")]) }));
         HostFault wordy = new(Fault("web")) { Detail = "a\n" + new string('x', 100_000) };
         HostFault[] ignored = [Fault("web"), Fault("default"), Fault("unknown"), Fault("unlisted"), Fault("web", (HostFaultKind)99)];

@@ -70,8 +70,8 @@ public sealed partial class MetricsTests : IAsyncLifetime
         _api = (await ApiHarness.StartAsync()).WithRoutable(2);
         _api.Replica.Apply(new BlockClients(new ClientPrefix(IPAddress.Parse("203.0.113.0"), 24), null, "")).IsOk.Should().BeTrue();
         _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        (await _api.SendAsync("POST", "services", """{"name":"vip","port":443,"addresses":["192.0.2.1"],"backup_nodes":["page"]}"""))
-            .Being(200);
+        const string Vip = """{"name":"vip","port":443,"addresses":["192.0.2.1"],"nodes":["*"],"backup_nodes":["page"]}""";
+        (await _api.SendAsync("POST", "services", Vip)).Being(200);
         (await _api.SendAsync("PUT", "nodes/db-1", """{"address":"10.98.2.21","max_connections":500}""")).Being(200);
         _api.Replica.Apply(
             new AssignAddress(IPAddress.Parse("192.0.2.1"), LogIndex.Zero, SoleReplica.Id, AssignmentReason.First, new Term(1))).IsOk

@@ -25,7 +25,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [Fact]
     public async Task Post_NodesAreNotCheckedYet_SaysSoAfterTheWait()
     {
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
 
         ApiAnswer answer = await _api.SendAsync("POST", "services?wait=applied", """{"name":"shop","port":80}""");
 
@@ -103,7 +103,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [InlineData("""{"name":"db","port":5432,"target_port_set":true}""", true)]
     public async Task Post_TargetPortGivenOrNot_IsKnownAndShown(string body, bool isSet)
     {
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
 
         (await _api.SendAsync("POST", "services", body)).Being(200);
 
@@ -119,7 +119,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
         ApiAnswer early = (await _api.SendAsync("POST", "services", Body)).Being(409);
         early["field"].Should().Be("proxy_protocol");
         early["detail"].Should().Contain("upgrade all of them first");
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", """{"name":"dns","port":53,"protocol":"udp","proxy_protocol":true}"""))
             .Being(422)["field"]
             .Should().Be("proxy_protocol");
@@ -138,7 +138,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     {
         const string Body = """{"name":"db","port":5432,"allow":["198.51.100.0/24","2001:db8::7"]}""";
         (await _api.SendAsync("POST", "services", Body)).Being(409)["field"].Should().Be("allow");
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", Body.Replace("100.0/24", "100.7/24", StringComparison.Ordinal))).Being(422)["field"]
             .Should().Be("allow");
         (await _api.SendAsync("POST", "services", Body)).Being(200);
@@ -159,7 +159,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     {
         const string Body = """{"name":"shop","port":80,"backup_nodes":["page"],"min_nodes":2}""";
         (await _api.SendAsync("POST", "services", Body)).Being(409)["field"].Should().Be("backup_nodes");
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", """{"name":"shop","port":80,"min_nodes":2}""")).Being(422)["field"]
             .Should().Be("min_nodes");
         (await _api.SendAsync("POST", "services", """{"name":"shop","port":80,"backup_nodes":["p*ge"]}""")).Being(422)["field"]
@@ -185,7 +185,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
              "client_limits":{"perSecond":5,"except":"10.0.0.0/8"}}
             """;
         (await _api.SendAsync("POST", "services", Body)).Being(409)["field"].Should().Be("nodes");
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", Body)).Being(200);
 
         (await _api.SendAsync("PUT", "services/db", """{"port":81}""", (await _api.GetAsync("services/db")).ETag)).Being(200);
@@ -220,7 +220,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     {
         const string Body = """{"name":"shop","port":80,"slow_start":"30s"}""";
         (await _api.SendAsync("POST", "services", Body)).Being(409)["field"].Should().Be("slow_start");
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", """{"name":"shop","port":80,"slow_start":"30"}""")).Being(422)["field"]
             .Should().Be("slow_start");
         (await _api.SendAsync("POST", "services", """{"name":"shop","port":80,"slow_start":"2h"}""")).Being(422)["field"]
@@ -268,7 +268,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     public async Task Post_ARange_IsShownByItsFirstAndLastPort(string body)
     {
         (await _api.SendAsync("POST", "services", body)).Being(409)["detail"].Should().Contain("upgrade all of them first");
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
 
         (await _api.SendAsync("POST", "services", body)).Being(200);
 
@@ -280,7 +280,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [Fact]
     public async Task Put_RepeatsThePortOfARangeThatItRead_KeepsTheRange()
     {
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
         await _api.SendAsync("POST", "services", """{"name":"rtp","port":"10000-10999"}""");
         string etag = (await _api.GetAsync("services/rtp")).ETag!;
 
@@ -294,7 +294,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [Fact]
     public async Task Get_NodeWhosePortDoesNotCount_IsWarnedOfEverywhere()
     {
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        RaiseWithoutServices();
         NodeRecord node = _api.State.FindNode("node-1")!;
         _api.Replica.Apply(
             new NodeRegister("node-1", node.LastChange, new NodeDescription(1, node.Place!.Address, 8080, 100, []), Serving: true)).IsOk
@@ -413,7 +413,8 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [Theory]
     [InlineData("\"scheduler\":\"first\",\"failback\":false", "", "failback", "false")]
     [InlineData("\"scheduler\":\"first\",\"failback\":false", "\"scheduler\":\"maglev\"", "failback", "true")]
-    [InlineData("\"scheduler\":\"first\"", "", "failback", "true")]
+    [InlineData("\"scheduler\":\"first\"", "", "failback", "false")]
+    [InlineData("\"scheduler\":\"first\",\"failback\":true", "", "failback", "true")]
     [InlineData(FirstBackup, "", "backup_use", "\"first\"")]
     [InlineData(FirstBackup, "\"backup_use\":\"all\"", "backup_use", "\"all\"")]
     [InlineData(FirstBackup, "\"backup_nodes\":[]", "backup_use", "\"all\"")]
@@ -467,5 +468,12 @@ public sealed class ServiceRequestTests : IAsyncLifetime
 
         (ring["slots"], ring["shares"]).Should().Be(("0", "[]"));
         (await api.GetAsync("services/web/ring")).Being(404);
+    }
+
+    /// <summary>The nodes have no list of services, so only the first service gets them unasked.</summary>
+    private void RaiseWithoutServices()
+    {
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        _api.Replica.Apply(new RemoveService("default")).IsOk.Should().BeTrue();
     }
 }

@@ -27,17 +27,18 @@ public sealed class ApplyApiTests : IAsyncLifetime
     public async Task DisposeAsync() => await _api.DisposeAsync();
 
     [Theory]
-    [InlineData("PUT", "config", Web + Node + "[[services]]\nname = 'db'\nport = 5432\n")]
-    [InlineData("POST", "services", """{"name":"db","port":5432}""")]
-    public async Task Write_ASecondService_NamesItsNodesAlsoInADryRun(string method, string path, string body)
+    [InlineData("PUT", "config", Web + Node + "[[services]]\nname = 'db'\nport = 5432\nnodes = ['*']\n")]
+    [InlineData("POST", "services", """{"name":"db","port":5432,"nodes":["*"]}""")]
+    public async Task Write_ASecondService_NeedsAListAndNamesItsNodesAlsoInADryRun(string method, string path, string body)
     {
         (await _api.SendAsync("PUT", "config", Web + Node)).Being(200);
+        (await _api.SendAsync(method, path, body.Replace("'*'", "").Replace("\"*\"", ""))).Being(409)["detail"]
+            .Should().StartWith("service 'db' would get the servers of service 'web'");
 
         foreach (string query in new[] { "?dry_run=true", "" })
         {
             JsonElement report = (await _api.SendAsync(method, path + query, body)).Being(200).Json.GetProperty("report");
-            report.GetProperty("notes").EnumerateArray().Select(line => line.GetString()).Should().Equal(
-                "service db gets these nodes: web-1", "nodes without the key services serve every service, also db: web-1");
+            report.GetProperty("notes").EnumerateArray().Select(line => line.GetString()).Should().Equal("service db gets these nodes: web-1");
         }
     }
 

@@ -131,7 +131,7 @@ public sealed class ServiceNodeApiTests : IAsyncLifetime
     [Fact]
     public async Task Services_ByState_IncludeThoseOnBackupOrChecking()
     {
-        (await _api.SendAsync("POST", "services", """{"name":"new","port":81}""")).Being(200);
+        (await _api.SendAsync("POST", "services", """{"name":"new","port":81,"nodes":["*"]}""")).Being(200);
         foreach (string node in new[] { "node-1", "node-2", "node-3" })
             _api.Replica.Apply(new DrainNode(node, Force: true));
 
