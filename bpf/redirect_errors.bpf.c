@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
- * Counts frames that XDP redirected but that were not transmitted. The packet programs count them as forwarded, since their verdict is the
- * same. The kernel reports such frames in two tracepoints: if a device cannot transmit them at all, and if its driver accepted fewer than
- * it got.
+ * Counts frames that XDP sent, but that were not transmitted. The packet programs count them as forwarded, since their verdict is the same.
+ * The kernel reports such frames in three tracepoints: if a device cannot transmit redirected frames at all, if its driver accepted fewer
+ * than it got, and if a veth could not send frames back.
  */
 #include <stdbool.h>
 #include <linux/bpf.h>
@@ -28,13 +28,14 @@ struct net_device {
 };
 #pragma clang attribute pop
 
-enum { PORTS_MAX = 32, EOPNOTSUPP = 95 };
+enum { PORTS_MAX = 32, ENXIO = 6, EOPNOTSUPP = 95 };
 
 /* Indexes of errors. */
 enum {
 	ERRORS_ALL = 0,
-	ERRORS_UNSUPPORTED = 1, /* of those, frames for a device that cannot transmit any */
-	ERRORS_KINDS = 2,
+	ERRORS_REFUSED = 1, /* of those, frames that a device has refused */
+	ERRORS_REFUSER = 2, /* no count: the index of the last such device, or 0 if the kernel does not name it */
+	ERRORS_KINDS = 3,
 };
 
 /*
@@ -72,24 +73,47 @@ static __always_inline int count(__u32 kind, __u64 frames)
 	return 0;
 }
 
+/*
+ * Drivers answer ENXIO if they have no queue for this processor, or none for XDP. With a full queue they take fewer frames, or answer
+ * ENOSPC. An interface that is down answers ENETDOWN.
+ */
+static __always_inline int count_lost(int frames, int error, __u32 ifindex)
+{
+	__u32 key = ERRORS_REFUSER;
+	__u64 *refuser = bpf_map_lookup_elem(&errors, &key);
+
+	if (refuser && (error == -ENXIO || error == -EOPNOTSUPP)) {
+		*refuser = ifindex;
+		count(ERRORS_REFUSED, frames);
+	}
+	return count(ERRORS_ALL, frames);
+}
+
 /* (device, program, target, error, ...) */
 SEC("tp_btf/xdp_redirect_err")
 int gale_refused(const __u64 *ctx)
 {
-	if (!is_ours((const struct net_device *)ctx[0]))
-		return 0;
-	if ((int)ctx[3] == -EOPNOTSUPP)
-		count(ERRORS_UNSUPPORTED, 1);
-	return count(ERRORS_ALL, 1);
+	return is_ours((const struct net_device *)ctx[0]) ? count_lost(1, ctx[3], 0) : 0;
 }
 
 /* (from, to, sent, drops, error) */
 SEC("tp_btf/xdp_devmap_xmit")
 int gale_dropped(const __u64 *ctx)
 {
+	const struct net_device *from = (const struct net_device *)ctx[0], *to = (const struct net_device *)ctx[1];
 	int drops = ctx[3];
 
-	return drops > 0 && ctx[0] && is_ours((const struct net_device *)ctx[0]) ? count(ERRORS_ALL, drops) : 0;
+	return drops > 0 && from && is_ours(from) ? count_lost(drops, ctx[4], to->ifindex) : 0;
+}
+
+/* (device, sent, drops, error) */
+SEC("tp_btf/xdp_bulk_tx")
+int gale_not_back(const __u64 *ctx)
+{
+	const struct net_device *device = (const struct net_device *)ctx[0];
+	int drops = ctx[2];
+
+	return drops > 0 && is_ours(device) ? count_lost(drops, ctx[3], device->ifindex) : 0;
 }
 
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

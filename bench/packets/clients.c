@@ -30,7 +30,7 @@ static int forward(int program, struct ends *ends, uint8_t flags)
 	if (bpf_prog_test_run_opts(program, &options))
 		fail("test-run");
 	memcpy(ends, out + ENDS_AT, sizeof(*ends));
-	return (options.retval == VERDICT_REDIRECT || options.retval == VERDICT_TC_REDIRECT) && out[FLAGS_AT] == flags;
+	return is_sent(options.retval) && out[FLAGS_AT] == flags;
 }
 
 static struct ends ends_of(int client)

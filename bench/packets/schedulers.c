@@ -113,7 +113,7 @@ static void send_each(const struct world *world, const char *name, const struct 
 
 		if (bpf_prog_test_run_opts(program, &options))
 			fail("test-run");
-		if (options.retval != VERDICT_REDIRECT || out[5] >= NODES)
+		if (!is_sent(options.retval) || out[5] >= NODES)
 			errno = 0, fail("%s: flow %u has reached no node; verdict %u", name, flow, options.retval);
 		nodes[flow] = out[5];
 	}

@@ -153,7 +153,7 @@ maybe_unused static __noinline int xdp_send_icmp_error(struct xdp_md *ctx, struc
 	}
 	write_icmp(packet, icmp, mtu);
 	icmp->check = icmp_check(packet, length, xdp_error_sum(ctx, (void *)icmp - data, length));
-	return bpf_redirect(ctx->ingress_ifindex, 0);
+	return XDP_TX;
 }
 
 /*

@@ -66,7 +66,7 @@ static __always_inline int public_shortcut(struct __sk_buff *skb)
 	if (options.xdp_ahead == GALE_XDP_NONE || take_from_xdp(skb))
 		return PUBLIC_CONTINUE;
 	settings = config_lookup();
-	if (!settings || !(settings->flags & GALE_CONFIG_XDP_ATTACHED))
+	if (!settings || (settings->flags & (GALE_CONFIG_XDP_ATTACHED | GALE_CONFIG_XDP_BYPASSED)) != GALE_CONFIG_XDP_ATTACHED)
 		return PUBLIC_CONTINUE;
 	if (frame_is_marked(skb))
 		return skb->ifindex == settings->private_ifindex ? PUBLIC_PASS : skb_enter(skb, settings, settings->private_ifindex);
@@ -80,7 +80,7 @@ static __always_inline int redirect_to_hop(struct xdp_md *ctx, const struct gale
 	struct ethhdr *eth;
 
 	if (likely(!hop->is_local) || is_explaining())
-		return bpf_redirect(hop->ifindex, 0);
+		return public_send_to(ctx, hop->ifindex);
 	eth = (void *)(long)ctx->data;
 	if ((void *)(eth + 1) > (void *)(long)ctx->data_end)
 		return XDP_DROP;
@@ -106,10 +106,15 @@ static __always_inline int leave_to_tc(struct xdp_md *ctx)
 /* A mark from outside would open the private interface to a neighbour. Generic XDP sees local frames, but cannot answer them. */
 static __always_inline int public_shortcut(struct xdp_md *ctx)
 {
+	struct gale_config *settings;
+
 	if (unlikely(frame_is_marked(ctx))) {
 		count_reason(GALE_DROP_MALFORMED, 0);
 		return XDP_DROP;
 	}
+	settings = config_lookup();
+	if (unlikely(settings && settings->flags & GALE_CONFIG_XDP_BYPASSED) && !is_explaining())
+		return XDP_PASS;
 	return options.tc_behind && frame_is_local((void *)(long)ctx->data, (void *)(long)ctx->data_end) ? XDP_PASS : PUBLIC_CONTINUE;
 }
 

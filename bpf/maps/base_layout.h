@@ -19,6 +19,7 @@ enum gale_limit {
 	GALE_SOURCES_MAX = 8,
 	GALE_PUBLIC_LINKS_MAX = 16,
 	GALE_USUAL_NETWORKS_MAX = 4,
+	GALE_USED_PORTS_MAX = 32,
 	GALE_PORT_WORDS = 1024,	 /* 65,536 ports as bits of 64-bit words */
 	GALE_PORT_LOWEST = 1024, /* of source ports */
 	GALE_FLOW_SLOTS = 30,	 /* flows per bucket of flow_table */

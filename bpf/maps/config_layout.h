@@ -32,7 +32,10 @@ enum gale_config_flag {
 	GALE_CONFIG_RELEASED = 65536,	  /* some leases have GALE_LEASE_RELEASED */
 	GALE_CONFIG_PERSISTENCE = 131072, /* some services have GALE_EXTRA_PERSISTENCE */
 
-	GALE_CONFIG_ONLY_SERVICES = 2097152, /* refuse_other_ports: the service addresses on lo offer only their services */
+	GALE_CONFIG_ONLY_SERVICES = 2097152, /* refuse_other_ports: service and source addresses offer only their services */
+
+	GALE_CONFIG_NOTE_PORTS = 0x10000000,   /* their other ports are open, and used_ports names those that are in use */
+	GALE_CONFIG_XDP_BYPASSED = 0x20000000, /* a card refuses what XDP sends, so gale_xdp_public leaves all packets to TC */
 
 	GALE_CONFIG_ROUTES_V4 = 0x1000000,   /* answers to IPv4 clients follow client_routes */
 	GALE_CONFIG_ROUTES_ULA = 0x2000000,  /* so do those to fc00::/7 */
@@ -71,7 +74,8 @@ struct gale_source_ports {
 struct gale_small_tables {
 	__u64 services_version; /* another one after each change of services or ranges; 0 during a change. See service_of_client */
 	__u64 writers_until;	/* CLOCK_MONOTONIC in ns, for GALE_EXTRA_ONE_WRITER; 0: no limit */
-	__u64 spare[62];
+	__u64 spare[46];
+	__u32 used_ports[GALE_USED_PORTS_MAX]; /* the programs add: 1 << 24 | protocol << 16 | port in host order. 0: unused */
 	struct gale_control_ports control_ports;
 	struct gale_source_ports source_ports;
 	__u64 unused[GALE_PORT_WORDS]; /* 0.3.0 writes here */

@@ -45,6 +45,12 @@ static __always_inline __u32 public_ifindex(const struct __sk_buff *skb)
 	return skb->ifindex;
 }
 
+/* Returns the verdict that sends the frame out of an interface. */
+static __always_inline int public_send_to(const struct __sk_buff *skb, __u32 ifindex)
+{
+	return bpf_redirect(ifindex, 0);
+}
+
 /* Updates the transport checksum at this offset, whose sum has grown by diff, unless it is partial. 0, or negative. */
 static __always_inline int public_l4_csum_update(struct __sk_buff *skb, __u32 offset, __u32 diff)
 {
@@ -120,7 +126,7 @@ static __always_inline __u8 public_traits(const struct __sk_buff *skb)
 #define public_send_framed xdp_send_framed
 #define public_send_icmp_error xdp_send_icmp_error
 #define public_send_reset xdp_send_reset
-#define public_send_back(ctx, packet) bpf_redirect((ctx)->ingress_ifindex, 0)
+#define public_send_back(ctx, packet) XDP_TX
 #define public_segment_write xdp_segment_write
 #define public_read_offer xdp_read_offer
 
@@ -129,6 +135,12 @@ enum { PUBLIC_PASS = XDP_PASS, PUBLIC_DROP = XDP_DROP };
 static __always_inline __u32 public_ifindex(const struct xdp_md *ctx)
 {
 	return ctx->ingress_ifindex;
+}
+
+/* Some drivers transmit no redirected frames, or not from every processor, but all send their own frames back. */
+static __always_inline int public_send_to(const struct xdp_md *ctx, __u32 ifindex)
+{
+	return ifindex == ctx->ingress_ifindex ? XDP_TX : bpf_redirect(ifindex, 0);
 }
 
 static __always_inline int public_l4_csum_update(struct xdp_md *ctx, __u32 offset, __u32 diff)

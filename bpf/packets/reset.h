@@ -35,7 +35,7 @@ static __noinline int xdp_send_reset(struct xdp_md *ctx, struct packet *packet)
 {
 	if (!packet || !reset_prepare(packet, (void *)(long)ctx->data, (void *)(long)ctx->data_end) || xdp_segment_write(ctx))
 		return -1;
-	return bpf_redirect(ctx->ingress_ifindex, 0);
+	return XDP_TX;
 }
 
 #endif

@@ -61,7 +61,7 @@ static __always_inline int answer_echo(struct public_md *ctx, struct packet *pac
 	icmp->check = csum_update(icmp->check, type_diff);
 	mac_swap(data);
 	count_reason(GALE_ANSWERED_ECHO, packet->ip_length);
-	return bpf_redirect(public_ifindex(ctx), 0);
+	return public_send_to(ctx, public_ifindex(ctx));
 }
 
 static __noinline int public_echo(struct public_md *ctx, struct packet *packet)

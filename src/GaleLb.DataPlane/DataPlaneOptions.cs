@@ -105,8 +105,11 @@ public sealed record DataPlaneOptions : ForwardingOptions
     /// <summary>A routing daemon announces service addresses that it finds on the loopback interface (failover = "bgp").</summary>
     public bool RoutesAddresses { get; init; }
 
-    /// <summary>With <see cref="RoutesAddresses"/>: other machines reach only the ports of services at these addresses.</summary>
-    public bool RefusesOtherPorts { get; init; }
+    /// <summary>
+    /// Other machines reach only services and ICMP at the service and source addresses that gale-lb adds. Null: see
+    /// <see cref="IForwardingControl.RefuseOtherPortsByDefault"/>.
+    /// </summary>
+    public bool? RefusesOtherPorts { get; init; } = false;
 
     /// <summary>Without a lease, an address is kept until another machine claims it.</summary>
     public bool KeepsAddresses { get; init; }

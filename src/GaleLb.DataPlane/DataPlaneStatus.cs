@@ -11,12 +11,6 @@ public sealed record DataPlaneStatus(
     bool Attached, XdpMode Mode, ImmutableArray<InterfaceStatus> Interfaces, LogIndex? AppliedIndex, string? TableDigest,
     ImmutableArray<NextHopStatus> NextHops, ImmutableArray<DataPlaneWarning> Warnings)
 {
-    /// <summary>
-    /// Why no packet reaches a node although the programs are attached, and what to do; null if there is no such reason. It is also in
-    /// the warnings.
-    /// </summary>
-    public string? Obstacle { get; init; }
-
     /// <summary>See <see cref="IForwardingControl.ShareMachine"/>.</summary>
     public bool IsMachineShared { get; init; }
 

@@ -23,8 +23,8 @@ public enum WarningKind
     /// <summary>L2 reaches no node of a service.</summary>
     AllBeyondL2,
 
-    /// <inheritdoc cref="DataPlaneStatus.Obstacle"/>
-    Obstacle,
+    /// <summary>Clients use ports that the end of an upgrade closes.</summary>
+    PortsWillClose,
 
     /// <summary>Another program in TC sees packets first.</summary>
     ProgramAhead,

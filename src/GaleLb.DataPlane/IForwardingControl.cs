@@ -21,6 +21,12 @@ public interface IForwardingControl : IForwardingStatus
     /// </summary>
     void ShareMachine(bool isShared);
 
+    /// <summary>
+    /// Sets what applies if <see cref="DataPlaneOptions.RefusesOtherPorts"/> is null. Until the first call, the ports stay as the earlier
+    /// process has left them. While they are open, a warning names those that are in use. Open connections continue in any case.
+    /// </summary>
+    void RefuseOtherPortsByDefault(bool refuses);
+
     /// <summary>Sets the source of the other replicas' addresses. It is read for each table and every second, and must not block.</summary>
     void SetReplicaSource(Func<OtherReplicas> read);
 }

@@ -6,8 +6,8 @@ public interface IForwardingStatus
     /// <summary>Describes the programs, interfaces, next hops and warnings. It waits while a table is applied.</summary>
     DataPlaneStatus Status { get; }
 
-    /// <summary>Says as <see cref="Status"/> does whether packets can be forwarded, but never waits for a table.</summary>
-    (bool Attached, string? Obstacle) Attachment { get; }
+    /// <summary>Says as <see cref="Status"/> does whether all programs are attached, but never waits for a table.</summary>
+    bool IsAttached { get; }
 
     /// <summary>Why this replica cannot forward in L2 mode; null if it can.</summary>
     string? L2Obstacle { get; }

@@ -69,6 +69,11 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public void ShareMachine(bool isShared) => _isShared = isShared;
 
+    public void RefuseOtherPortsByDefault(bool refuses)
+    {
+        // Without packet programs, no address is added.
+    }
+
     public ApplyResult Apply(ForwardingTable table)
     {
         lock (_gate)
@@ -165,7 +170,7 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public Netlink.BgpSockets ReadBgpSockets() => new(Listens: false, Connections: 0);
 
-    public (bool Attached, string? Obstacle) Attachment => (Status.Attached, Status.Obstacle);
+    public bool IsAttached => Status.Attached;
 
     public bool IsOwnAddress(IPAddress address) => SelfAddresses.Contains(address);
 

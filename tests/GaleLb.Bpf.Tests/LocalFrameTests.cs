@@ -5,6 +5,7 @@ using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Machine;
+using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 
 namespace GaleLb.Bpf.Tests;
@@ -22,11 +23,22 @@ public sealed class LocalFrameTests(PacketRig xdp, BehindXdpRig tc) : IClassFixt
     [InlineData(GaleConfigFlag.XdpAttached, true, "redirect")]
     [InlineData(GaleConfigFlag.XdpAttached, false, "pass")]
     [InlineData(GaleConfigFlag.None, false, "redirect")]
+    [InlineData(GaleConfigFlag.XdpAttached | GaleConfigFlag.XdpBypassed, false, "redirect")]
     public void Tc_BehindXdp_ForwardsOnlyWhatXdpHasNotSeen(GaleConfigFlag flags, bool isLocal, string verdict)
     {
         SetUp(tc, flags);
 
         VerdictOf(tc, Syn(World.Client(ipv4: true, 1), isLocal ? Own : Other)).Should().Be(verdict);
+    }
+
+    [RootTheory]
+    [InlineData(GaleConfigFlag.None, XdpAction.Tx)]
+    [InlineData(GaleConfigFlag.XdpBypassed, XdpAction.Pass)]
+    public void Xdp_WithANodeOnTheSameInterface_SendsTheFrameBackUnlessItIsBypassed(GaleConfigFlag flags, XdpAction action)
+    {
+        SetUp(xdp, flags);
+
+        xdp.Run(GaleObject.XdpPublic, Syn(World.Client(ipv4: true, 1), Other)).Verdict.Should().Be((uint)action);
     }
 
     [RootTheory]

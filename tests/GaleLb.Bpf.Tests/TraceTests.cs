@@ -25,7 +25,7 @@ public abstract class TraceTests(TraceTests.Rig traced)
             CaseRun.Reasons(step).Should().Contain(told.Reason, where);
             Verdict.Name(step.Program, told.Verdict).Should().Be(step.Verdict, where);
             told.Side.Should().Be(step.Program == GaleObject.TcPrivate ? GaleTraceSide.Private : GaleTraceSide.Public, where);
-            (told.Left != default).Should().Be(step.Verdict is "tx" or Verdict.Redirect, where);
+            (told.Left != default).Should().Be(step.Verdict == Verdict.Redirect, where);
         });
     }
 

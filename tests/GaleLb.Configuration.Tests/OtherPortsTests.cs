@@ -5,12 +5,13 @@ namespace GaleLb.Configuration.Tests;
 public sealed class OtherPortsTests
 {
     [Theory]
-    [InlineData("bgp", "", false, null)]
-    [InlineData("bgp", "refuse_other_ports = true", true, null)]
-    [InlineData("arp", "refuse_other_ports = false", false, null)]
-    [InlineData("arp", "refuse_other_ports = true", true, "closes no port, because failover is not \"bgp\"")]
-    [InlineData("none", "refuse_other_ports = true", true, "closes no port, because failover is not \"bgp\"")]
-    public void ReadLoadBalancer_RefuseOtherPorts_IsKeptAndWarnsWithoutBgp(string failover, string line, bool refuses, string? warning)
+    [InlineData("bgp", "", null)]
+    [InlineData("arp", "", null)]
+    [InlineData("bgp", "refuse_other_ports = true", true)]
+    [InlineData("arp", "refuse_other_ports = true", true)]
+    [InlineData("arp", "refuse_other_ports = false", false)]
+    [InlineData("none", "refuse_other_ports = true", true)]
+    public void ReadLoadBalancer_RefuseOtherPorts_IsKeptAsWrittenOrOmitted(string failover, string line, bool? refuses)
     {
         ConfigurationResult<LoadBalancerOptions> result = ConfigurationErrorTests.ReadLoadBalancer($$"""
             private_interface.net_interface_private = 'eth0'
@@ -23,6 +24,6 @@ public sealed class OtherPortsTests
             """);
 
         result.Options!.PublicInterface.RefusesOtherPorts.Should().Be(refuses);
-        result.Warnings.Select(w => w.Detail).Should().Equal(warning is null ? [] : [warning]);
+        result.Warnings.Should().BeEmpty();
     }
 }

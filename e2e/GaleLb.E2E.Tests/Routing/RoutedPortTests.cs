@@ -3,13 +3,13 @@ using static GaleLb.E2E.Tests.Harness.BgpSite;
 
 namespace GaleLb.E2E.Tests.Routing;
 
-/// <summary>What a router reaches at the service addresses with refuse_other_ports.</summary>
+/// <summary>What a router reaches at the service addresses by default.</summary>
 public sealed class RoutedPortTests
 {
     private const int BgpPort = 179;
 
     [RoutingFact]
-    public async Task RoutingDaemon_OfAReplicaWithTheKey_IsReachableOnlyAtItsOwnAddress()
+    public async Task RoutingDaemon_OfAReplica_IsReachableOnlyAtItsOwnAddress()
     {
         await using var site = new BgpSite("ports", replicas: 1, nodeRack: 1);
         await site.StartAsync(_ => BgpPage.Block("# /etc/gale-lb/lb.toml"));

@@ -163,8 +163,7 @@ internal sealed record Plan(string Title, Definitions Definitions, ImmutableArra
         }
         else if (definitions.SetUp is { Failover: Failover.Bgp } routed)
         {
-            // The last release lacks this key.
-            var keys = routed.Keys.Draw(random, "public_interface.refuse_other_ports", "true");
+            var keys = routed.Keys.Draw(random, "public_interface.refuse_other_ports", "false");
             definitions = definitions with { SetUp = routed with { Keys = keys } };
         }
 

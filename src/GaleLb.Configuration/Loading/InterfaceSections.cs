@@ -23,7 +23,9 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
         publicSide.Get(LoadBalancerSchema.PublicInterface.WithoutQuorum))
     {
         FurtherNames = PublicNames[1..],
-        RefusesOtherPorts = publicSide.Get(LoadBalancerSchema.PublicInterface.RefuseOtherPorts),
+        RefusesOtherPorts = publicSide.IsGiven(LoadBalancerSchema.PublicInterface.RefuseOtherPorts)
+            ? publicSide.Get(LoadBalancerSchema.PublicInterface.RefuseOtherPorts)
+            : null,
     };
 
     /// <summary>Whether the section of the public interface has a key of its own service.</summary>
@@ -115,12 +117,6 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
     {
         ConfigurationKey<AddressFailover> key = LoadBalancerSchema.PublicInterface.Failover;
         AddressFailover failover = publicSide.Get(key);
-        if (failover != AddressFailover.Bgp && publicSide.Get(LoadBalancerSchema.PublicInterface.RefuseOtherPorts)
-            && !publicSide.IsWrong(key))
-        {
-            publicSide.Warn(LoadBalancerSchema.PublicInterface.RefuseOtherPorts, "closes no port, because failover is not \"bgp\"");
-        }
-
         if (failover == AddressFailover.None)
         {
             return;

@@ -15,9 +15,10 @@ internal static partial class LoadBalancerSchema
             ValueKinds.Choice(
                 ("auto", XdpMode.Auto), ("native", XdpMode.Native), ("generic", XdpMode.Generic), ("tc", XdpMode.Tc), ("off", XdpMode.Off)),
             "\"auto\"", (o, v) => o with { XdpMode = v },
-            "The kernel hook that forwards packets. \"auto\": native XDP between network cards whose drivers support it, and TC on "
-            + "all other interfaces. \"native\" and \"generic\": XDP in the driver, or above any driver. \"tc\": TC. \"off\": the "
-            + "replica forwards nothing.");
+            "The kernel hook that forwards packets. \"auto\": native XDP between network cards with the drivers that "
+            + "docs/reference/network.md lists, and TC on all other interfaces. \"native\" and \"generic\": XDP in the driver, or above "
+            + "any driver. Attaching or detaching native XDP resets the link of most cards. \"tc\": TC. \"off\": the replica forwards "
+            + "nothing.");
 
         public static readonly ConfigurationKey<int> EstablishedFlows = Section.Key("established_flows",
             ValueKinds.Integer(1024, 33_554_432), "262144", (o, v) => o with { EstablishedFlows = (uint)v },

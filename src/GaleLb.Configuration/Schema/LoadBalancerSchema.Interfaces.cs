@@ -64,9 +64,10 @@ internal static partial class LoadBalancerSchema
             + "these never have two writers. \"keep\": it keeps each address until another machine claims it, and goes on using the last "
             + "writer. Use the same value on all replicas.");
 
-        public static readonly ConfigurationKey<bool> RefuseOtherPorts = Section.Key("refuse_other_ports", ValueKinds.Boolean, "false",
-            "For failover \"bgp\": whether the service addresses on lo offer only their services and ICMP. Without it, clients also reach "
-            + "the machine's other ports there, such as SSH (docs/operations/security.md). The machine's own addresses stay open.");
+        public static readonly ConfigurationKey<bool> RefuseOtherPorts = Section.Key("refuse_other_ports", ValueKinds.Boolean, "true",
+            "Whether the service and source addresses that failover \"arp\" or \"bgp\" adds offer only their services and ICMP. With "
+            + "false, clients also reach the machine's other ports there, such as SSH. Floating addresses and the machine's own stay "
+            + "open.");
     }
 
     /// <summary>The old format of the file, with both interfaces in one section.</summary>

@@ -122,8 +122,8 @@ internal static class NodeSchema
             "\"auto\"", (o, v) => o with { Decapsulation = v },
             "Method of decapsulating packets of l3 services. \"kernel\": tunnel devices that you have set up. \"xdp\" and \"tc\": a "
             + "program of gale-node on the interfaces towards the replicas. \"tc\" needs Linux 6.6. \"auto\": tunnel devices if they "
-            + "exist, otherwise native XDP on a network card that has the node's address and supports it, and TC on other interfaces. "
-            + "Before Linux 6.6, \"auto\" uses XDP instead of TC.");
+            + "exist, otherwise TC, or generic XDP before Linux 6.6. \"xdp\" prefers native XDP, which resets the link of most cards at "
+            + "each start and stop.");
     }
 
     public static class Security

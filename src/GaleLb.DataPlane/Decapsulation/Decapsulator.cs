@@ -12,15 +12,12 @@ namespace GaleLb.DataPlane.Decapsulation;
 /// <summary>Where the packet program of a node runs.</summary>
 public enum DecapsulationHook
 {
-    /// <summary>Native XDP on NICs whose drivers support it, otherwise TC. Before Linux 6.6, XDP on every interface.</summary>
+    /// <summary>TC, which resets no link. Before Linux 6.6 generic XDP, and native XDP only on a veth.</summary>
     Auto,
 
-    /// <summary>Native XDP if possible, otherwise generic XDP.</summary>
+    /// <summary>Native XDP if possible, otherwise generic XDP. Most NICs reset their link for native XDP.</summary>
     Xdp,
     Tc,
-
-    /// <summary>TC, which does not interrupt the link of a NIC as native XDP can. Before Linux 6.6, generic XDP.</summary>
-    PreferTc,
 }
 
 /// <summary>
@@ -74,17 +71,13 @@ public sealed class Decapsulator : IDisposable
         {
             HostRequirements.CheckTcLink(kernel);
         }
-        else if (wanted == DecapsulationHook.PreferTc && !hasTc)
-        {
-            return Attach(device, XdpMode.Generic, warnings);
-        }
-        else if (wanted == DecapsulationHook.Xdp || !hasTc)
+        else if (wanted == DecapsulationHook.Xdp || (!hasTc && device.Kind == "veth"))
         {
             return AttachAnyXdp(device, hasTc, warnings);
         }
-        else if (wanted == DecapsulationHook.Auto && TryAttachNativeXdp(device, warnings) is { } native)
+        else if (!hasTc)
         {
-            return native;
+            return Attach(device, XdpMode.Generic, warnings);
         }
         return Attach(device, XdpMode.Tc, warnings);
     }
@@ -95,28 +88,6 @@ public sealed class Decapsulator : IDisposable
         if (attached.Mode == XdpMode.Generic && hasTc)
             warnings.Add("decapsulation = \"tc\" is faster");
         return attached;
-    }
-
-    /// <summary>
-    /// Returns null if the driver rejects the program, or if XDP would receive merged packets or partial checksums on this interface.
-    /// </summary>
-    private static Decapsulator? TryAttachNativeXdp(Link device, List<string> warnings)
-    {
-        using (NetlinkSocket socket = NetlinkSocket.Open())
-        {
-            if (new ModeSelection(NetworkSnapshot.Read(socket), XdpAbility.Read).ObstacleOnReceiving(device) is not null)
-                return null;
-        }
-
-        try
-        {
-            return Attach(device, XdpMode.Native, warnings);
-        }
-        catch (DataPlaneException e)
-        {
-            warnings.Add($"TC is used because native XDP is not possible: {e.Message}");
-            return null;
-        }
     }
 
     /// <param name="mode">With Auto, native XDP if possible, otherwise generic XDP.</param>

@@ -28,7 +28,6 @@ public static class ConfigValue
         {
             Flags = (options.SourceNat ? GaleConfigFlag.None : GaleConfigFlag.NoSourceNat)
                 | (options.DeadMan is null ? GaleConfigFlag.None : GaleConfigFlag.DeadMan)
-                | (options.RefusesOtherPorts ? GaleConfigFlag.OnlyServices : GaleConfigFlag.None)
                 | (options.ClampMss ? GaleConfigFlag.ClampMss : GaleConfigFlag.None),
             PrivateIfindex = (uint)privateLink.Ifindex,
             PortFirst = ports.First,

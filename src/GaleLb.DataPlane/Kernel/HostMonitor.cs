@@ -5,12 +5,12 @@ using GaleLb.DataPlane.Programs;
 namespace GaleLb.DataPlane.Kernel;
 
 /// <summary>
-/// Checks what other programs on this host can change: the attachments of the packet programs, and the ARP settings. Its fields change
-/// under the main lock, and no longer once the stop has begun.
+/// Checks what other programs on this host can change: the attachments of the packet programs, the cards, and the ARP settings. Its
+/// fields change under the main lock, and no longer once the stop has begun.
 /// </summary>
 internal sealed class HostMonitor(
     KernelSetup setup, DataPlaneState state, Attachments attachments, MachineAttachments machine, StrayClientMonitor strays,
-    LeasedAddresses leased, ReplicaSource replicas) : IDisposable
+    LeasedAddresses leased, ReplicaSource replicas, XdpBypass bypass) : IDisposable
 {
     /// <summary>How long the status shows that programs were removed.</summary>
     private static readonly TimeSpan RemovalShown = TimeSpan.FromMinutes(10);
@@ -44,6 +44,7 @@ internal sealed class HostMonitor(
             TimeSpan now = BootClock.Now;
             string? arp = Arp.Select(settings => settings.Check(now, machine.IsShared)).OfType<string>().FirstOrDefault();
             _warnings = [.. DataPlaneWarning.Each(WarningKind.Interface, RestorePrograms(now), arp, strays.Check(now))];
+            bypass.Check(now);
             // Another process may have removed all programs with their pins (--detach).
             if (PinDirectory.Has(setup.Pins.TcPrivateProgram))
                 machine.Prepare();

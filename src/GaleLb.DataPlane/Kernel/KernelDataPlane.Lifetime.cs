@@ -62,7 +62,9 @@ public sealed partial class KernelDataPlane
         _machine = new MachineAttachments(
             _setup, _state, _attachments, filters, _machineRequests, _leased, _nextHops, _sockets.ClientRoutes);
         _strays = new StrayClientMonitor(_setup, _state, _linkWriter, _leased, _machine);
-        _host = new HostMonitor(_setup, _state, _attachments, _machine, _strays, _leased, _replicas);
+        _otherPorts = new OtherPorts(_setup, _state);
+        _bypass = new XdpBypass(_setup, _attachments, _redirectErrors, _linkWriter);
+        _host = new HostMonitor(_setup, _state, _attachments, _machine, _strays, _leased, _replicas, _bypass);
         _tables = new TableWriter(
             _setup, _state, image, config.Flags, slots, _nextHops, _replicas, _machine, _direct, _records, _sweeper, _ender);
         _network = new NetworkUpdater(_setup, _state, _linkWriter, _local, _leased, _nextHops, _tables);
@@ -71,7 +73,7 @@ public sealed partial class KernelDataPlane
         _flows = new FlowReader(_setup, _state, _leased, _copier);
         _counters = new KernelCounters(_setup, _state, slots, _sweeper, _redirectErrors, _silenceMemory);
         _ports = new SourcePortReader(_setup.Maps, supply);
-        _tracer = new PacketTracer(_setup, _state, _attachments, _machine, _linkWriter);
+        _tracer = new PacketTracer(_setup, _state, _attachments, _machine, _linkWriter, _bypass);
         _localTraffic = new LocalTrafficStatus(_setup, _linkWriter, _leased, _nextHops);
         Paths = new PathObserver(_setup, _state, _sockets, handshakes, _local, _leased, _ports, _replicas);
         Public = new PublicObserver(_setup, _state, _sockets, Paths, _leased, _replicas, _counters);
@@ -163,6 +165,7 @@ public sealed partial class KernelDataPlane
     /// <summary>Starts the threads, and then removes what only the earlier process needed.</summary>
     private void StartParts()
     {
+        _bypass.Start();
         _sockets.ClientRoutes.Start();
         _nextHops.Start();
         _sweeper.Start();
@@ -204,7 +207,7 @@ public sealed partial class KernelDataPlane
 
     private MachineFilters CreateMachineFilters(NetworkSnapshot network) => new(
         _setup.Programs.Machine, _setup.Pins, network.Find(Link.LoopbackIfindex)!, _setup.Links.Public, _setup.Links.Private,
-        _setup.Options.RefusesOtherPorts);
+        _setup.Options.RefusesOtherPorts != false);
 
     /// <summary>Opens the monitor of next hops. Its thread also drives two parts that are built later, so lambdas name them.</summary>
     private NextHopMonitor OpenNextHops(Takeover takeover, MapImage image)

@@ -14,7 +14,6 @@ public sealed partial class KernelDataPlane
         {
             ImmutableArray<InterfaceStatus> interfaces = ReadInterfaces();
             bool isAttached = _attachments.AreComplete;
-            string? obstacle = Obstacle;
             DataPlaneWarning[] failures =
             [
                 .. Each(WarningKind.Failure, _leased.Moving?.Failure, _leased.Routed?.Failure),
@@ -24,7 +23,8 @@ public sealed partial class KernelDataPlane
                 .. Each(WarningKind.Failure, _machine.Warnings),
                 .. Each(WarningKind.Interface, [.. _leased.Moving?.SubnetWarnings ?? [], .. _linkWriter.LinkWarnings(interfaces)]),
                 // Lost frames count since the start, so their cause may be gone.
-                .. Each(obstacle is null ? WarningKind.Remark : WarningKind.Obstacle, obstacle ?? _redirectErrors?.Warning),
+                .. Each(WarningKind.Remark, _bypass.IsOn ? null : _redirectErrors?.Warning),
+                .. Each(WarningKind.Interface, _bypass.Warning),
             ];
             DataPlaneStatus status;
             ForwardingTable? table;
@@ -41,9 +41,9 @@ public sealed partial class KernelDataPlane
                     [
                         .. _startWarnings, .. _host.Warnings, .. _machine.OrderWarnings,
                         .. Each(WarningKind.ServiceLeftOut, _tables.Unserved), .. failures,
+                        .. Each(WarningKind.PortsWillClose, _otherPorts.ReadWarning()),
                     ])
                 {
-                    Obstacle = obstacle,
                     IsMachineShared = _machine.IsShared,
                     LocalSources = table is null || _state.IsDisposed ? [] : _localTraffic.LocalSources(table),
                 };
@@ -59,14 +59,13 @@ public sealed partial class KernelDataPlane
         }
     }
 
-    public (bool Attached, string? Obstacle) Attachment => (_attachments.AreComplete, Obstacle);
-
-    private string? Obstacle => _attachments.Obstacle(_redirectErrors) is { } obstacle
-        ? $"{obstacle}; no packets reach the nodes; xdp_mode = \"auto\" forwards them in TC"
-        : null;
+    public bool IsAttached => _attachments.AreComplete;
 
     private ImmutableArray<InterfaceStatus> ReadInterfaces() =>
-        [.. _attachments.Status().Select(side => side with { HasLink = _linkWriter.Network.Find(side.Ifindex) is { HasCarrier: true } })];
+    [
+        .. _attachments.Status(_bypass.Choice)
+            .Select(side => side with { HasLink = _linkWriter.Network.Find(side.Ifindex) is { HasCarrier: true } }),
+    ];
 
     /// <summary>Names the services that this replica cannot forward, though other replicas or an earlier private interface could.</summary>
     private IEnumerable<string> ServicesWithoutL2(ForwardingTable next) => L2Obstacle is { } obstacle

@@ -54,6 +54,8 @@ public sealed partial class KernelDataPlane : IDataPlane
     private readonly NetworkUpdater _network;
     private readonly HostMonitor _host;
     private readonly StrayClientMonitor _strays;
+    private readonly OtherPorts _otherPorts;
+    private readonly XdpBypass _bypass;
 
     // Flows
     private readonly FlowReader _flows;
@@ -119,6 +121,8 @@ public sealed partial class KernelDataPlane : IDataPlane
     }
 
     public void ShareMachine(bool isShared) => _machine.ShareMachine(isShared);
+
+    public void RefuseOtherPortsByDefault(bool refuses) => _otherPorts.RefuseByDefault(refuses);
 
     public void SetReplicaSource(Func<OtherReplicas> read) => _replicas.Connect(read);
 

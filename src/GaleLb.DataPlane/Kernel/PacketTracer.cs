@@ -18,7 +18,7 @@ namespace GaleLb.DataPlane.Kernel;
 /// Explaining attaches nothing, and has a lock of its own.
 /// </remarks>
 internal sealed class PacketTracer(
-    KernelSetup setup, DataPlaneState state, Attachments attachments, MachineAttachments machine, LinkWriter linkWriter)
+    KernelSetup setup, DataPlaneState state, Attachments attachments, MachineAttachments machine, LinkWriter linkWriter, XdpBypass bypass)
     : IPacketTracer, IDisposable
 {
     private readonly Lock _explaining = new();
@@ -57,7 +57,8 @@ internal sealed class PacketTracer(
         try
         {
             // Load outside the lock, because the verifier is slow and tables and status must not wait for it.
-            bool inTc = setup.Options.PublicHook == PublicHook.Xdp && (setup.Choice.NeedsTcBehind || machine.IsShared);
+            bool tcForwards = setup.Choice.NeedsTcBehind || machine.IsShared || bypass.IsOn;
+            bool inTc = setup.Options.PublicHook == PublicHook.Xdp && tcForwards;
             loaded = TracingPrograms.LoadForTrace(TracedOptions(inTc), setup.Pins, wanted);
             DecidingPrograms tracing = inTc
                 ? new DecidingPrograms(setup.Programs.XdpPass, loaded.Public, loaded.TcPrivate)

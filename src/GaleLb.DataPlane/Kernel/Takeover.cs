@@ -3,6 +3,7 @@ using System.Net;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Maps;
+using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.NextHops;
 using GaleLb.DataPlane.Pins;
@@ -48,7 +49,7 @@ internal sealed class Takeover
         pins.MarkNamespace(rollback);
         Targets = new RedirectTargets([.. links.Public, Network.DeviceOf(links.Private)]);
         ModeChoice choice = refusal is null
-            ? new ModeSelection(Network, XdpAbility.Read)
+            ? new ModeSelection(Network, XdpAbility.Read) { IsRestartWithoutXdp = IsRestartWithoutXdp(pins, links) }
                 .Choose(options.XdpMode, links.Public, links.Private, Targets.FindUnfit(pins, Network))
             : ModeChoice.Automatic(XdpMode.Tc, refusal);
         options = options with
@@ -129,7 +130,7 @@ internal sealed class Takeover
             tunnelSources: options.CopyFlows ? Local.PrivateSources : _sources);
 
         GaleConfig former = Setup.Programs.Former.GetValueOrDefault();
-        config.Flags |= (former.Flags & KeptFlags()) | GaleConfigFlag.Loopback;
+        config.Flags |= (former.Flags & KeptFlags()) | GaleConfigFlag.Loopback | OtherPorts.FlagAtStart(Setup);
         // After a boot, neighbours still send the packets of open connections here, and the copies of these have yet to arrive.
         if (options.CopyFlows)
             config.Flags |= GaleConfigFlag.Moving;
@@ -141,6 +142,7 @@ internal sealed class Takeover
 
         maps.Small.Value.ControlPorts = ConfigValue.ControlPorts(options);
         maps.Small.Value.SourcePorts = sourcePorts.ToMapValue();
+        maps.Small.Value.UsedPorts = default;
         // Do not extend the existing deadline of dead_man: a process that restarts again and again must not count as working.
         if (!former.Flags.HasFlag(GaleConfigFlag.DeadMan))
             deadMan.Confirm();
@@ -163,6 +165,8 @@ internal sealed class Takeover
         }
 
         Setup.Maps.SetFlag(GaleConfigFlag.XdpAttached, Setup.Options.PublicHook == PublicHook.Xdp);
+        if (Setup.Options.PublicHook == PublicHook.Xdp)
+            Setup.Maps.SetFlag(GaleConfigFlag.XdpBypassed, on: false);
         return attachments;
     }
 
@@ -179,12 +183,26 @@ internal sealed class Takeover
         return errors;
     }
 
+    /// <inheritdoc cref="ModeSelection.IsRestartWithoutXdp"/>
+    private bool IsRestartWithoutXdp(PinDirectory pins, ForwardingLinks links)
+    {
+        if (KernelMaps.ReadConfig(pins) is not { Flags: var flags })
+            return false;
+        if (!flags.HasFlag(GaleConfigFlag.XdpAttached) || flags.HasFlag(GaleConfigFlag.XdpBypassed))
+            return true;
+        Link target = Network.DeviceOf(links.Private);
+        bool transmits = HasNativeXdp(target) || XdpFeaturesReader.Read(target.Ifindex)?.HasFlag(XdpFeatures.Transmit) == true;
+        return !transmits || !links.Public.All(HasNativeXdp);
+
+        static bool HasNativeXdp(Link link) => XdpAttachment.Query(link.Ifindex).NativeProgramId != 0;
+    }
+
     /// <summary>Returns the flags that stay as the earlier process and its tables have set them.</summary>
     private GaleConfigFlag KeptFlags()
     {
         GaleConfigFlag kept =
             GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | TableWriter.Counting
-            | GaleConfigFlag.ReplicaMacs | GaleConfigFlag.Shared | ClientRoutePlan.AllFlags;
+            | GaleConfigFlag.ReplicaMacs | GaleConfigFlag.Shared | GaleConfigFlag.XdpBypassed | ClientRoutePlan.AllFlags;
         if (Setup.Options.MovesAddresses)
             kept |= GaleConfigFlag.Leases | GaleConfigFlag.Released;
         // While XDP is replaced in another mode, TC forwards all packets.

@@ -710,7 +710,9 @@ public partial struct GaleSmallTables
     [FieldOffset(0)] public ulong ServicesVersion;
     /// <summary>CLOCK_MONOTONIC in ns, for GALE_EXTRA_ONE_WRITER; 0: no limit</summary>
     [FieldOffset(8)] public ulong WritersUntil;
-    [FieldOffset(16)] public InlineArray62<ulong> Spare;
+    [FieldOffset(16)] public InlineArray46<ulong> Spare;
+    /// <summary>the programs add: 1 &lt;&lt; 24 | protocol &lt;&lt; 16 | port in host order. 0: unused</summary>
+    [FieldOffset(384)] public InlineArray32<uint> UsedPorts;
     [FieldOffset(512)] public GaleControlPorts ControlPorts;
     [FieldOffset(16896)] public GaleSourcePorts SourcePorts;
     /// <summary>0.3.0 writes here</summary>
@@ -896,8 +898,12 @@ public enum GaleConfigFlag : uint
     Released = 65536,
     /// <summary>some services have GALE_EXTRA_PERSISTENCE</summary>
     Persistence = 131072,
-    /// <summary>refuse_other_ports: the service addresses on lo offer only their services</summary>
+    /// <summary>refuse_other_ports: service and source addresses offer only their services</summary>
     OnlyServices = 2097152,
+    /// <summary>their other ports are open, and used_ports names those that are in use</summary>
+    NotePorts = 268435456,
+    /// <summary>a card refuses what XDP sends, so gale_xdp_public leaves all packets to TC</summary>
+    XdpBypassed = 536870912,
     /// <summary>answers to IPv4 clients follow client_routes</summary>
     RoutesV4 = 16777216,
     /// <summary>so do those to fc00::/7</summary>
@@ -1037,6 +1043,7 @@ public static class GaleLimit
     public const int SourcesMax = 8;
     public const int PublicLinksMax = 16;
     public const int UsualNetworksMax = 4;
+    public const int UsedPortsMax = 32;
     /// <summary>65,536 ports as bits of 64-bit words</summary>
     public const int PortWords = 1024;
     /// <summary>of source ports</summary>
@@ -1347,8 +1354,8 @@ public struct InlineArray32<T>
     private T _first;
 }
 
-[InlineArray(62)]
-public struct InlineArray62<T>
+[InlineArray(46)]
+public struct InlineArray46<T>
 {
     private T _first;
 }

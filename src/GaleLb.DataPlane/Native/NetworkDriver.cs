@@ -15,6 +15,13 @@ internal static unsafe class NetworkDriver
         return Call(interfaceName, &info) == 0 ? Marshal.PtrToStringUTF8((nint)info.Driver) : null;
     }
 
+    /// <summary>Returns how many queues for sending the NIC has now; 0 if the driver does not report that.</summary>
+    public static int CountQueues(string interfaceName)
+    {
+        Channels channels = new() { Command = 0x3c }; // ETHTOOL_GCHANNELS
+        return Call(interfaceName, &channels) == 0 ? (int)(channels.Sending + channels.Combined) : 0;
+    }
+
     /// <summary>
     /// Turns off merging of received segments by the NIC (LRO). The kernel can split only packets that it has merged itself (GRO).
     /// </summary>
@@ -64,6 +71,15 @@ internal static unsafe class NetworkDriver
     {
         public uint Command;
         public fixed byte Driver[32];
+    }
+
+    /// <summary>struct ethtool_channels.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 36)]
+    private struct Channels
+    {
+        [FieldOffset(0)] public uint Command;
+        [FieldOffset(24)] public uint Sending;
+        [FieldOffset(32)] public uint Combined;
     }
 
     /// <summary>struct ethtool_value.</summary>

@@ -25,6 +25,9 @@ internal sealed class Attachments(
     /// <summary>Whether all programs are attached. A public interface that was deleted does not count while another one is left.</summary>
     public bool AreComplete => IsPrivateAttached && PresentLinks.All(IsPublicAttached);
 
+    /// <summary>The pins of native XDP that an earlier process has attached, and that now passes all packets.</summary>
+    private string[] IdlePins { get; init; } = [];
+
     private Link PrivateLink => privateFilter.Devices[0];
 
     private bool IsPrivateAttached => privateFilter.IsAttached(PrivateLink) && passHook is not { IsAttached: false };
@@ -41,8 +44,15 @@ internal sealed class Attachments(
             ClsactQdisc.Make(pins, link, rollback);
         // Attach the program for responses first, so that it is there before the first packet is forwarded.
         TcFilter tc = TcFilter.Attach(programs.TcPrivate, [privateLink], network, pins, pins.TcPrivateProgram, rollback);
-        foreach (Link link in choice.Mode == XdpMode.Tc || choice.NeedsTcBehind ? links : [privateLink])
-            PrepareForTc(link, network, warnings);
+        foreach (Link link in links)
+        {
+            bool isInTc = choice.Mode == XdpMode.Tc || choice.NeedsTcBehind || link == privateLink;
+            if (isInTc)
+                WarnOfLargePackets(link, warnings);
+            if (isInTc || !XdpAttachment.Query(link.Ifindex).Any)
+                DisableMerging(link, network, warnings);
+        }
+
         Link device = network.DeviceOf(privateLink);
         // Attach this before XDP is replaced in another mode: it forwards packets in the meantime.
         TcFilter inTc = TcFilter.Attach(programs.TcBehind ?? programs.Public, publicLinks, network, pins, pins.TcPublicProgram, rollback);
@@ -51,35 +61,35 @@ internal sealed class Attachments(
             XdpHook.RefuseForeign(link, [.. pins.FindXdpPublicLinks(), pins.XdpPrivateLink]);
         if (choice.Mode == XdpMode.Tc)
         {
+            string[] idle = choice.IsAutomatic ? IdleLeft(programs.XdpPass, [.. publicLinks, device], pins, rollback) : [];
             // A former program in XDP sees packets first. It would open connections in a table that the program for responses does not use.
-            foreach (string pin in programs.MovesFlows ? pins.FindXdpPublicLinks() : [])
+            foreach (string pin in programs.MovesFlows ? pins.FindXdpPublicLinks().Except(idle) : [])
                 XdpHook.TakeOffLeft(pin, rollback);
-            return new Attachments(choice, [], inTc, null, tc, device);
+            return new Attachments(choice, [], inTc, null, tc, device) { IdlePins = idle };
         }
 
         Dictionary<Link, string> paths = ArrangeXdpPins(publicLinks, network, pins, rollback);
-        Dictionary<Link, XdpHook> xdp = publicLinks.ToDictionary(
-            link => link, link => XdpHook.Attach(programs.Public, link, paths[link], choice.Mode, warnings, rollback));
-        XdpHook? pass = choice.Mode == XdpMode.Native && !xdp.ContainsKey(device)
+        // The private card is first: it gets no redirected frames while it resets, and its refusal leaves the public cards untouched.
+        XdpHook? pass = choice.Mode == XdpMode.Native && !publicLinks.Contains(device)
             ? AttachPass(programs.XdpPass, device, choice, pins, warnings, rollback)
             : null;
-        Attachments attached = new(choice, xdp, inTc, pass, tc, device);
-        return choice.IsAutomatic && attached.Obstacle(errors: null) is { } obstacle ? throw new NativeXdpException(obstacle) : attached;
+        if (choice.IsAutomatic && pass is not null && ObstacleOnTransmitting(device) is { } silent)
+            throw new NativeXdpException(silent);
+        Dictionary<Link, XdpHook> xdp = publicLinks.OrderBy(link => link != device).ToDictionary(
+            link => link, link => XdpHook.Attach(programs.Public, link, paths[link], choice.Mode, warnings, rollback));
+        return new Attachments(choice, xdp, inTc, pass, tc, device);
     }
 
-    /// <summary>Why packets that XDP redirects do not reach a node; null if there is no such reason.</summary>
-    /// <param name="errors">Measured errors, used if the kernel does not report what the drivers support.</param>
-    public string? Obstacle(RedirectErrors? errors)
+    /// <summary>Why frames that native XDP forwards reach no node, as far as the kernel reports the features of drivers; or null.</summary>
+    public string? FindObstacle()
     {
-        if (choice.Mode != XdpMode.Native)
+        // Such a card gets all frames by XDP_TX.
+        bool isOnlyCard = xdp.Count == 1 && xdp.ContainsKey(target) && target.Kind.Length == 0;
+        if (choice.Mode != XdpMode.Native || isOnlyCard)
             return null;
-        if (XdpFeaturesReader.Read(target.Ifindex) is not { } transmitting)
-            return errors?.Obstacle;
         if (PresentLinks.FirstOrDefault(link => XdpFeaturesReader.Read(link.Ifindex)?.HasFlag(XdpFeatures.Redirect) == false) is { } unfit)
             return $"the driver of {unfit.Name} does not redirect packets in XDP";
-        if (!transmitting.HasFlag(XdpFeatures.Transmit))
-            return $"{target.Name} does not transmit what XDP redirects to it";
-        return null;
+        return ObstacleOnTransmitting(target);
     }
 
     /// <summary>
@@ -90,21 +100,23 @@ internal sealed class Attachments(
     {
         privateFilter.DetachElsewhere();
         publicFilter.DetachElsewhere();
-        if (passHook is null)
-            XdpHook.TakeOffLeft(pins.XdpPrivateLink);
-        foreach (string pin in choice.Mode == XdpMode.Tc ? pins.FindXdpPublicLinks() : [])
+        // The public programs are first, because they redirect to the private card.
+        foreach (string pin in choice.Mode == XdpMode.Tc ? pins.FindXdpPublicLinks().Except(IdlePins) : [])
             XdpHook.TakeOffLeft(pin);
+        if (passHook is null && !IdlePins.Contains(pins.XdpPrivateLink))
+            XdpHook.TakeOffLeft(pins.XdpPrivateLink);
     }
 
     /// <summary>Returns the status of each interface, the public ones first.</summary>
-    public ImmutableArray<InterfaceStatus> Status()
+    /// <param name="present">The mode that forwards now.</param>
+    public ImmutableArray<InterfaceStatus> Status(ModeChoice present)
     {
         InterfaceStatus privateSide =
             new(PrivateLink.Name, PrivateLink.Ifindex, InterfaceRole.Private, passHook?.Mode ?? XdpMode.Off, IsPrivateAttached);
         return privateSide.Behind(publicFilter.Devices.Select(link =>
-            new InterfaceStatus(link.Name, link.Ifindex, InterfaceRole.Public, choice.Mode, IsPublicAttached(link))
+            new InterfaceStatus(link.Name, link.Ifindex, InterfaceRole.Public, present.Mode, IsPublicAttached(link))
             {
-                Reason = choice.Reason,
+                Reason = present.Reason,
             }));
     }
 
@@ -156,6 +168,8 @@ internal sealed class Attachments(
     {
         foreach (XdpHook hook in xdp.Values)
             hook.Detach();
+        foreach (string pin in IdlePins)
+            XdpHook.TakeOffLeft(pin);
         publicFilter.Detach();
         passHook?.Detach();
         privateFilter.Detach();
@@ -196,11 +210,17 @@ internal sealed class Attachments(
         string? PathFor(string pin) => XdpHook.InterfaceOfLeft(pin, network) is { } link ? paths.GetValueOrDefault(link) : null;
     }
 
-    /// <summary>
-    /// The programs in TC cannot forward packets without a length (BIG TCP), and the kernel cannot split packets that a NIC has merged
-    /// (LRO). The kernel turns both off itself on hosts that forward packets and on NICs with an XDP program.
-    /// </summary>
-    private static void PrepareForTc(Link link, NetworkSnapshot network, List<string> warnings)
+    /// <summary>Keeps the native XDP of an earlier process attached to these devices, but without effect. Returns its pins.</summary>
+    private static string[] IdleLeft(BpfProgram pass, Link[] devices, PinDirectory pins, Rollback rollback) =>
+        [.. pins.FindXdpPublicLinks().Append(pins.XdpPrivateLink).Where(pin => XdpHook.TryIdleLeft(pin, pass, devices, rollback))];
+
+    private static string? ObstacleOnTransmitting(Link device) =>
+        XdpFeaturesReader.Read(device.Ifindex)?.HasFlag(XdpFeatures.Transmit) == false
+            ? $"{device.Name} does not transmit what XDP redirects to it"
+            : null;
+
+    /// <summary>The programs in TC cannot forward packets without a length (BIG TCP).</summary>
+    private static void WarnOfLargePackets(Link link, List<string> warnings)
     {
         if (link.MergedMax > TellableMax)
         {
@@ -209,7 +229,11 @@ internal sealed class Attachments(
                 + "cannot be forwarded; to fix it: " +
                 $"ip link set dev {link.Name} gro_max_size {TellableMax} gro_ipv4_max_size {TellableMax}");
         }
+    }
 
+    /// <summary>The kernel cannot split packets that a NIC has merged (LRO), and several drivers refuse XDP while they merge.</summary>
+    private static void DisableMerging(Link link, NetworkSnapshot network, List<string> warnings)
+    {
         foreach (Link receiver in network.ReceiversOf(link))
         {
             try

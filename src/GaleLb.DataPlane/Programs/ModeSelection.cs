@@ -18,8 +18,8 @@ internal sealed record ModeChoice(XdpMode Mode, string Reason)
 }
 
 /// <summary>
-/// Selects the mode for <c>xdp_mode = "auto"</c>: native XDP between NICs whose drivers can redirect and transmit, otherwise
-/// TC. Pure except for <paramref name="ask"/>.
+/// Selects the mode for <c>xdp_mode = "auto"</c>: native XDP between NICs whose drivers are known to forward well by it, otherwise TC. It
+/// attaches nothing, because that resets the link of most NICs. Pure except for <paramref name="ask"/>.
 /// </summary>
 /// <remarks>
 /// Generic XDP is never chosen. It receives merged packets and packets with partial checksums, and cannot recognize them. Native XDP on a
@@ -28,6 +28,11 @@ internal sealed record ModeChoice(XdpMode Mode, string Reason)
 /// <param name="ask">Reads what the driver of a NIC supports.</param>
 internal sealed class ModeSelection(NetworkSnapshot network, Func<Link, XdpAbility> ask)
 {
+    /// <summary>
+    /// Whether an earlier process has left programs, and native XDP does not forward with them on all cards. Clients may be served already.
+    /// </summary>
+    public bool IsRestartWithoutXdp { get; init; }
+
     /// <param name="others">Other interfaces through which nodes are reached and that cannot transmit redirected packets.</param>
     public ModeChoice Choose(XdpMode wanted, IReadOnlyList<Link> publicLinks, Link privateLink, params IEnumerable<Link> others)
     {
@@ -41,12 +46,17 @@ internal sealed class ModeSelection(NetworkSnapshot network, Func<Link, XdpAbili
             return ModeChoice.Automatic(XdpMode.Tc, transmitting);
         if (others.FirstOrDefault() is { } other)
             return ModeChoice.Automatic(XdpMode.Tc, $"some nodes are reached by {other.Name}, which does not transmit what XDP redirects");
+        IEnumerable<Link> cards = publicLinks.Prepend(target).SelectMany(link => Cards(link)!);
+        if (cards.Select(card => ask(card).FindRisk(card)).FirstOrDefault(found => found is not null) is { } risk)
+            return ModeChoice.Automatic(XdpMode.Tc, risk);
+        if (IsRestartWithoutXdp)
+            return ModeChoice.Automatic(XdpMode.Tc, "the last process did not use native XDP here, and only a boot changes the choice");
         string drivers = publicLinks is [var only] ? $"the driver of {only.Name} runs" : "the drivers of all public interfaces run";
         return ModeChoice.Automatic(XdpMode.Native, $"{drivers} XDP, and that of {target.Name} transmits what XDP redirects");
     }
 
     /// <summary>Why XDP does not work for packets that an interface receives; null if it does.</summary>
-    public string? ObstacleOnReceiving(Link link)
+    private string? ObstacleOnReceiving(Link link)
     {
         if (link.Kind == "veth")
             return $"{link.Name} is a veth device, whose packets may have partial checksums or be merged (GRO); TC can forward those";

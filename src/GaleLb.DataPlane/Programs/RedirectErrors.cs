@@ -8,18 +8,22 @@ using GaleLb.DataPlane.Pins;
 namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
-/// Counts frames that XDP redirected from the public interface but that were not transmitted, since this process started.
+/// Counts frames that XDP sent from a public interface but that were not transmitted, since this process started.
 /// </summary>
 internal sealed class RedirectErrors : IDisposable
 {
     private const int Enough = 10;
     private const int Tolerable = 100;
 
+    /// <summary>The indexes of the map errors.</summary>
+    private const uint All = 0, Refused = 1, Refuser = 2;
+
     private readonly KernelMaps _maps;
     private readonly Link _target;
     private readonly BpfMap _errors;
     private readonly ulong _forwardedBefore;
     private readonly List<BpfLink> _links = [];
+    private ulong _refused;
 
     private RedirectErrors(BpfObject obj, KernelMaps maps, Link target)
     {
@@ -34,18 +38,12 @@ internal sealed class RedirectErrors : IDisposable
         }
     }
 
-    public ulong Count => Read(0);
-
-    /// <summary>The error if most frames were for a device that cannot transmit them; otherwise null.</summary>
-    public string? Obstacle =>
-        Read(1) >= Enough && Read(1) > (Forwarded - _forwardedBefore) / 2
-            ? $"{_target.Name} does not transmit what XDP redirects to it"
-            : null;
+    public ulong Count => Read(All);
 
     /// <summary>A warning if more frames are lost than a queue that is full for a moment explains; otherwise null.</summary>
     public string? Warning => Count >= Enough && Count > Forwarded / Tolerable
         ? $"more than one in {Tolerable} packets that XDP forwards is not transmitted by {_target.Name} (galelb_redirect_errors_total): "
-        + "its queues are full, or its driver does not support it; xdp_mode = \"tc\" avoids this"
+        + "its queues are full, or it has no link"
         : null;
 
     private ulong Forwarded =>
@@ -73,6 +71,18 @@ internal sealed class RedirectErrors : IDisposable
             warnings.Add($"failed XDP redirects are not counted: {e.Message}");
             return null;
         }
+    }
+
+    /// <summary>
+    /// Returns the index of an interface that has refused frames since the last call; null if none has. A full queue is no refusal. Not
+    /// thread-safe.
+    /// </summary>
+    public int? TakeRefuser()
+    {
+        (ulong before, _refused) = (_refused, Read(Refused));
+        if (_refused == before)
+            return null;
+        return Read(Refuser) is > 0 and ulong named ? (int)named : _target.Ifindex;
     }
 
     public void Dispose()

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Globalization;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 
@@ -11,6 +12,11 @@ namespace GaleLb.DataPlane.Programs;
 /// reports this reliably only then.</param>
 internal readonly record struct XdpAbility(string Driver, bool Redirects, bool Transmits)
 {
+    /// <summary>A frame must fit one buffer. Intel's have 3,072 bytes, with the Ethernet header, two tags and the CRC.</summary>
+    private const uint MtuMax = 3046;
+
+    private const string OnlineCpus = "/sys/devices/system/cpu/online";
+
     /// <summary>
     /// Drivers with both features, for kernels that do not report them, and the first kernel version in which the driver has them. Any
     /// other driver is assumed to have neither, because TC works on every NIC.
@@ -33,8 +39,42 @@ internal readonly record struct XdpAbility(string Driver, bool Redirects, bool T
     /// <summary>Drivers that redirect frames, but never transmit redirected ones.</summary>
     private static readonly FrozenSet<string> RedirectOnly = new[] { "mlx4_en" }.ToFrozenSet();
 
-    public static XdpAbility Read(Link card) =>
-        Of(NetworkDriver.ReadName(card.Name) ?? "unknown", XdpFeaturesReader.Read(card.Ifindex), Environment.OSVersion.Version);
+    /// <summary>
+    /// The drivers for which <c>xdp_mode = "auto"</c> chooses native XDP. They replace a program without resetting the link, leave headroom
+    /// in frames, and report their true length. Others have faults although the kernel reports all features.
+    /// </summary>
+    private static readonly FrozenSet<string> Trusted = new[] { "virtio_net", "igb", "ixgbe", "ice", "mlx5_core", "i40e" }.ToFrozenSet();
+
+    /// <summary>Drivers that take the number of the CPU as that of the queue, and refuse a frame if they have no such queue.</summary>
+    private static readonly FrozenSet<string> WithQueueByCpu = new[] { "mlx5_core", "i40e" }.ToFrozenSet();
+
+    /// <summary>The NIC's queues for sending.</summary>
+    public int Queues { get; init; }
+
+    /// <summary>The highest number of a CPU that is online, plus 1.</summary>
+    public int Cpus { get; init; }
+
+    public static XdpAbility Read(Link card)
+    {
+        string driver = NetworkDriver.ReadName(card.Name) ?? "unknown";
+        XdpAbility ability = Of(driver, XdpFeaturesReader.Read(card.Ifindex), Environment.OSVersion.Version);
+        return WithQueueByCpu.Contains(driver)
+            ? ability with { Queues = NetworkDriver.CountQueues(card.Name), Cpus = CountCpus(File.ReadAllText(OnlineCpus)) }
+            : ability;
+    }
+
+    /// <param name="list">The kernel's list of CPUs, such as <c>0-3,8-11</c>.</param>
+    public static int CountCpus(string list) => int.Parse(list.Split(',', '-')[^1], CultureInfo.InvariantCulture) + 1;
+
+    /// <summary>Why native XDP may harm the NIC or lose its packets; null if no reason is known. Pure.</summary>
+    public string? FindRisk(Link card)
+    {
+        if (!Trusted.Contains(Driver))
+            return $"the driver of {card.Name}, {Driver}, is not among those for which \"auto\" chooses native XDP";
+        if (WithQueueByCpu.Contains(Driver) && Queues < Cpus)
+            return $"{card.Name} has {Queues} queues for {Cpus} CPUs, and {Driver} needs one for each to transmit what XDP redirects";
+        return card.Mtu > MtuMax ? $"{card.Name} has the MTU {card.Mtu}, and native XDP takes at most {MtuMax}" : null;
+    }
 
     /// <summary>Determines the features from what is known. Pure.</summary>
     /// <param name="features">Null if the kernel does not report them.</param>

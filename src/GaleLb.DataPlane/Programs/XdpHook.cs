@@ -121,6 +121,32 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
         TakeOff(left, pin, info.Ifindex, mode, mode == XdpMode.Off ? null : BpfProgram.TryOpenById(info.ProgramId), rollback);
     }
 
+    /// <summary>
+    /// Lets the native program that an earlier process has pinned pass all packets, because detaching it would reset the link. Returns
+    /// false if the pin is no such program on one of the devices.
+    /// </summary>
+    /// <param name="rollback">Brings the former program back if the start fails.</param>
+    public static bool TryIdleLeft(string pin, BpfProgram pass, IEnumerable<Link> devices, Rollback rollback)
+    {
+        if (!PinDirectory.Has(pin))
+            return false;
+        BpfLink left = BpfLink.OpenPinned(pin);
+        rollback.DisposeAfter(left);
+        BpfLinkInfo info = left.ReadInfo();
+        if (!devices.Any(device => device.Ifindex == info.Ifindex) || ModeOf(info.Ifindex, info.ProgramId) != XdpMode.Native)
+            return false;
+        BpfProgram? former = BpfProgram.TryOpenById(info.ProgramId);
+        if (former is not null)
+            rollback.DisposeAfter(former);
+        // Some drivers reset the link also when a program is replaced.
+        if (former?.Info.Name == pass.Info.Name)
+            return true;
+        left.Update(pass);
+        if (former is not null)
+            rollback.OnFailure(() => left.Update(former));
+        return true;
+    }
+
     public void Detach() => TakeOff(_link, pin);
 
     /// <summary>Releases the link. A pinned program stays attached.</summary>

@@ -20,13 +20,10 @@ internal sealed class Readiness(bool forwards, CatchUp catchUp)
     }
 
     /// <summary>Returns null if this replica is ready, otherwise the reason why not.</summary>
-    /// <param name="obstacle">Why no packet reaches a node although the programs are attached; null if there is no such reason.</param>
-    public string? Missing(BootstrapStatus bootstrap, bool attached, string? obstacle)
+    public string? Missing(BootstrapStatus bootstrap, bool attached)
     {
         if (forwards && !attached)
             return "the packet programs are not attached";
-        if (obstacle is not null)
-            return obstacle;
         if (_reached)
             return null;
         if (bootstrap.Waiting)

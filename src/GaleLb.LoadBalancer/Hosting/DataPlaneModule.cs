@@ -10,6 +10,7 @@ using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Traffic;
+using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 
@@ -26,7 +27,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         Sharing = new MachineSharing(
             Options.SharedMachines, context.Identity, context.Store, context.Replica, context.Environment.Machine,
             context.Network.Directory, DataPlane, context.Log<MachineSharing>());
-        Tables = new TableReconciler(context.Store, DataPlane, Sharing.Prepare, time, context.Log<TableReconciler>());
+        Tables = new TableReconciler(context.Store, DataPlane, Prepare, time, context.Log<TableReconciler>());
         context.Store.WhenChanged(Tables.Wake);
         Capacity = new CapacityMonitor(DataPlane, Options, Tables, time);
         FloodMonitor floods = new(context.Store, time);
@@ -69,8 +70,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
     public string? Missing(BootstrapStatus bootstrap)
     {
         Readiness.NoteTable(Tables.View);
-        (bool isAttached, string? obstacle) = DataPlane.Attachment;
-        return Readiness.Missing(bootstrap, isAttached, obstacle);
+        return Readiness.Missing(bootstrap, DataPlane.IsAttached);
     }
 
     /// <summary>The options of [data_plane], bound to this machine.</summary>
@@ -91,7 +91,8 @@ internal sealed class DataPlaneModule : IAsyncDisposable
             CopyFlows = CopiesFlows(options),
             FailoverTime = options.Quorum.FailoverTime,
             RoutesAddresses = options.PublicInterface.Failover == AddressFailover.Bgp,
-            RefusesOtherPorts = options.PublicInterface is { Failover: AddressFailover.Bgp, RefusesOtherPorts: true },
+            RefusesOtherPorts =
+                options.PublicInterface.Failover == AddressFailover.None ? false : options.PublicInterface.RefusesOtherPorts,
             // With "bgp", only source addresses move. Two replicas with the same one do little harm, since only its owner opens connections
             // from it.
             KeepsAddresses = options.PublicInterface is { WithoutQuorum: QuorumLoss.Keep } or { Failover: AddressFailover.Bgp },
@@ -105,6 +106,13 @@ internal sealed class DataPlaneModule : IAsyncDisposable
     private static bool CopiesFlows(LoadBalancerOptions options) =>
         options.PublicInterface.Failover != AddressFailover.None
         && options.DataPlane is { SourceNat: true, SourceAddresses.IsEmpty: false };
+
+    /// <summary>Prepares the data plane for the table of a state.</summary>
+    private void Prepare(ClusterState state)
+    {
+        Sharing.Prepare(state);
+        DataPlane.RefuseOtherPortsByDefault(state.StateVersion >= StateVersions.SafeDefaults);
+    }
 
     public void Start()
     {

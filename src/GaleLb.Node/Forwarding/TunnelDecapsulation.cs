@@ -147,7 +147,7 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
             {
                 NodeDecapsulation.Xdp => DecapsulationHook.Xdp,
                 NodeDecapsulation.Tc => DecapsulationHook.Tc,
-                _ => device.Role == TunnelRole.Addressed ? DecapsulationHook.Auto : DecapsulationHook.PreferTc,
+                _ => DecapsulationHook.Auto,
             });
             _attached[(device.Name, device.Index)] = attached = new InterfaceDecapsulation(device.Name, program, network, log);
             log.Write($"packets for service addresses are decapsulated {program.Description}");

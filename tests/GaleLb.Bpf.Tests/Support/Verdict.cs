@@ -20,8 +20,7 @@ public static class Verdict
         (true, 0) => "aborted",
         (true, 1) => "drop",
         (true, 2) => Pass,
-        (true, 3) => "tx",
-        (true, 4) => Redirect,
+        (true, 3 or 4) => Redirect, // XDP_TX too: the cases are the same for TC, which redirects a frame to its own interface
         (false, uint.MaxValue) => "ok",
         (false, 2) => "shot",
         (false, 7) => Redirect,

@@ -55,11 +55,12 @@ public sealed class DecapsulatorTests
     });
 
     [RootTheory]
-    [InlineData(DecapsulationHook.PreferTc, XdpMode.Generic)]
-    [InlineData(DecapsulationHook.Auto, XdpMode.Native)]
-    public void Attach_KernelWithoutTcLinks_IsNativeUnlessTcIsPreferred(DecapsulationHook wanted, XdpMode expected) => InNode(link =>
+    [InlineData("", XdpMode.Generic)]
+    [InlineData("bond", XdpMode.Generic)]
+    [InlineData("veth", XdpMode.Native)]
+    public void Attach_AutoInAKernelWithoutTcLinks_IsNativeOnlyOnAVeth(string kind, XdpMode expected) => InNode(link =>
     {
-        using Decapsulator program = Decapsulator.Attach(link, wanted, new Version(6, 1), []);
+        using Decapsulator program = Decapsulator.Attach(link with { Kind = kind }, DecapsulationHook.Auto, new Version(6, 1), []);
 
         program.Mode.Should().Be(expected);
     });

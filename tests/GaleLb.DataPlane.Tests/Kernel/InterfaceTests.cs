@@ -64,7 +64,7 @@ public sealed class InterfaceTests
         }
 
         DataPlaneStatus status = lab.Balancer.Do(() => plane.Status);
-        (status.Mode, status.Attached, status.Obstacle).Should().Be((expected, true, null));
+        (status.Mode, status.Attached).Should().Be((expected, true));
         status.Interfaces[0].Reason.Should().NotBeNullOrEmpty();
         Counters counters = plane.ReadCounters();
         counters.Reasons.Where(r => r.Packets > 0 && (r.Reason.StartsWith("drop_") || r.Reason == "answered_too_big")).Should().BeEmpty();

@@ -75,21 +75,82 @@ public sealed class ModeSelectionTests
     }
 
     [Theory]
-    [InlineData("nfp", XdpFeatures.Basic, true, true)]
-    [InlineData("ixgbevf", XdpFeatures.Basic, true, true)]
-    [InlineData("e1000e", XdpFeatures.None, true, true)]
-    [InlineData("mlx4_en", XdpFeatures.Basic | XdpFeatures.Redirect, false, true)]
-    [InlineData("ixgbe", XdpFeatures.Basic | XdpFeatures.Redirect, false, false)]
-    public void Driver_ThatLacksAPart_HasTcWhereThatPartIsNeeded(
-        string driver, XdpFeatures features, bool isTcOnPublicSide, bool isTcOnPrivateSide)
+    [InlineData("nfp", XdpFeatures.Basic, XdpMode.Tc)]
+    [InlineData("e1000e", XdpFeatures.None, XdpMode.Tc)]
+    [InlineData("mlx4_en", XdpFeatures.Basic | XdpFeatures.Redirect, XdpMode.Tc)]
+    [InlineData("ixgbe", XdpFeatures.Basic, XdpMode.Tc)]
+    [InlineData("ixgbe", XdpFeatures.Basic | XdpFeatures.Redirect, XdpMode.Native)]
+    public void Driver_ThatLacksAPart_HasTcOnEitherSide(string driver, XdpFeatures features, XdpMode expected)
     {
         XdpAbility ability = XdpAbility.Of(driver, features, new Version(6, 12));
         ModeSelection selection = new(
             new NetworkSnapshot([PublicCard, PrivateCard], []),
             card => card == PublicCard ? ability : XdpAbility.Of("ice", Whole, new(6, 12)));
-        (selection.Choose(XdpMode.Auto, [PublicCard], PrivateCard).Mode == XdpMode.Tc).Should().Be(isTcOnPublicSide);
-        (selection.Choose(XdpMode.Auto, [PrivateCard], PublicCard).Mode == XdpMode.Tc).Should().Be(isTcOnPrivateSide);
+        selection.Choose(XdpMode.Auto, [PublicCard], PrivateCard).Mode.Should().Be(expected);
+        selection.Choose(XdpMode.Auto, [PrivateCard], PublicCard).Mode.Should().Be(expected);
     }
+
+    [Theory]
+    [InlineData("virtio_net", 1, null)]
+    [InlineData("igb", 1, null)]
+    [InlineData("ixgbe", 1, null)]
+    [InlineData("ice", 1, null)]
+    [InlineData("mlx5_core", 96, null)]
+    [InlineData("i40e", 96, null)]
+    [InlineData("mlx5_core", 63, "has 63 queues for 96 CPUs")]
+    [InlineData("i40e", 95, "has 95 queues for 96 CPUs")]
+    [InlineData("bnxt_en", 96, "bnxt_en, is not among those")]
+    [InlineData("igc", 96, "igc, is not among those")]
+    [InlineData("vmxnet3", 96, "vmxnet3, is not among those")]
+    [InlineData("gve", 96, "gve, is not among those")]
+    [InlineData("ena", 96, "ena, is not among those")]
+    public void Driver_ThatReportsAllFeatures_HasNativeXdpOnlyIfListed(string driver, int queues, string? reason)
+    {
+        Link[] asked = [PublicCard, Ports[1]];
+        XdpAbility ability = XdpAbility.Of(driver, Whole, new Version(6, 12)) with { Queues = queues, Cpus = 96 };
+        ModeSelection selection = new(
+            new NetworkSnapshot([PublicCard, PrivateCard, Bond, .. Ports], []),
+            card => asked.Contains(card) ? ability : XdpAbility.Of("ice", Whole, new(6, 12)));
+        (Link Public, Link Private)[] sides =
+        [
+            (PublicCard, PrivateCard), (PrivateCard, PublicCard), (PrivateCard, Vlan(PublicCard)), (Bond, PrivateCard), (PrivateCard, Bond),
+        ];
+
+        foreach ((Link publicLink, Link privateLink) in sides)
+        {
+            ModeChoice choice = selection.Choose(XdpMode.Auto, [publicLink], privateLink);
+            choice.Mode.Should().Be(reason is null ? XdpMode.Native : XdpMode.Tc);
+            choice.Reason.Should().Contain(reason ?? "transmits");
+            selection.Choose(XdpMode.Native, [publicLink], privateLink).Should().Be(new ModeChoice(XdpMode.Native, "set by xdp_mode"));
+        }
+    }
+
+    [Theory]
+    [InlineData(3046u, XdpMode.Native)]
+    [InlineData(3047u, XdpMode.Tc)]
+    public void Card_WithALargeMtu_HasTcWithoutAnAttempt(uint mtu, XdpMode expected)
+    {
+        Choose(PublicCard with { Mtu = mtu }, PrivateCard).Mode.Should().Be(expected);
+        Choose(PublicCard, PrivateCard with { Mtu = mtu }).Mode.Should().Be(expected);
+    }
+
+    [Fact]
+    public void Restart_AfterAProcessWithoutNativeXdp_AttachesItOnlyIfItIsSet()
+    {
+        ModeSelection selection = new(new NetworkSnapshot([PublicCard, PrivateCard], []), _ => XdpAbility.Of("ice", Whole, new(6, 12)))
+        {
+            IsRestartWithoutXdp = true,
+        };
+
+        selection.Choose(XdpMode.Auto, [PublicCard], PrivateCard).Mode.Should().Be(XdpMode.Tc);
+        selection.Choose(XdpMode.Native, [PublicCard], PrivateCard).Mode.Should().Be(XdpMode.Native);
+    }
+
+    [Theory]
+    [InlineData("0\n", 1)]
+    [InlineData("0-95\n", 96)]
+    [InlineData("0-3,8-11\n", 12)]
+    public void CountCpus_OfTheKernelsList_IncludesTheGaps(string list, int count) => XdpAbility.CountCpus(list).Should().Be(count);
 
     /// <summary>Kernels before 6.3 do not report XDP features, so only the name of the driver is known.</summary>
     [Theory]

@@ -177,29 +177,6 @@ public sealed class RestartTests
         result.Operations.Should().Be(4);
     }
 
-    /// <summary>
-    /// XDP can redirect frames to a veth only while its peer processes packets with NAPI (GRO), as the driver of a NIC does.
-    /// </summary>
-    [RootFact]
-    public void Status_WhereTheDriverTransmitsNothingThatXdpRedirects_SaysSoAndCounts()
-    {
-        using Lab lab = new();
-        lab.Switch.Run("ethtool", "-K", "lb", "gro", "off");
-        using KernelDataPlane plane = lab.StartAndApply(lab.Options(XdpMode.Native));
-
-        TcpClient[] clients = lab.Begin(10);
-
-        Wait.Until(() => plane.ReadCounters().RedirectErrors >= 10, "ten frames that were not transmitted");
-        DataPlaneStatus status = lab.Balancer.Do(() => plane.Status);
-        status.Obstacle.Should().StartWith("priv0 does not transmit what XDP redirects to it").And.Contain("xdp_mode = \"auto\"");
-        status.Warnings.Texts().Should().Contain(status.Obstacle);
-        foreach (TcpClient client in clients)
-            client.Dispose();
-
-        lab.Switch.Run("ethtool", "-K", "lb", "gro", "on");
-        lab.Balancer.Do(() => plane.Status).Obstacle.Should().BeNull();
-    }
-
     [RootFact]
     public void PublicInterface_WhoseMtuChanges_IsFollowedInTheConfiguration()
     {

@@ -104,8 +104,11 @@ internal sealed class SharedLab : IDisposable
 
     public TimeSpan ForwardAfterStop { get; init; }
 
+    /// <summary>The service addresses are floating ones.</summary>
+    public bool IsFloating { get; init; }
+
     /// <summary>For the next start.</summary>
-    public bool RefusesOtherPorts { get; set; }
+    public bool? RefusesOtherPorts { get; set; } = false;
 
     public KernelDataPlane Plane => _plane!;
 
@@ -191,7 +194,8 @@ internal sealed class SharedLab : IDisposable
             if (_plane is not { } plane)
                 return;
             TimeSpan until = _holds ? plane.LeaseClock + TimeSpan.FromMinutes(10) : TimeSpan.Zero;
-            ServiceAddressLease[] ofServices = [.. Addresses.Select(address => new ServiceAddressLease(address, until))];
+            ServiceAddressLease[] ofServices =
+                [.. Addresses.Select(address => new ServiceAddressLease(address, until) { IsFloating = IsFloating })];
             Machine.Do(() => plane.RouteAddresses(ofServices));
             Machine.Do(() => plane.HoldAddresses([
                 .. _options.RoutesAddresses ? [] : ofServices,

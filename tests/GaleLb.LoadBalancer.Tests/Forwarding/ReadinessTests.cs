@@ -16,11 +16,11 @@ public sealed class ReadinessTests
 
     [Fact]
     public void Missing_BeforeALeaderConfirmed_SaysSo() =>
-        new Readiness(forwards: true, _catchUp).Missing(Bootstrapped, attached: true, obstacle: null).Should().Contain("no leader");
+        new Readiness(forwards: true, _catchUp).Missing(Bootstrapped, attached: true).Should().Contain("no leader");
 
     [Fact]
     public void Missing_WhileBootstrapping_SaysWhatItWaitsFor() =>
-        new Readiness(forwards: true, _catchUp).Missing(Waiting, attached: true, obstacle: null).Should().Be(Waiting.Reason);
+        new Readiness(forwards: true, _catchUp).Missing(Waiting, attached: true).Should().Be(Waiting.Reason);
 
     [Fact]
     public void Missing_KernelBehindTheTarget_NamesTheIndex()
@@ -30,7 +30,7 @@ public sealed class ReadinessTests
 
         readiness.NoteTable(Table(6, inKernel: true));
 
-        readiness.Missing(Bootstrapped, attached: true, obstacle: null).Should().Contain("7");
+        readiness.Missing(Bootstrapped, attached: true).Should().Contain("7");
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public sealed class ReadinessTests
 
         readiness.NoteTable(Table(9, inKernel: false));
 
-        readiness.Missing(Bootstrapped, attached: true, obstacle: null).Should().NotBeNull();
+        readiness.Missing(Bootstrapped, attached: true).Should().NotBeNull();
     }
 
     [Fact]
@@ -53,9 +53,8 @@ public sealed class ReadinessTests
 
         _catchUp.Publish(new LogIndex(1000));
 
-        readiness.Missing(Bootstrapped, attached: true, obstacle: null).Should().BeNull();
-        readiness.Missing(Bootstrapped, attached: false, obstacle: null).Should().Contain("not attached");
-        readiness.Missing(Bootstrapped, attached: true, obstacle: "eth0 does not transmit").Should().Be("eth0 does not transmit");
+        readiness.Missing(Bootstrapped, attached: true).Should().BeNull();
+        readiness.Missing(Bootstrapped, attached: false).Should().Contain("not attached");
     }
 
     private static TableView Table(ulong index, bool inKernel) =>

@@ -79,6 +79,11 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public void ShareMachine(bool isShared) => inner.ShareMachine(isShared);
 
+    /// <summary>The last argument of <see cref="RefuseOtherPortsByDefault"/>; null before the first call.</summary>
+    public bool? RefusesOtherPortsByDefault { get; private set; }
+
+    public void RefuseOtherPortsByDefault(bool refuses) => RefusesOtherPortsByDefault = refuses;
+
     public ApplyResult Apply(ForwardingTable table)
     {
         WasSharedAtApply = inner.Status.IsMachineShared;
@@ -172,7 +177,7 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public void RefuseNewFlows(bool on) => inner.RefuseNewFlows(on);
 
-    public (bool Attached, string? Obstacle) Attachment => (Status.Attached, Status.Obstacle);
+    public bool IsAttached => Status.Attached;
 
     public ImmutableArray<SourceAddressPorts> SourcePorts => [];
 

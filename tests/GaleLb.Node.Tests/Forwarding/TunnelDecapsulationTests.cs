@@ -228,7 +228,7 @@ public sealed class TunnelDecapsulationTests
 
         _network.Settings["net/ipv4/conf/eth1/rp_filter"].Should().Be(0);
         _host.Steps.Where(step => !step.StartsWith("hold", StringComparison.Ordinal))
-            .Should().Equal("attach eth0", "attach eth1 in PreferTc", "detach eth1");
+            .Should().Equal("attach eth0", "attach eth1", "detach eth1");
     }
 
     [Theory]
