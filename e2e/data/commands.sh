@@ -166,7 +166,7 @@ give_commands() {
 	ctl ban node-2 --for 1h --force
 	ctl unban node-2
 	ctl ban node-2 --for 30d --reason "a ban" --force
-	ctl services add mail --port 25
+	ctl services add mail --port 25 --node 'mail-*'
 	ctl node add mail-1 10.98.2.76 --service mail
 	ctl node add mail-1 10.98.2.75 --service mail --force
 	ctl node drain mail-1 --force

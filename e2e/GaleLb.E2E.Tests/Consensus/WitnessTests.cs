@@ -60,7 +60,8 @@ public sealed class WitnessTests(WitnessFixture fixture) : ClusterTests(fixture)
         await Task.Delay(TimeSpan.FromSeconds(4));
 
         await Cluster.Api(2).WriteAsync(
-            HttpMethod.Post, "/api/v1/services", new { name = "late", port = 81, addresses = new[] { $"{address}" } });
+            HttpMethod.Post, "/api/v1/services",
+            new { name = "late", port = 81, addresses = new[] { $"{address}" }, nodes = new[] { "*" } });
         try
         {
             await Eventually.HoldsAsync("lb-2 has it", async () => (await Cluster.Api(2).HoldersAsync()).GetValueOrDefault(address) == 2);

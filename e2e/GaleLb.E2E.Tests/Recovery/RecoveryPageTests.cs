@@ -38,7 +38,7 @@ public abstract class RecoveryPage(RecoveryPageFixture fixture) : ManualPageTest
     public Task Procedures_TypedAsTheyStand_DoWhatThePageSays() => ObserveAsync(async () =>
     {
         await WaitForVotersAsync();
-        await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/services", new { name = "db", port = 5432 });
+        await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/services", new { name = "db", port = 5432, nodes = new[] { "*" } });
         await Cluster.Api(1).WriteAsync(HttpMethod.Put, "/api/v1/nodes/node-1/weight", new { weight = 7 });
         await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/nodes/node-2/drain?force=true");
         await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/blacklist?force=true", new { node = "node-3", duration = "2h" });

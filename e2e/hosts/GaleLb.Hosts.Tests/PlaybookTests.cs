@@ -207,7 +207,8 @@ public sealed class PlaybookTests(HostCluster cluster)
     {
         const string Service = "203.0.113.10";
         var (client, way) = (cluster.Clients[0], cluster.Services[0]);
-        await cluster.Replicas[0].RunAsync($"galectl services add tunnelled --port {way.Port} --address {Service} --forwarding l3");
+        await cluster.Replicas[0].RunAsync(
+            $"galectl services add tunnelled --port {way.Port} --address {Service} --forwarding l3 --node '*'");
         await client.RunAsync($"ip route add {Service} via {way.Address} src {await client.PrivateAddressAsync()}");
         try
         {
