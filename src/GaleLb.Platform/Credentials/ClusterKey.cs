@@ -1,3 +1,4 @@
+using System.Formats.Asn1;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -8,6 +9,8 @@ namespace GaleLb.Platform.Credentials;
 /// <summary>The one secret of a cluster: a certificate authority with its private key, as PEM (docs/internals/cluster-key.md).</summary>
 public sealed class ClusterKey
 {
+    private const string NameConstraintsOid = "2.5.29.30";
+
     // No clock of a machine is outside this period. Firefox and rustls cannot read an earlier date.
     private static readonly DateTimeOffset Begin = DateTimeOffset.UnixEpoch, End = new(9999, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
@@ -37,9 +40,10 @@ public sealed class ClusterKey
     public static string Create()
     {
         using ECDsa key = CertificateRequests.NewKey();
-        using X509Certificate2 made = RequestAuthority(key).CreateSelfSigned(BeginInFile, End);
+        X509Extension limits = LimitNames();
+        using X509Certificate2 made = RequestAuthority(key, limits).CreateSelfSigned(BeginInFile, End);
         // The first certificate is the authority. The key comes last, so that a file which was cut short is refused.
-        return $"{made.ExportCertificatePem()}\n{IssuePublicAuthority(key)}\n{key.ExportPkcs8PrivateKeyPem()}";
+        return $"{made.ExportCertificatePem()}\n{IssuePublicAuthority(key, limits)}\n{key.ExportPkcs8PrivateKeyPem()}";
     }
 
     /// <exception cref="InvalidDataException">The file cannot be used. The message has its name and the remedy.</exception>
@@ -69,7 +73,7 @@ public sealed class ClusterKey
     {
         SubjectAlternativeNameBuilder names = new();
         names.AddDnsName(KeyNames.ServerName(Id));
-        names.AddDnsName("gale-lb");
+        names.AddDnsName(KeyNames.Common);
         foreach (IPAddress address in addresses)
             names.AddIpAddress(address);
         using ECDsa key = CertificateRequests.NewKey();
@@ -93,20 +97,47 @@ public sealed class ClusterKey
     public string IssuePublicAuthority()
     {
         using ECDsa key = Authority.GetECDsaPrivateKey()!;
-        return IssuePublicAuthority(key);
+        return IssuePublicAuthority(key, Authority.Extensions[NameConstraintsOid]);
     }
 
     /// <summary>Returns what the log keeps of a token.</summary>
     public string DigestOf(string role, string token) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(_tokenKey, Encoding.UTF8.GetBytes($"{token}\n{role}")));
 
-    private static string IssuePublicAuthority(ECDsa key)
+    private static string IssuePublicAuthority(ECDsa key, X509Extension? limits)
     {
-        using X509Certificate2 made = RequestAuthority(key).CreateSelfSigned(Begin, End);
+        using X509Certificate2 made = RequestAuthority(key, limits).CreateSelfSigned(Begin, End);
         return made.ExportCertificatePem();
     }
 
-    private static CertificateRequest RequestAuthority(ECDsa key) => CertificateRequests.ForAuthority(NameOf(KeyNames.IdOf(new(key))), key);
+    private static CertificateRequest RequestAuthority(ECDsa key, X509Extension? limits)
+    {
+        CertificateRequest request = CertificateRequests.ForAuthority(NameOf(KeyNames.IdOf(new(key))), key);
+        if (limits is not null)
+            request.CertificateExtensions.Add(limits);
+        return request;
+    }
+
+    /// <summary>
+    /// Returns name constraints (RFC 5280, section 4.2.1.10), so that a browser which trusts the authority accepts no other site from it.
+    /// Addresses have no limit, because those of later replicas are unknown.
+    /// </summary>
+    private static X509Extension LimitNames()
+    {
+        Asn1Tag permittedSubtrees = new(TagClass.ContextSpecific, 0), dnsName = new(TagClass.ContextSpecific, 2);
+        AsnWriter writer = new(AsnEncodingRules.DER);
+        using (writer.PushSequence())
+        using (writer.PushSequence(permittedSubtrees))
+        {
+            foreach (string name in KeyNames.Permitted)
+            {
+                using (writer.PushSequence())
+                    writer.WriteCharacterString(UniversalTagNumber.IA5String, name, dnsName);
+            }
+        }
+
+        return new(NameConstraintsOid, writer.Encode(), critical: true);
+    }
 
     private static string NameOf(string id) => $"GaleLB {id}";
 }

@@ -9,7 +9,13 @@ public static class KeyNames
     /// <summary>The id with which a replica tells the others that it cannot read its key.</summary>
     public const string Unreadable = "unreadable";
 
+    /// <summary>The name that replicas have with any key.</summary>
+    public const string Common = "gale-lb";
+
     private const string Domain = ".gale-lb.invalid";
+
+    /// <summary>The DNS names for which the authority of a key can vouch, with those below them.</summary>
+    public static IEnumerable<string> Permitted => [Common, Domain[1..]];
 
     public static string IdOf(PublicKey key) => Convert.ToHexStringLower(SHA256.HashData(key.ExportSubjectPublicKeyInfo()), 0, 8);
 
