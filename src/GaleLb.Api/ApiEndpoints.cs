@@ -402,6 +402,7 @@ public static class ApiEndpoints
             new(
                 "keep_addresses", "true: services, static nodes, pools and floating sections keep the addresses of this replica's file.",
                 ParameterType.Flag),
+            Switch("all_tokens", "also restore the tokens of operators, readers and groups, even those that were revoked since."),
         ],
     };
 

@@ -57,9 +57,13 @@ internal static class BackupCommands
         {
             Description = "Keep the addresses that the replica's file gives to services, static nodes, pools and floating sections",
         };
+        Option<bool> allTokens = new("--all-tokens")
+        {
+            Description = "Also restore the tokens of operators, readers and groups, even those revoked since the backup",
+        };
         Command command = globals.HandleWrite(
-            new Command("restore", "Give the cluster the services, nodes, bans and blocks of a backup") { file, keepAddresses },
-            parsed => new ApiRequest(HttpMethod.Post, parsed.GetValue(keepAddresses) ? "restore?keep_addresses=true" : "restore")
+            new Command("restore", "Give the cluster the services, nodes, bans and blocks of a backup") { file, keepAddresses, allTokens },
+            parsed => new ApiRequest(HttpMethod.Post, PathOfRestore(parsed.GetValue(keepAddresses), parsed.GetValue(allTokens)))
             {
                 Body = Read(parsed.GetRequiredValue(file).ToString()),
                 ContentType = Backup.MediaType,
@@ -67,6 +71,14 @@ internal static class BackupCommands
             isAboutMembers: true);
         return WriteOptions.DescribeForce(command, "Replace the state of a cluster that is in use");
     }
+
+    private static string PathOfRestore(bool keepsAddresses, bool keepsTokens) => (keepsAddresses, keepsTokens) switch
+    {
+        (true, true) => "restore?keep_addresses=true&all_tokens=true",
+        (true, false) => "restore?keep_addresses=true",
+        (false, true) => "restore?all_tokens=true",
+        _ => "restore",
+    };
 
     private static byte[] ReadDirectory(string directory, ApiCall call, TimeProvider time)
     {

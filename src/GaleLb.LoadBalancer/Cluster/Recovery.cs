@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Backups;
@@ -72,6 +73,11 @@ internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeP
         Write(disk, state);
         return state;
     }
+
+    /// <summary>Names the tokens of a backup that a restore leaves out.</summary>
+    public static string[] WarnOfTokens(IEnumerable<string> leftOut) => Finding.Some(leftOut) is [_, ..] names
+        ? [$"these tokens may have been revoked since the backup, and are left out unless you use --all-tokens: {names}"]
+        : [];
 
     private ClusterState Continue(ClusterState last, LogTime now, string cause)
     {

@@ -14,19 +14,23 @@ internal static class OfflineRestore
 {
     /// <summary>Returns the exit code.</summary>
     public static int Run(
-        string path, bool keepsAddresses, LoadBalancerOptions options, TextWriter output, TextWriter errors, TimeProvider time)
+        string path, bool keepsAddresses, bool keepsTokens, LoadBalancerOptions options, TextWriter output, TextWriter errors,
+        TimeProvider time)
     {
         try
         {
             using FileStream file = File.OpenRead(path);
             Backup backup = Backup.Decode(Backup.ReadFile(file));
+            string[] ofTokens = keepsTokens ? [] : Recovery.WarnOfTokens(backup.State.Access.OfCallers);
+            if (!keepsTokens)
+                backup = backup with { State = backup.State with { Access = backup.State.Access.OnlyOfNodes() } };
             ReplicaIdentity identity = ReplicaIdentity.Find(options, LocalInterface.FindPrivate(options));
             string directory = options.Quorum.DataDirectory;
             ClusterSettings settings = new FileSettings(options).Cluster;
             ClusterState state = new Recovery(directory, identity, time).FromBackup(backup, settings, keepsAddresses);
             ReplacedAddresses addresses = new(state, settings);
             string remedy = $"to use the addresses of the file, empty {directory}, and repeat this command with --keep-addresses";
-            foreach (string warning in keepsAddresses ? addresses.WarnOfOthers() : addresses.Warn(remedy))
+            foreach (string warning in (keepsAddresses ? addresses.WarnOfOthers() : addresses.Warn(remedy)).Concat(ofTokens))
                 errors.WriteLine($"warning: {warning}");
 
             output.WriteLine(

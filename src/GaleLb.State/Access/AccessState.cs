@@ -11,6 +11,12 @@ public sealed record AccessState(ImmutableSortedDictionary<string, TokenRecord> 
     public static readonly AccessState Empty =
         new(ImmutableSortedDictionary.Create<string, TokenRecord>(StringComparer.Ordinal), false, "");
 
+    /// <summary>The names of the tokens that can call the API. They may have been revoked since a backup.</summary>
+    public IEnumerable<string> OfCallers => Tokens.Values.Where(token => token.Role != TokenRecord.NodeRole).Select(token => token.Name);
+
+    /// <summary>Returns what a restore takes by default: the tokens without which running nodes would lose their clients.</summary>
+    public AccessState OnlyOfNodes() => this with { Tokens = Tokens.RemoveRange(OfCallers) };
+
     /// <summary>Compares by value.</summary>
     public bool Equals(AccessState? other) =>
         other is not null && (HasRevoked, SecuredBy) == (other.HasRevoked, other.SecuredBy)

@@ -44,6 +44,22 @@ public sealed class OfflineRestoreTests : IAsyncLifetime
         state.Nodes.Keys.Should().Equal("n1");
     }
 
+    [Theory]
+    [InlineData(false, "web")]
+    [InlineData(true, "alice", "web")]
+    public async Task Restore_BackupWithTokens_TakesThoseOfOperatorsOnlyIfAsked(bool asks, params string[] restored)
+    {
+        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        _side.Apply(new AddToken(new("alice", "operator", "key", "a")));
+        _side.Apply(new AddToken(new("web", "node", "key", "b")));
+        await File.WriteAllBytesAsync(BackupFile, new Backup(_side.State, 0).Encode());
+
+        string output = await RestoreAsync(exitCode: 0, options: asks ? ["--all-tokens"] : []);
+
+        Restored.ReadLog().Access.Tokens.Keys.Should().Equal(restored);
+        output.Contains("--all-tokens: alice", StringComparison.Ordinal).Should().Be(!asks);
+    }
+
     [Fact]
     public async Task Restore_DirectoryWithACluster_KeepsIt()
     {
@@ -78,13 +94,13 @@ public sealed class OfflineRestoreTests : IAsyncLifetime
     }
 
     /// <summary>Returns all that the command prints.</summary>
-    private async Task<string> RestoreAsync(int exitCode, string name = "lo", string services = "")
+    private async Task<string> RestoreAsync(int exitCode, string name = "lo", string services = "", params string[] options)
     {
         string file = Path.Combine(_directory, "lb.toml");
         await File.WriteAllTextAsync(
             file, SampleOptions.Text(name, services: $"data_directory = '{Data}'\n{services}").Replace("10.98.2.", "127.0.0."));
         await using StringWriter output = new();
-        int code = await CommandLine.RunAsync(["--config", file, "--restore", BackupFile], output, output, _side.Time);
+        int code = await CommandLine.RunAsync(["--config", file, "--restore", BackupFile, .. options], output, output, _side.Time);
         code.Should().Be(exitCode, "{0}", output);
         return output.ToString();
     }

@@ -69,6 +69,7 @@ internal sealed class BackupApi(
     {
         RequestOptions options = RequestOptions.Read(request, ApiEndpoints.Restore);
         bool keepsAddresses = TableQuery.Flag(request, KeepAddresses);
+        bool keepsTokens = TableQuery.Flag(request, "all_tokens");
         if (keepsAddresses && parts.Identity.IsWitness)
             return Problem.Invalid(KeepAddresses, "the file of a witness need not have the addresses; expected a request to a balancer");
         ClusterState saved;
@@ -79,7 +80,7 @@ internal sealed class BackupApi(
             {
                 ClusterState read = Backup.Decode(body).State;
                 read = keepsAddresses ? FileAddresses.Keep(read, file.Cluster) : read;
-                return (read, RestoreState.Of(read, options.Force));
+                return (read, RestoreState.Of(keepsTokens ? read : read with { Access = read.Access.OnlyOfNodes() }, options.Force));
             });
         }
         catch (InvalidDataException error)
@@ -103,6 +104,8 @@ internal sealed class BackupApi(
         string[] warnings = keepsAddresses
             ? new ReplacedAddresses(saved, file.Cluster).WarnOfOthers()
             : WarnOfAddresses(saved, running, baseline, options.DryRun);
+        if (!keepsTokens)
+            warnings = [.. warnings, .. Recovery.WarnOfTokens(saved.Access.OfCallers.Except(state.Access.Tokens.Keys))];
         ChangeReport? report =
             options.DryRun || warnings.Length > 0 ? new(parts, OfAllOwners) { IsOfRestore = true, Warnings = warnings } : null;
         return await runner.CarryOutAsync(request, options, _ => restore, report);

@@ -3,6 +3,7 @@ using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
+using GaleLb.State.Access;
 using GaleLb.State.Backups;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
@@ -25,6 +26,29 @@ public sealed class BackupApiTests
         ClusterState saved = Backup.Decode(await SaveAsync(api)).State;
 
         saved.Blocks.Values.Single().Until!.Value.Since(saved.LogTime).Should().Be(360_000);
+    }
+
+    [Theory]
+    [InlineData("", "web")]
+    [InlineData("?all_tokens=true", "alice", "prometheus", "shop", "web")]
+    public async Task Restore_IntoANewCluster_TakesOnlyTheTokensOfNodesUnlessAsked(string query, params string[] restored)
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        TokenRecord[] tokens =
+        [
+            new("alice", "operator", "k", ""), new("prometheus", "reader", "k", ""), new("shop", "group:a", "k", ""),
+            new("web", "node", "k", ""),
+        ];
+        AccessState access = AccessState.Empty with { Tokens = AccessState.Empty.Tokens.AddRange(tokens.ToDictionary(t => t.Name)) };
+        byte[] file = new Backup(api.State with { ClusterId = new(0xC2), Access = access }, 0).Encode();
+
+        using ByteArrayContent body = new(file);
+        using HttpResponseMessage response = await api.SendRawAsync("POST", $"/api/v1/restore{query}", body);
+
+        string answer = await response.Content.ReadAsStringAsync();
+        api.State.Access.Tokens.Keys.Should().Equal(restored, "{0}", answer);
+        answer.Contains("--all-tokens: alice", StringComparison.Ordinal).Should().Be(restored.Length == 1);
     }
 
     [Fact]
