@@ -77,5 +77,6 @@ start_cluster() {
 start_cluster
 # The page's caller is on a replica.
 curl() { on lb-1 curl "$@"; }
+sudo() { on lb-1 "$root/bin/$1" "${@:2}"; }
 eval "$(blocks "$root/docs/reference/rest.md")"
 echo "rest.md: every block ran as the page says"

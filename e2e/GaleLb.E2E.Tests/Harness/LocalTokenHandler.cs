@@ -3,7 +3,7 @@ using System.Net;
 
 namespace GaleLb.E2E.Tests.Harness;
 
-/// <summary>Adds the local token of a replica with a key to requests that have no other, as galectl does for root.</summary>
+/// <summary>Adds the local token of a replica to requests that have no other, as galectl does for root.</summary>
 public sealed class LocalTokenHandler(NetworkNamespace replica) : DelegatingHandler(replica.CreateHttpHandler())
 {
     /// <summary>A starting replica opens its port before it writes its new token.</summary>
@@ -24,7 +24,7 @@ public sealed class LocalTokenHandler(NetworkNamespace replica) : DelegatingHand
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        if (request.Method == HttpMethod.Get || request.Headers.Authorization is not null)
+        if (request.Headers.Authorization is not null)
         {
             return await base.SendAsync(request, cancellationToken);
         }

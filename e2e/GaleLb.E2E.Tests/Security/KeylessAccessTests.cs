@@ -8,7 +8,7 @@ public sealed class KeylessFixture : ClusterFixture
     protected override ClusterShape Shape => ClusterShape.Plain with { HasKey = false, XdpMode = "off", Nodes = [2] };
 }
 
-/// <summary>What other machines can do in a cluster whose files have no [security].</summary>
+/// <summary>What other machines and accounts can do in a cluster whose files have no [security].</summary>
 public sealed class KeylessAccessTests(KeylessFixture fixture) : ClusterTests(fixture), IClassFixture<KeylessFixture>
 {
     [RootFact]
@@ -21,6 +21,19 @@ public sealed class KeylessAccessTests(KeylessFixture fixture) : ClusterTests(fi
         response.Content.Headers.ContentType?.MediaType.Should().Be("application/problem+json");
         (await response.Content.ReadAsStringAsync()).Should().Contain("api_token_file");
         (await Cluster.Api(1).NodeAsync("node-2"))!.State.Should().Be("routable");
+    });
+
+    [RootFact]
+    public Task ChangeAndBackup_OnAReplica_NeedTheLocalToken() => ObserveAsync(async () =>
+    {
+        using var http = Topology.Replica(1).CreateHttpClient(Eventually.Patience);
+        var api = $"http://127.0.0.1:{Topology.ApiPort}/api/v1";
+        using var change = await http.PostAsync(new Uri($"{api}/nodes/node-2/undrain"), content: null);
+        using var backup = await http.GetAsync(new Uri($"{api}/backup"));
+
+        (change.StatusCode, backup.StatusCode).Should().Be((HttpStatusCode.Forbidden, HttpStatusCode.Forbidden));
+        (await Command.InAsync(Topology.Replica(1), Repository.Binary("galectl"), "block", "192.0.2.1", "--dry-run"))
+            .Output.Should().Contain("would succeed");
     });
 
     [RootFact]

@@ -46,7 +46,8 @@ internal static class AccessCommands
                 call.Output.WriteLine(
                     LocalToken.Find(LocalToken.DirectoryOf(globals.Environment.Variable), call.Api.Addresses[0])
                     ?? throw new ApiException(
-                        "no local token: this needs root or the group gale-admin, and a replica with a cluster_key that runs here"));
+                        "no local token: this needs root or the group gale-admin, and a replica that runs here; one with an "
+                        + "api_token_file also needs a cluster_key"));
                 return Task.CompletedTask;
             }));
         return tokens;

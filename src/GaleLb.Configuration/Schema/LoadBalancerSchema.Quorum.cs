@@ -82,8 +82,8 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<string?> ClusterKey = Section.Key("cluster_key", TextKinds.OptionalFilePath, "none",
             (o, v) => o with { ClusterKeyFile = v },
-            "File that `galectl key create` has made, the same on all replicas. It turns on TLS and tokens, and lets only root and the "
-            + "group gale-admin change anything locally (docs/operations/security.md).");
+            "File that `galectl key create` has made, the same on all replicas. It turns on TLS and tokens "
+            + "(docs/operations/security.md).");
 
         public static readonly ConfigurationKey<string?> FormerClusterKey = Section.Key("former_cluster_key", TextKinds.OptionalFilePath,
             "none", (o, v) => o with { FormerClusterKeyFile = v },
@@ -110,7 +110,7 @@ internal static partial class LoadBalancerSchema
             + "alone also allows changes, and `group:NAME TOKEN` those of one group. "
             + "Before such a token, `pools:A,B` limits the group to addresses of these pools, `nodes:NETWORK,NETWORK` to nodes in these "
             + "networks, and `allow:local` allows loopback and link-local targets. "
-            + "`#` starts a comment. Without this key and cluster_key, only callers on loopback can make changes.");
+            + "`#` starts a comment. Without this key and cluster_key, only root and the group gale-admin on a replica can make changes.");
 
         public static readonly ConfigurationKey<string?> NodeTokenFile = Section.Key("node_token_file", TextKinds.OptionalFilePath, "none",
             (o, v) => o with { NodeTokenFile = v },

@@ -10,9 +10,6 @@ namespace GaleLb.LoadBalancer.Access;
 /// <param name="former">Returns the key that is being replaced, as long as it is accepted.</param>
 internal sealed class ClusterTokens(ClusterKey key, Func<ClusterKey?> former, IStateSource store, CatchUp catchUp)
 {
-    /// <inheritdoc cref="LocalToken"/>
-    public string Local { get; } = LocalToken.Create();
-
     /// <summary>Until then, the log may not have reached the entry that creates or revokes a token.</summary>
     public bool HasCaughtUp => catchUp.IsDone;
 
@@ -35,8 +32,6 @@ internal sealed class ClusterTokens(ClusterKey key, Func<ClusterKey?> former, IS
         ClusterKey? signer = record.Key == key.Id ? key : former();
         return signer is not null && AreEqual(signer.DigestOf(record.Role, token), record.Digest) ? record : null;
     }
-
-    public bool IsLocal(string? token) => token is not null && AreEqual(token, Local);
 
     private static bool AreEqual(string one, string other) =>
         CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(one), Encoding.UTF8.GetBytes(other));

@@ -20,6 +20,9 @@ internal sealed class ReplicaFacts(StateStore store, TimeProvider time)
 
     public LoggedTokens Tokens => field ??= new(store, CatchUp);
 
+    /// <summary>The REST API notes their use.</summary>
+    public FormerAccesses FormerAccesses => field ??= new(store, CatchUp);
+
     public StopNotice Stop { get; } = new();
 
     public LatestFitness Fitness { get; } = new();

@@ -53,11 +53,17 @@ internal sealed class SecurityModule : IRunningSecurity, IAsyncDisposable
 
         if (_key is not null)
             Tokens = new(_key.Key, () => Tls!.Change?.Former is null ? null : _formerKey!.Key, facts.Store, facts.CatchUp);
+        // Without a key, a token file alone says who may call.
+        string? local = _key is null && options.ApiTokenFile is not null ? null : LocalToken.Create();
         Api = new ApiAccess(options.ApiTokenFile is { } tokens ? ApiTokens.Load(tokens) : null, Tls is not null, Refusals)
         {
             Tokens = Tokens,
             Logged = Tokens is null ? null : facts.Tokens,
             Callers = Monitor?.Callers,
+            Local = local,
+            Former = facts.FormerAccesses,
+            Hosts = ReplicaHosts.OfThisMachine(),
+            Store = facts.Store,
         };
         bool followsInterface = options.AllowedNodes.IsEmpty && !options.MutualTls;
         _interfaceOfNodes = followsInterface ? privateSide.Name : null;
@@ -127,8 +133,8 @@ internal sealed class SecurityModule : IRunningSecurity, IAsyncDisposable
     public void StartAccess(int apiPort)
     {
         Monitor?.Start();
-        if (Tokens is not null)
-            _localToken = new LocalTokenFile(LocalToken.DirectoryOf(Environment.GetEnvironmentVariable), apiPort, Tokens.Local);
+        if (Api.Local is { } token)
+            _localToken = new LocalTokenFile(LocalToken.DirectoryOf(Environment.GetEnvironmentVariable), apiPort, token);
     }
 
     /// <summary>Ends what <see cref="StartAccess"/> has begun, before the ports close.</summary>

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 namespace GaleLb.Platform.Credentials;
 
 /// <summary>
-/// The token that a replica with a cluster key leaves for the administrators of its machine. It works only on loopback, and only until
+/// The token that a replica leaves for the administrators of its machine. It works only on loopback, and only until
 /// that process ends. So another program that takes the port meanwhile gains nothing from it.
 /// </summary>
 public static class LocalToken
@@ -22,7 +22,7 @@ public static class LocalToken
     public static string PathOf(string directory, int port) =>
         Path.Combine(directory, $"token-{string.Concat((new FileInfo("/proc/self/ns/net").LinkTarget ?? "").Where(char.IsDigit))}-{port}");
 
-    /// <summary>Returns null if that is no local replica with a key, or this account is none of its administrators.</summary>
+    /// <summary>Returns null if that is no local replica with such a token, or this account is none of its administrators.</summary>
     public static string? Find(string directory, Uri api)
     {
         if (api is not { Scheme: "http", Host: Loopback or "localhost" })

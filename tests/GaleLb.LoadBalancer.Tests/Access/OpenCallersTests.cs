@@ -27,7 +27,7 @@ public sealed class OpenCallersTests
         {
             ["old"] = former.Token,
             ["new"] = await lb.CreateAsync("new", "reader"),
-            ["local"] = lb.Security.Tokens!.Local,
+            ["local"] = lb.Security.Api.Local!,
         };
         await using DefaultConnectionContext connection = new();
 

@@ -94,7 +94,7 @@ internal sealed class ApiHarness : IAsyncDisposable
         RestOptions rest = new()
         {
             Listeners = [new ApiListener(new IPEndPoint(IPAddress.Loopback, 0), tls)],
-            Access = keyed?.Api ?? WithoutKey.Api(tokens, tls is not null, Refusals),
+            Access = keyed?.Api ?? WithoutKey.Api(tokens, tls is not null, Refusals, Facts),
             Refusals = Refusals,
             Certificate = () => Certificate,
             IsOpenedByKey = setup.IsOpenedByKey,
@@ -103,6 +103,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             Threads = Threads,
             Connections = new(setup.KeptConnections),
         };
+        Authorize(rest.Access.Local);
         Modules = new ReplicaModules(Context, keyed ?? WithoutKey.Module(identity, Facts), rest);
         Modules.Cluster.Connect(Modules.Report);
         Facts.Paths.Publish([], [(new("default", null, "node-1"), new(Begun: 3, Answered: 2, Completed: 1))]);
@@ -250,7 +251,7 @@ internal sealed class ApiHarness : IAsyncDisposable
         };
     }
 
-    /// <summary>Uses a token for all further requests; null for none.</summary>
+    /// <summary>Uses a token for all further requests, in place of the local one; null for none.</summary>
     public void Authorize(string? token) => _http.DefaultRequestHeaders.Authorization = token is null ? null : new("Bearer", token);
 
     public Task<ApiAnswer> GetAsync(string path) => SendAsync("GET", path);

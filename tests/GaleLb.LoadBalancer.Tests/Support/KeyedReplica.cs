@@ -50,7 +50,6 @@ internal sealed class KeyedReplica : IAsyncDisposable
     {
         Api = await ApiHarness.StartAsync(new ReplicaSetup { Security = facts => Security = Module(options, facts) });
         Api.Replica.Apply(new RaiseStateVersion(StateVersions.Tokens));
-        Api.Authorize(Security.Tokens?.Local);
         Api.Facts.CatchUp.Publish(Api.Store.AppliedIndex);
         _nodes = new(
             new()

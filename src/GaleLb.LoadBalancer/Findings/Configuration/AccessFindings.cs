@@ -43,7 +43,7 @@ internal sealed class AccessFindings(LoadBalancerSecurityOptions security, IStat
     {
         { HasTls: false, NodeTokenFile: null } =>
             "every account on a replica's machine can change the cluster, and every machine in the networks of nodes can get its clients",
-        { HasTls: false } or { MutualTls: true, ApiTokenFile: null } => "every account on a replica's machine can change the cluster",
+        { HasTls: false } => "every account on a replica's machine can change the cluster",
         _ => null,
     };
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.LoadBalancer.Access;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
@@ -131,7 +132,7 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
     /// <summary>Returns why the limits of the source do not allow a node; null if they do. A present node keeps its address.</summary>
     public string? FindBeyondLimits(NodeDefinition node, ClusterState state, OwnPorts ownPorts) =>
         (FindOfOwner(state, node.Name)?.Definition?.Address.Equals(node.Address) == true ? null : Limits.FindObstacle(node.Address))
-        ?? (Limits.AllowsOwnPorts ? null : ownPorts.FindObstacle(node with { Group = group }));
+        ?? (Limits.AllowsOwnPorts ? null : FindBeyondGroup(node with { Group = group }, state, ownPorts));
 
     /// <summary>Returns the present nodes that the limits do not allow, for instance because a member has got the address.</summary>
     public string[] Forbidden(ClusterState state, OwnPorts ownPorts) => Limits.AllowsOwnPorts
@@ -140,6 +141,9 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
 
     /// <summary>Returns the nodes that have left the source and get no new connections.</summary>
     public NodeRecord[] Drained(ClusterState state) => [.. Gone(state).Where(node => node is { Weight: 0, EffectiveWeight: 0 })];
+
+    private string? FindBeyondGroup(NodeDefinition node, ClusterState state, OwnPorts ownPorts) =>
+        ownPorts.FindObstacle(node) ?? new ForeignServers(state, group).FindObstacle(node);
 
     /// <summary>A node that has left the source gets the weight 0 as soon as another one can take its connections.</summary>
     private IEnumerable<NodeCommand> Differences(ClusterState state)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Writing;
+using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Rest.Requests;
@@ -93,6 +94,7 @@ internal sealed class GroupGuard(
     /// </summary>
     private static void KeepAllowedTargets(GroupContent content, string group, TargetLimits limits, OwnPorts ownPorts, ClusterState state)
     {
+        ForeignServers foreign = new(state, group);
         HashSet<string> wantedServices = [.. content.Settings.Services.Select(service => service.Name)];
         ServiceDefinition[] services =
         [
@@ -107,6 +109,7 @@ internal sealed class GroupGuard(
             .. state.Nodes.Values.Where(node => node.Place is not null && ownPorts.IsOfMember(node.Place.Address))
                 .SelectMany(node => WithFormerPort(OwnPorts.Describe(node))).Where(node => node.Group != group || IsWanted(node)),
         ];
+        NodeDefinition[] besideOthers = [.. foreign.Neighbours.SelectMany(WithFormerPort).Where(IsWanted)];
         KeepServices(content, s => IsInEffect(s) ? null : WithFormerTargets(s).Select(FindInService).OfType<Problem>().FirstOrDefault());
 
         // A changed or renamed service can keep its former port and check, with its new list of nodes.
@@ -138,14 +141,17 @@ internal sealed class GroupGuard(
             if (node.Equals(former))
                 return null;
             string? beyond = node.Address.Equals(former?.Address) ? null : limits.FindObstacle(node.Address);
-            return beyond ?? WithFormerPort(node).Select(one => ownPorts.FindObstacle(services, one)).OfType<string>().FirstOrDefault();
+            return beyond ?? WithFormerPort(node).Select(one => ownPorts.FindObstacle(services, one) ?? foreign.FindObstacle(services, one))
+                .OfType<string>().FirstOrDefault();
         }
 
         Problem? FindInService(ServiceDefinition service) =>
             Invalid("target_port", atMembers.Select(node => ownPorts.FindObstacle([service with { HealthCheck = null }], node)))
             ?? Invalid("check.port", atMembers.Select(
                 node => ownPorts.FindObstacle([service with { HealthCheck = service.HealthCheck?.WithoutFallback() }], node)))
-            ?? Invalid("check.fallback_port", atMembers.Select(node => ownPorts.FindObstacle([service], node)));
+            ?? Invalid("check.fallback_port", atMembers.Select(node => ownPorts.FindObstacle([service], node)))
+            ?? Invalid("target_port", besideOthers.Select(node => foreign.FindObstacle([service with { HealthCheck = null }], node)))
+            ?? Invalid("check.port", besideOthers.Select(node => foreign.FindObstacle([service], node)));
 
         bool IsInEffect(ServiceDefinition service) => state.FindService(service.Name) is { } now && service.Describes(now.Definition);
 

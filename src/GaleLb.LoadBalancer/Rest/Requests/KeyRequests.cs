@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using GaleLb.Api;
 using GaleLb.Configuration;
+using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.State.Blocks;
 using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
@@ -49,10 +50,16 @@ internal static class KeyRequests
         (_, IReadOnlyList<ListedNodeFields> nodes) => nodes.Select(Node).ToImmutableArray(),
         (_, IReadOnlyList<CheckStepFields> steps) => steps.Select(Step).ToImmutableArray(),
         (_, IReadOnlyDictionary<string, string> headers) => headers.Select(h => new CheckHeader(h.Key, h.Value)).ToImmutableArray(),
-        (TableKind<ServiceCheck> kind, CheckFields check) => Nested(check, kind.Table, stored, field),
+        (TableKind<ServiceCheck> kind, CheckFields check) => WithAllTexts(Nested(check, kind.Table, stored, field), field),
         (TableKind<ClientLimits> kind, ClientLimitsFields limits) => Nested(limits, kind.Table, stored, field),
         _ => throw new NotSupportedException($"Requests have no spelling for {field}."),
     };
+
+    /// <summary>A script may read a service without a token, and send it back with one.</summary>
+    private static ServiceCheck? WithAllTexts(ServiceCheck? check, string field) =>
+        CheckTextFilter.SentBy(check).Contains(CheckTextFilter.Hidden)
+            ? throw Problem.Invalid(field, $"\"{CheckTextFilter.Hidden}\" stands for a hidden text; read the service with a token")
+            : check;
 
     /// <returns>Null if all fields have their defaults, which is the same as none.</returns>
     private static TOwner? Nested<[DynamicallyAccessedMembers(KeyFieldAttribute.Members)] TFields, TOwner>(

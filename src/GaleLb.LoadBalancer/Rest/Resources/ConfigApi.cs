@@ -11,6 +11,7 @@ using GaleLb.LoadBalancer.Rest.Responses;
 using GaleLb.LoadBalancer.Rest.Server;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Rest.Resources;
@@ -30,7 +31,7 @@ internal sealed class ConfigApi(
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Config, request => states.ReadAsync(request, () => Show(request.HttpContext)));
-        routes.Map(ApiEndpoints.ExportConfig, request => states.ReadAsync(request, () => Export(request.Query["group"])));
+        routes.Map(ApiEndpoints.ExportConfig, request => states.ReadAsync(request, () => Export(request)));
         routes.Map(ApiEndpoints.ApplyConfig, request => ApplyAsync(request));
         routes.Map(ApiEndpoints.StageConfig, request => StageAsync(request));
         routes.Map(ApiEndpoints.UnstageConfig, request => runner.RunAsync(request, _ => new UnstageSettings()));
@@ -47,22 +48,28 @@ internal sealed class ConfigApi(
             : settings;
     }
 
-    private IResult Export(string? group)
+    private IResult Export(HttpRequest request)
     {
         ClusterState state = states.State;
+        string? group = request.Query["group"];
+        ClusterSettings settings = group is null ? SettingsInEffect.Of(state) : SettingsInEffect.Of(state, group);
+        IEnumerable<ServiceCheck?> checks =
+            settings.Services.Select(s => s.HealthCheck).Concat(settings.Floating.Select(f => f.HealthCheck));
+        if (CheckTextFilter.Of(request.HttpContext)?.Refuses(checks) == true)
+            return ApiAccess.TokenExpected("this export has texts that checks send, which need a token");
         if (group is not null)
         {
             return state.Groups.GetValueOrDefault(group) is { } found
                 ? Export(
                     $"The group {group}. For --if-match: {found.LastChange}", state, group,
-                    SettingsWriter.WriteDefinitions(SettingsInEffect.Of(state, group), node => CommentOn(state, node)))
+                    SettingsWriter.WriteDefinitions(settings, node => CommentOn(state, node)))
                 : Problem.NotFound("group", group, state.Groups.Keys);
         }
 
         return state.IsBootstrapped
             ? Export(
                 $"The configuration in effect. For --if-match: {state.SettingsLastChange}", state, group: "",
-                SettingsWriter.Write(SettingsInEffect.Of(state), parts.File.Started, node => CommentOn(state, node)))
+                SettingsWriter.Write(settings, parts.File.Started, node => CommentOn(state, node)))
             : Problem.NoLeader("This replica does not have the settings of a cluster yet.");
     }
 

@@ -1,6 +1,9 @@
 using System.Net;
+using System.Security.Cryptography;
+using System.Text;
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Facts;
 using GaleLb.Platform.Credentials;
 using GaleLb.State.Access;
 using Microsoft.Net.Http.Headers;
@@ -8,9 +11,8 @@ using Microsoft.Net.Http.Headers;
 namespace GaleLb.LoadBalancer.Rest.Server;
 
 /// <summary>
-/// Decides who may call the REST API. With a token file, the token's role counts, and a certificate allows reading. Without a
-/// token file, loopback may read and write; others may read, with a certificate if mutual TLS is on. With a cluster key, each
-/// write needs a token. docs/operations/security.md has the table.
+/// Decides who may call the REST API. Writes, backups, connection records and the texts that checks send need a token. Without a token
+/// file, loopback may read the rest; so may others, with a certificate if mutual TLS is on. docs/operations/security.md has the table.
 /// </summary>
 /// <remarks>
 /// A certificate does not permit write requests, because each node has one (docs/decisions/0010). If a caller is identified only by its
@@ -28,6 +30,10 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     private const string NotCaughtUp = "Until this replica has caught up with a leader, it takes only the tokens in its own log, and only "
         + "for metrics, health and status; sudo galectl works on it.";
 
+    private const string ScopeChallenge = $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\"";
+
+    private const string TextsRule = "the texts that checks send need a token";
+
     private static readonly object GroupKey = new(), TokenKey = new();
 
     /// <summary>Null without a cluster key.</summary>
@@ -39,6 +45,15 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     /// <summary>Null without TLS.</summary>
     public required OpenCallers? Callers { get; init; }
 
+    /// <summary>The <see cref="LocalToken"/>; null if a token file alone says who may call.</summary>
+    public required string? Local { get; init; }
+
+    public required FormerAccesses Former { get; init; }
+
+    public required ReplicaHosts Hosts { get; init; }
+
+    public required IStateSource Store { get; init; }
+
     private bool KnowsTokens => tokens is not null || Tokens is not null;
 
     /// <summary>The group of the caller's token, which limits its changes and the records that it sees; null for none.</summary>
@@ -47,21 +62,31 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     /// <summary>The name of the caller's token; null without one. The local token and those of api_token_file have no names.</summary>
     public static string? TokenNameOf(HttpRequest request) => request.HttpContext.Items[TokenKey] as string;
 
+    /// <summary>Returns the response to a reader without a token who asks for something that needs one.</summary>
+    public static Problem TokenExpected(string rule) => new(
+        StatusCodes.Status403Forbidden, "Token expected",
+        $"{char.ToUpperInvariant(rule[0])}{rule[1..]}. Run galectl on a replica, as root or in the group gale-admin. For curl on loopback, "
+        + "this prints a token: sudo galectl tokens local")
+    {
+        Header = (HeaderNames.WWWAuthenticate, BearerChallenge),
+    };
+
     /// <summary>Whether <see cref="Refuse(HttpRequest)"/> may have to replay the log, which is too slow for the thread pool.</summary>
     public bool NeedsLog(HttpRequest request) => Tokens is { HasCaughtUp: false } && IsMonitoring(request) && HasClusterToken(request);
 
     /// <summary>Returns null if the request is allowed. Otherwise it counts the refusal and returns the response.</summary>
     public Problem? Refuse(HttpRequest request)
     {
-        if (IsProbe(request.Path))
-            return null;
         IPAddress? caller = CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress);
+        if (IsProbe(request.Path))
+        {
+            HideTexts(request, caller);
+            return null;
+        }
+
         bool reads = Reads(request);
         if (Callers?.IsOutdated(request.HttpContext, ListenerKind.Api) == true)
             return Refuse(caller, RefusalReason.Certificate, StatusCodes.Status403Forbidden, ("Connect again", OpenCallers.Outdated));
-        bool isUnauthenticated = !KnowsTokens && !request.IsHttps;
-        if (isUnauthenticated && !reads && OfAPage(request) is { } message)
-            return Refuse(caller, RefusalReason.Page, StatusCodes.Status403Forbidden, message);
         string? token = TokenOf(request);
         TokenRecord? record;
         if (Tokens is { HasCaughtUp: false } && HasClusterToken(request))
@@ -84,6 +109,9 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             request.HttpContext.Items[TokenKey] = record.Name;
         if (group is not null)
             request.HttpContext.Items[GroupKey] = group;
+        bool hasToken = record is not null || IsLocal(request, caller, token) || tokens?.RoleOf(token ?? "") is not null;
+        if (role is not null && !hasToken)
+            return reads ? RefuseRead(request, caller) : RefuseWrite(request, caller);
         if (!reads && group is not null)
         {
             string own = $"/api/v1/groups/{group.Name}";
@@ -92,7 +120,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
                 caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
                 ("This caller may change only a group",
                     $"{request.Method} {request.Path}: the token is limited to the group {group.Name}."),
-                $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\"");
+                ScopeChallenge);
         }
 
         return role switch
@@ -100,44 +128,85 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             null => Refuse(
                 caller, KnowsTokens ? RefusalReason.Token : RefusalReason.Certificate, StatusCodes.Status401Unauthorized, Expected(),
                 Challenge(token)),
-            ApiRole.Read when !reads && Tokens is not null => Refuse(
-                caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
-                ("This caller may only read",
-                    "Changes need galectl on a replica, as root or in the group gale-admin, or the token of an operator. For curl and the "
-                    + "dashboard on loopback, this prints one: sudo galectl tokens local"),
-                $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\""),
-            ApiRole.Read when !reads => tokens is null
-                ? Refuse(
-                    caller, RefusalReason.Address, StatusCodes.Status403Forbidden,
-                    ("Changes from loopback only",
-                     $"{request.Method} from {caller}: without [security] api_token_file, write requests are accepted only from loopback."))
-                : Refuse(
-                    caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
-                    ("This caller may only read",
-                        $"{request.Method} requires a token with the role order in {tokens.Path}; the caller has the role read."),
-                    $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\""),
+            ApiRole.Read when !reads => RefuseReader(request, caller),
             _ => null,
         };
     }
 
-    /// <summary>Detects write requests without credentials that a web page may have sent. Returns null for other requests.</summary>
-    private static (string Title, string Detail)? OfAPage(HttpRequest request)
+    private Problem? RefuseRead(HttpRequest request, IPAddress? caller)
     {
-        // A web page can point its own host name at this replica (DNS rebinding). Requests without a host name do not come from a browser.
-        string host = request.Host.Host;
-        if (host.Length > 0 && !host.Equals("localhost", StringComparison.OrdinalIgnoreCase) && !IPAddress.TryParse(host, out _))
+        // Prometheus and scripts call replicas by any of their names. With TLS, the caller has compared the name with the certificate.
+        bool needsOwnHost = !request.IsHttps && !IsMonitoring(request);
+        const string HostRule = "a request without a token must name the replica by an address, by its host name or as localhost";
+        if (needsOwnHost && !Hosts.Contains(request.Host.Host) && !Former.Admit(HostRule, caller))
+            return RefuseHost(request, caller);
+        string? rule = Is(request.Path, ApiEndpoints.Backup) ? "a backup needs a token" : null;
+        rule = Is(request.Path, ApiEndpoints.ConnectionLog) ? "connection records need a token" : rule;
+        if (rule is not null && !Former.Admit(rule, caller))
         {
-            return ("Address expected", "Without [security] api_token_file, write requests must address this replica as localhost or by "
-                + $"an IP address, not as \"{host}\".");
+            Problem problem = TokenExpected(rule);
+            refusals.Add(ListenerKind.Api, RefusalReason.Token, caller, problem.Message);
+            return problem;
         }
 
-        string origin = request.Headers.Origin.ToString();
-        bool foreign = origin.Length > 0 && !origin.Equals($"{request.Scheme}://{request.Host}", StringComparison.OrdinalIgnoreCase);
-        return foreign || request.Headers["Sec-Fetch-Site"] == "cross-site"
-            ? ("No write requests from web pages", "Without [security] api_token_file, write requests from pages of other sites are "
-            + "rejected.")
-            : null;
+        // The metrics have no sentences, and the description of the API has no data.
+        if (!Is(request.Path, ApiEndpoints.Metrics) && !Is(request.Path, ApiEndpoints.Description))
+            HideTexts(request, caller);
+        return null;
     }
+
+    private void HideTexts(HttpRequest request, IPAddress? caller) =>
+        request.HttpContext.Features.Set(new CheckTextFilter(() => Store.State, () => Former.Admit(TextsRule, caller)));
+
+    /// <summary>Before an upgrade is finished, loopback may write without a token, unless a web page may have sent the request.</summary>
+    private Problem? RefuseWrite(HttpRequest request, IPAddress? caller)
+    {
+        if (KnowsTokens || !IsOnLoopback(request, caller) || !Former.AreOpen)
+            return RefuseReader(request, caller);
+        if (!Hosts.Contains(request.Host.Host))
+            return RefuseHost(request, caller);
+        string origin = request.Headers.Origin.ToString();
+        bool isForeign = origin.Length > 0 && !origin.Equals($"{request.Scheme}://{request.Host}", StringComparison.OrdinalIgnoreCase);
+        if (isForeign || request.Headers["Sec-Fetch-Site"] == "cross-site")
+        {
+            return Refuse(
+                caller, RefusalReason.Page, StatusCodes.Status403Forbidden,
+                ("No write requests from web pages", "Without a token, write requests from pages of other sites are rejected."));
+        }
+
+        return Former.Admit("changes need sudo galectl or a token", caller) ? null : RefuseReader(request, caller);
+    }
+
+    private Problem RefuseHost(HttpRequest request, IPAddress? caller) => Refuse(
+        caller, RefusalReason.Page, StatusCodes.Status403Forbidden,
+        ("Address expected", "A request without a token must name this replica by an IP address, by its host name or as localhost, not as "
+            + $"\"{request.Host.Host}\"."),
+        KnowsTokens || IsOnLoopback(request, caller) ? BearerChallenge : null);
+
+    /// <summary>Refuses the write request of a caller that may read.</summary>
+    private Problem RefuseReader(HttpRequest request, IPAddress? caller)
+    {
+        if (!KnowsTokens && !IsOnLoopback(request, caller))
+        {
+            return Refuse(
+                caller, RefusalReason.Address, StatusCodes.Status403Forbidden,
+                ("Changes from loopback only",
+                 $"{request.Method} from {caller}: without [security] api_token_file, write requests are accepted only from loopback."));
+        }
+
+        string others = Tokens is null ? "" : ", or the token of an operator";
+        string detail = tokens is not null && Tokens is null
+            ? $"{request.Method} requires a token with the role order in {tokens.Path}; the caller has the role read."
+            : $"Changes need galectl on a replica, as root or in the group gale-admin{others}. For curl and the dashboard on loopback, "
+                + "this prints a token: sudo galectl tokens local";
+        return Refuse(caller, RefusalReason.Role, StatusCodes.Status403Forbidden, ("This caller may only read", detail), ScopeChallenge);
+    }
+
+    // On loopback the API has no TLS. So a caller with TLS is not local, whatever its address.
+    private static bool IsOnLoopback(HttpRequest request, IPAddress? caller) => !request.IsHttps && CallerAddress.IsLoopback(caller);
+
+    private bool IsLocal(HttpRequest request, IPAddress? caller, string? token) => Local is not null && IsOnLoopback(request, caller)
+        && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(token ?? ""), Encoding.UTF8.GetBytes(Local));
 
     private string Challenge(string? token)
     {
@@ -150,9 +219,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     private ApiRole? RoleOf(HttpRequest request, IPAddress? caller, string? token)
     {
         bool certified = request.HttpContext.Connection.ClientCertificate is not null;
-        // On loopback the API has no TLS. So a caller with TLS is not local, whatever its address.
-        bool isLocal = !request.IsHttps && CallerAddress.IsLoopback(caller);
-        if (isLocal && Tokens?.IsLocal(token) == true)
+        if (IsLocal(request, caller, token))
             return ApiRole.Write;
         // A wrong token is an error, even if the caller also has a valid certificate. That of an earlier process is as good as none.
         bool isOutdated = token?.StartsWith(LocalToken.Prefix, StringComparison.Ordinal) == true;
@@ -160,8 +227,8 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             return tokens?.RoleOf(token);
         if (tokens is not null)
             return certified ? ApiRole.Read : null;
-        if (isLocal)
-            return Tokens is null ? ApiRole.Write : ApiRole.Read;
+        if (IsOnLoopback(request, caller))
+            return ApiRole.Read;
         return certified || !mutualTls || Callers?.IsStillPlain(request.HttpContext) == true ? ApiRole.Read : null;
     }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -48,7 +49,16 @@ internal sealed class ResponseBuffers(TimeProvider time, ILogger log, long bytes
             context.Features.Set(connection);
         }
 
-        if (buffer.End() is > 0 and var length)
+        long length = buffer.End();
+        if (length > 0 && CheckTextFilter.Of(context)?.Apply(context.Response.ContentType, buffer.Peek()) is { } shown)
+        {
+            buffer.Discard();
+            buffer = new(connection);
+            buffer.Writer.Write(shown);
+            length = buffer.End();
+        }
+
+        if (length > 0)
             await SendAsync(context, buffer, length);
     }
 
@@ -171,6 +181,18 @@ internal sealed class ResponseBuffer(IHttpResponseBodyFeature connection) : IHtt
         _pipe.Reader.AdvanceTo(all.Buffer.Start);
         return length;
     }
+
+    /// <summary>Returns a copy of a completed response.</summary>
+    public byte[] Peek()
+    {
+        _pipe!.Reader.TryRead(out ReadResult all);
+        byte[] copy = all.Buffer.ToArray();
+        _pipe.Reader.AdvanceTo(all.Buffer.Start);
+        return copy;
+    }
+
+    /// <summary>Returns the memory of a completed response.</summary>
+    public void Discard() => _pipe!.Reader.Complete();
 
     /// <summary>The written data, readable once. Each part's memory is returned when the next part is read.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Parts()

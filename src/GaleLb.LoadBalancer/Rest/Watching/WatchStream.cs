@@ -1,4 +1,5 @@
 using System.Text;
+using GaleLb.LoadBalancer.Rest.Server;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace GaleLb.LoadBalancer.Rest.Watching;
@@ -60,7 +61,7 @@ internal sealed class WatchStream(WatchHub hub, IWatchFeed feed, Func<Problem?> 
             await feed.PrepareAsync(left);
             foreach (WatchMessage message in feed.Next())
             {
-                await SendAsync(response, message.Encode(), left);
+                await SendAsync(response, Encode(message, response), left);
                 if (message.EndsStream)
                     return;
             }
@@ -88,6 +89,11 @@ internal sealed class WatchStream(WatchHub hub, IWatchFeed feed, Func<Problem?> 
     /// A comment that keeps the connection alive. It has the newest id, so that a stream with rare messages can be resumed.
     /// </summary>
     private byte[] Comment() => Encoding.UTF8.GetBytes(feed.Reached is { } index ? $": still here\nid: {index}\n\n" : ": still here\n\n");
+
+    private static byte[] Encode(WatchMessage message, HttpResponse response) =>
+        CheckTextFilter.Of(response.HttpContext)?.Apply("application/json", Encoding.UTF8.GetBytes(message.Json)) is { } shown
+            ? (message with { Json = Encoding.UTF8.GetString(shown) }).Encode()
+            : message.Encode();
 
     private static void SetHeaders(HttpResponse response)
     {

@@ -14,7 +14,7 @@ public sealed class RequestOriginTests
         string longest = new('n', NameRules.ShortNameMax);
         string?[] tokens =
         [
-            await replica.CreateAsync("deploy", "operator"), await replica.CreateAsync(longest, "operator"), replica.Security.Tokens!.Local,
+            await replica.CreateAsync("deploy", "operator"), await replica.CreateAsync(longest, "operator"), replica.Security.Api.Local!,
         ];
 
         foreach ((int number, string? token) in tokens.Index())

@@ -153,8 +153,7 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
     private async Task<string> PutAsync(string path, int port)
     {
         using StringContent file = new(FileWith(port), new MediaTypeHeaderValue("application/toml"));
-        using HttpClient client = new();
-        using HttpResponseMessage answer = await client.PutAsync(new Uri(_api.Address, $"/api/v1/{path}"), file);
+        using HttpResponseMessage answer = await _api.SendRawAsync("PUT", $"/api/v1/{path}", file);
         return $"{(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync()}";
     }
 }

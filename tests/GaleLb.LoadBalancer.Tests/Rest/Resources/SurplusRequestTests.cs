@@ -122,6 +122,7 @@ public sealed class SurplusRequestTests : IAsyncLifetime
     {
         using CancellationTokenSource interrupt = new();
         using HttpClient caller = new(new SocketsHttpHandler { UseProxy = false });
+        caller.DefaultRequestHeaders.Authorization = new("Bearer", WithoutKey.Local);
         Task request = caller.DeleteAsync(new Uri(_api.Address, $"/api/v1/{Request}&over=56s"), interrupt.Token);
         await _api.Time.UntilDueAsync(Pause);
 

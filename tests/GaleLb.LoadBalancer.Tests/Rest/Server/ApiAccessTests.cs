@@ -32,12 +32,12 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("DELETE", "192.0.0.8", 403)]
     [InlineData("DELETE", "fd67:616c:6500::8", 403)]
     [InlineData("POST", "::ffff:10.98.2.11", 403)]
-    public void Refuse_WithoutToken_LetsAnybodyReadAndLoopbackChange(string method, string caller, int? status)
+    public void Refuse_WithTheLocalToken_LetsAnybodyReadAndLoopbackChange(string method, string caller, int? status)
     {
         ApiAccess access = WithoutKey.Api(tokens: null, mutualTls: false, _refusals);
         IPAddress address = IPAddress.Parse(caller);
 
-        Problem? problem = access.Refuse(Request(method, "/api/v1/nodes/node-1", address, authorization: null));
+        Problem? problem = access.Refuse(Request(method, "/api/v1/nodes/node-1", address, $"Bearer {WithoutKey.Local}"));
 
         (problem?.Status).Should().Be(status);
         _refusals.Count(ListenerKind.Api, RefusalReason.Address).Should().Be(status is null ? 0UL : 1);
@@ -50,40 +50,31 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("[fd00::1]", null)]
     [InlineData("localhost", null)]
     [InlineData("LocalHost:5555", null)]
+    [InlineData("lb-1:5555", null)]
+    [InlineData("LB-1.example.:5555", null)]
+    [InlineData("lb-2.example", 403)]
+    [InlineData("other.example", 403)]
+    [InlineData("lb-1.page.example", 403)]
     [InlineData("page.example:5555", 403)]
     [InlineData("127.0.0.1.page.example", 403)]
     [InlineData("localhost.page.example", 403)]
     public void Refuse_WithoutToken_TakesNoRequestByANameThatAWebPageCouldHave(string host, int? status)
     {
         ApiAccess access = WithoutKey.Api(tokens: null, mutualTls: false, _refusals);
-        HttpRequest write = Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Loopback, authorization: null);
-        write.Host = new HostString(host);
 
-        (access.Refuse(write)?.Status).Should().Be(status);
+        (Refuse("/api/v1/nodes")?.Status).Should().Be(status);
 
         _refusals.Count(ListenerKind.Api, RefusalReason.Page).Should().Be(status is null ? 0UL : 1);
-        HttpRequest question = Request("GET", "/metrics", IPAddress.Loopback, authorization: null);
-        question.Host = new HostString(host);
-        access.Refuse(question).Should().BeNull("Prometheus calls replicas by their names");
-    }
+        Refuse("/metrics").Should().BeNull("Prometheus calls replicas by their names");
+        Refuse("/api/v1/status").Should().BeNull();
+        Refuse("/api/v1/nodes", $"Bearer {WithoutKey.Local}").Should().BeNull();
 
-    [Theory]
-    [InlineData("POST", "Origin", "https://page.example", 403)]
-    [InlineData("POST", "Origin", "null", 403)]
-    [InlineData("POST", "Origin", "http://127.0.0.1:3000", 403)]
-    [InlineData("POST", "Sec-Fetch-Site", "cross-site", 403)]
-    [InlineData("POST", "Origin", "http://127.0.0.1:5555", null)]
-    [InlineData("POST", "Sec-Fetch-Site", "same-origin", null)]
-    [InlineData("GET", "Sec-Fetch-Site", "cross-site", null)]
-    public void Refuse_WithoutToken_TakesNoRequestsOfOtherSitesPages(string method, string header, string value, int? status)
-    {
-        ApiAccess access = WithoutKey.Api(tokens: null, mutualTls: false, _refusals);
-        HttpRequest request = Request(method, "/api/v1/blocks", IPAddress.Loopback, authorization: null);
-        request.Scheme = "http";
-        request.Host = new HostString("127.0.0.1:5555");
-        request.Headers[header] = value;
-
-        (access.Refuse(request)?.Status).Should().Be(status);
+        Problem? Refuse(string path, string? authorization = null)
+        {
+            HttpRequest request = Request("GET", path, IPAddress.Loopback, authorization);
+            request.Host = new HostString(host);
+            return access.Refuse(request);
+        }
     }
 
     [Fact]
@@ -169,7 +160,8 @@ public sealed class ApiAccessTests : IDisposable
     {
         ApiAccess access = WithoutKey.Api(tokens: null, mutualTls: false, _refusals);
 
-        access.Refuse(Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Loopback, "Bearer secret")).Should().BeNull();
+        (access.Refuse(Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Loopback, "Bearer secret"))?.Status).Should().Be(403);
+        (access.Refuse(Request("GET", "/api/v1/backup", IPAddress.Loopback, "Bearer secret"))?.Status).Should().Be(403);
         (access.Refuse(Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Parse("10.98.2.11"), "Bearer secret"))?.Status).Should().Be(403);
     }
 
