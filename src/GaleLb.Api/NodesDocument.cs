@@ -11,6 +11,22 @@ public sealed record NodesDocument : AnswerDocument
     /// <summary>Present with open=true: the connections of each replica to all nodes, or why it is missing from the sums.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<ReplicaConnectionsDocument>? CountedBy { get; set; }
+
+    /// <summary>Forgotten nodes that get no clients when they return, oldest first. Absent if there is none, and with filters.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<ForgottenNodeDocument>? Forgotten { get; set; }
+}
+
+/// <summary>A node that was silent for forget_after while it was drained or had the weight 0.</summary>
+public sealed record ForgottenNodeDocument
+{
+    public string Id { get; set; } = "";
+
+    /// <summary>Whether an operator has drained it.</summary>
+    public bool Drained { get; set; }
+
+    /// <summary>Whether an operator has set its weight to 0.</summary>
+    public bool WeightZero { get; set; }
 }
 
 [MayLack(nameof(AppliedIndex), nameof(TableDigest), nameof(AgeMs))]

@@ -96,6 +96,9 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<string, BlacklistEntry> Blacklist { get; init; } =
         ImmutableSortedDictionary.Create<string, BlacklistEntry>(StringComparer.Ordinal);
 
+    /// <summary>Oldest first.</summary>
+    public ImmutableArray<ForgottenDrain> ForgottenDrains { get; init; } = [];
+
     public ImmutableSortedDictionary<ClientPrefix, BlockRecord> Blocks { get; init; } =
         ImmutableSortedDictionary<ClientPrefix, BlockRecord>.Empty;
 
@@ -174,6 +177,8 @@ public sealed record ClusterState
     public FloatingDefinition? FindFloating(IPAddress address) => Floating.FirstOrDefault(one => one.Addresses.Contains(address));
 
     public NodeRecord? FindNode(string name) => Nodes.GetValueOrDefault(name);
+
+    public ForgottenDrain? FindForgottenDrain(string node) => ForgottenDrains.FirstOrDefault(drain => drain.Node == node);
 
     /// <summary>Returns the nodes at an address in the order of their names.</summary>
     public IEnumerable<NodeRecord> NodesAt(IPAddress address)

@@ -75,6 +75,18 @@ public sealed class ReadCommandTests
     }
 
     [Fact]
+    public async Task Nodes_WithForgottenDrains_ListsThemBelow()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/nodes?open=true", """
+            {"nodes":[],"forgotten":[{"id":"a","drained":true,"weight_zero":false},{"id":"b","drained":false,"weight_zero":true}]}
+            """);
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "nodes");
+
+        run.Lines.Should().ContainInOrder("no nodes", "FORGOTTEN NODE RETURNS", "a drained", "b with the weight 0");
+    }
+
+    [Fact]
     public async Task Nodes_Table_AlignsColumns()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/nodes?open=true", Recorded.Nodes);

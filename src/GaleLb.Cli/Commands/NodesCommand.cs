@@ -47,6 +47,21 @@ internal static class NodesCommand
     {
         WriteTable(list.Nodes, call);
         ConnectionCommands.WriteMissing(list.CountedBy ?? [], call.Output);
+        if (list.Forgotten is [_, ..] forgotten)
+            WriteForgotten(forgotten, call.Output);
+    }
+
+    private static void WriteForgotten(IReadOnlyList<ForgottenNodeDocument> nodes, TextOutput output)
+    {
+        TextTable table = new(["FORGOTTEN NODE", "RETURNS"]);
+        foreach (ForgottenNodeDocument node in nodes)
+        {
+            string drained = node.WeightZero ? "drained, with the weight 0" : "drained";
+            table.Add(node.Id, node.Drained ? drained : "with the weight 0");
+        }
+
+        output.WriteLine();
+        table.Write(output);
     }
 
     private static void WriteTable(IReadOnlyList<NodeDocument> nodes, ApiCall call)

@@ -94,7 +94,11 @@ public sealed partial class NodeHealthEvaluator
             if (hasTimedOut && IsWriter(record) && AreOthersTimingOut(record, now))
                 return null;
             DownReason reason = silent ? ReasonOfSilence(process, neverHeard) : ReasonOfFailedCheck(record, process);
-            return DecideFailure(record, reason, EvidenceOf(tracker, process, reason), logTimeNow);
+            FailureEvidence evidence = EvidenceOf(tracker, process, reason);
+            bool isOnlySilent = hasTimedOut && evidence == FailureEvidence.Silence;
+            return isOnlySilent && FindServicesInNeed(tracker, record, process, now) is [_, ..] services
+                ? DecideSpared(tracker, record, services, logTimeNow)
+                : DecideFailure(record, reason, evidence, logTimeNow);
         }
 
         if (process.Last is null)
@@ -274,6 +278,8 @@ public sealed partial class NodeHealthEvaluator
         {
             if (record.SuspectSince is { } suspect)
                 EarlierInLog(suspect.Plus(Settings.ChecksTimeoutMs), orAfter: Settings.ChecksTimeoutMs);
+            if (record.IsSpared)
+                Earlier(now + Interval); // Another node may become healthy.
             if (record.Phase is NodePhase.Down or NodePhase.Blacklisted && !record.FlowsRefused)
                 EarlierInLog(record.PhaseSince.Plus(Settings.FlowGraceMs), orAfter: Settings.ChecksTimeoutMs);
             if (record.Phase == NodePhase.Down)

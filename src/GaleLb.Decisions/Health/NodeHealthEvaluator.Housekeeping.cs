@@ -32,7 +32,8 @@ public sealed partial class NodeHealthEvaluator
         if (state.Nodes.Count >= CrowdedFrom)
         {
             _displaced.Collect(
-                state.Nodes, state.Nodes.Values, n => n is { Place: null, Phase: NodePhase.Down, Draining: false } ? n.PhaseSince : null,
+                state.Nodes, state.Nodes.Values,
+                n => n is { Place: null, Phase: NodePhase.Down, Draining: false, WeightOverride: not 0 } ? n.PhaseSince : null,
                 n => new RemoveNode(n.Name, Force: true), commands, logTimeNow, now);
         }
 

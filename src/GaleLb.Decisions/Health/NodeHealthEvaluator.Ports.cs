@@ -27,17 +27,23 @@ public sealed partial class NodeHealthEvaluator
             // The first port that opens ends an outage.
             if (Array.Exists(services, service => service.Ring is null))
                 return true;
+            if (record.IsSpared && _trackers[record.Name].SparedPorts is { IsInDoubt: true })
+                return true;
             return _trackers[record.Name].Ports is not { } last || last.Seen != record.LastChange || now - last.At >= PortsPeriod;
         }
     }
 
     /// <summary>Records the result for a node of <see cref="FindPortsToProbe"/>. It has no effect if the node has changed since.</summary>
     /// <param name="closed">The services at whose ports a majority got no connection, and no replica got one.</param>
-    public void ProbedPorts(NodeRecord record, IEnumerable<string> closed, TimeSpan now)
+    /// <param name="isReached">Whether a replica has found any port open; null if none has, but too few have answered.</param>
+    public void ProbedPorts(NodeRecord record, IEnumerable<string> closed, bool? isReached, TimeSpan now)
     {
         if (_trackers.GetValueOrDefault(record.Name) is not { } tracker)
             return;
-        tracker.Ports = (record.LastChange, NodeDescription.Canonical([.. closed]), now);
+        ImmutableArray<string> ordered = NodeDescription.Canonical([.. closed]);
+        tracker.Ports = (record.LastChange, ordered, now);
+        if (isReached is { } known)
+            NoteSparedPorts(tracker, record, ordered, known, now);
         Enqueue(tracker);
     }
 

@@ -203,6 +203,7 @@ public sealed partial class NodeHealthEvaluator
         ImmutableArray<Command>.Builder commands = ImmutableArray.CreateBuilder<Command>();
         List<NodeHealthTracker> queue = _queue;
         _queue = [];
+        _hasHealthyNode.Clear();
         foreach (NodeHealthTracker tracker in queue)
         {
             tracker.IsQueued = false;
@@ -298,7 +299,8 @@ public sealed partial class NodeHealthEvaluator
         {
             stillThere += before.ContainsKey(record.Name) ? 1 : 0;
             NodeHealthTracker tracker = _trackers.GetValueOrDefault(record.Name) ?? Watch(record.Name);
-            if (ReferenceEquals(tracker.Record, record) && sameSettings)
+            // A spared node must leave a service as soon as another node has taken over its role.
+            if (ReferenceEquals(tracker.Record, record) && sameSettings && !record.IsSpared)
                 continue;
             NodeInstance process = tracker.Registered(record.Instance, now);
             if (tracker.Record is null && record is { IsUnansweredSuspect: true, IsStatic: false })

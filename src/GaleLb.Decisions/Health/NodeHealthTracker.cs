@@ -49,6 +49,9 @@ internal sealed class NodeHealthTracker(string name)
     /// <summary>The <see cref="NodeRecord.Closed"/> that the replicas have found last, for which version of the record, and when.</summary>
     public (LogIndex Seen, ImmutableArray<string> Closed, TimeSpan At)? Ports { get; set; }
 
+    /// <summary>What the probes have found since the node was last spared.</summary>
+    public SparedPorts? SparedPorts { get; set; }
+
     /// <summary>A message for the node's log, set at <see cref="NoticeAt"/>.</summary>
     public string? Notice { get; set; }
     public TimeSpan NoticeAt { get; set; }

@@ -84,6 +84,7 @@ internal static class StateFields
         Add(fields, "defined", node.IsStatic ? "true" : null);
         Add(fields, "draining", node.Draining ? "true" : null);
         Add(fields, "suspect", node.IsSuspect ? "true" : null);
+        Add(fields, "spared", node.IsSpared ? "true" : null);
         Add(fields, "flows_refused", node.FlowsRefused ? "true" : null);
         return fields;
     }

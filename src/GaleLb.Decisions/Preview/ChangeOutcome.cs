@@ -121,6 +121,8 @@ public static class ChangeOutcome
     [
         .. state.Nodes.Values.Where(node => node.Draining).Select(node => $"the drain of node {node.Name}"),
         .. state.Nodes.Values.Where(n => n.WeightOverride is not null).Select(n => $"the weight {n.WeightOverride} of node {n.Name}"),
+        .. state.ForgottenDrains.Where(drain => drain.IsDrained).Select(drain => $"the drain of node {drain.Node}"),
+        .. state.ForgottenDrains.Where(drain => drain.HasWeightZero).Select(drain => $"the weight 0 of node {drain.Node}"),
         .. state.Blacklist.Values.Where(entry => entry.Ordered).Select(entry => $"the ban of node {entry.Node}"),
         .. state.Blocks.Keys.Select(prefix => $"the block of {prefix}"),
     ];

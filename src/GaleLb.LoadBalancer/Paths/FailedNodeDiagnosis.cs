@@ -99,7 +99,7 @@ internal sealed class FailedNodeDiagnosis(ITableSource tables, IStateSource stor
     private Task<PortState[]> ProbeHealthyAsync(ClusterState cluster, ServiceRow row, NodeRecord suspect, CancellationToken stop)
     {
         ServiceRecord service = cluster.Services[row.Name];
-        IEnumerable<NodeRecord> healthy = cluster.Nodes.Values.Where(node => !node.IsSuspect && service.CanServe(node));
+        IEnumerable<NodeRecord> healthy = cluster.Nodes.Values.Where(node => !node.IsGuarded && service.CanServe(node));
         IEnumerable<NodeRecord> alike = healthy.Where(node => IsIPv4(node) == IsIPv4(suspect) && !prober.IsLocal(node.Place!.Address));
         return Task.WhenAll(alike.Take(ComparedMax).Select(node => prober.ProbeAsync(row, node, stop)));
     }

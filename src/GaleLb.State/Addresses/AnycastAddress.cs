@@ -29,7 +29,7 @@ public sealed record AnycastAddress(IPAddress Address, ImmutableArray<ServiceRec
 
     /// <summary>Whether any service has a node for clients of this address. Failed nodes that a guard keeps do not count.</summary>
     public bool HasNode(ClusterState state) => Services.Where(service => service.HasUsableNodes || service.IsOnFailedNodes).Any(
-        service => state.Nodes.Values.Any(node => !node.IsSuspect && service.HasInRing(node) && HasVersion(service, node)));
+        service => state.Nodes.Values.Any(node => !node.IsGuarded && service.HasInRing(node) && HasVersion(service, node)));
 
     private static bool Withdraws(ServiceRecord service) => service.Definition.WithdrawAfterMs > 0;
 

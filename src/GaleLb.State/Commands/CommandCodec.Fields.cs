@@ -34,6 +34,7 @@ public static partial class CommandCodec
         CommandKind.NodeUnreachable
             when codec.StateVersion >= StateVersions.UnreachableSuspects => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeClosedPorts when codec.StateVersion >= StateVersions.ClosedPorts => Decision(ref codec, kind, (NodeDecision?)value),
+        CommandKind.NodeSpared when codec.StateVersion >= StateVersions.SafeDefaults => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
         CommandKind.PlaceEmptied when codec.StateVersion >= StateVersions.GracefulChanges =>
             PlaceEmptied.Fields(ref codec, (PlaceEmptied?)value),
@@ -116,6 +117,7 @@ public static partial class CommandCodec
             CommandKind.NodeUnreachable => new NodeUnreachable(node, seen, codec.Reason(((NodeUnreachable?)value)?.Reason)),
             CommandKind.NodeClosedPorts => new NodeClosedPorts(
                 node, seen, codec.Texts(((NodeClosedPorts?)value)?.Services, NodeDescription.ServicesMax)),
+            CommandKind.NodeSpared => new NodeSpared(node, seen, codec.Texts(((NodeSpared?)value)?.Services, NodeDescription.ServicesMax)),
             CommandKind.NodeFlowsRefused => new NodeFlowsRefused(node, seen),
             CommandKind.NodeFailsReset => new NodeFailsReset(node, seen),
             CommandKind.NodeForget => new NodeForget(node, seen),

@@ -146,4 +146,7 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 11.</summary>
     SetNodeDrains = 110,
+
+    /// <summary>Requires state version 12.</summary>
+    NodeSpared = 111,
 }

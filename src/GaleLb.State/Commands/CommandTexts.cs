@@ -43,6 +43,7 @@ public static class CommandTexts
         NodeDrainRequests drain => [Node(drain.Node), .. Services("not_serving", drain.NotServing), .. Services(
             "draining", drain.Draining)],
         NodeSecondAddress second => [Node(second.Node), .. Services("not_serving", second.NotServing)],
+        NodeSpared spared => [Node(spared.Node), .. Services("services", spared.Services)],
         NodeClosedPorts closed => [Node(closed.Node), .. Services("services", closed.Services)],
         NodeDecision decision => [Node(decision.Node)],
         DeparturesExpired expired => [Node(expired.Node)],

@@ -43,6 +43,14 @@ public sealed record NodeFailureConfirmed(string Node, LogIndex Seen) : NodeDeci
 /// </summary>
 public sealed record NodeUnreachable(string Node, LogIndex Seen, DownReason Reason) : NodeDecision(CommandKind.NodeUnreachable, Node, Seen);
 
+/// <summary>
+/// Like <see cref="NodeDown"/> with <see cref="DownReason.Timeout"/>, for a node that some services need. If the guards let it go, it
+/// leaves only its other services, and becomes <see cref="NodeRecord.IsSpared"/>.
+/// </summary>
+/// <param name="Services">The services that keep it, in ordinal order.</param>
+public sealed record NodeSpared(string Node, LogIndex Seen, ImmutableArray<string> Services)
+    : NodeDecision(CommandKind.NodeSpared, Node, Seen);
+
 /// <summary>Sets the services whose check on the node fails, in ordinal order. The node continues to serve the others.</summary>
 public sealed record NodeServiceHealth(string Node, LogIndex Seen, ImmutableArray<string> NotServing)
     : NodeDecision(CommandKind.NodeServiceHealth, Node, Seen);

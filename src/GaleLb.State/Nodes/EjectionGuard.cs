@@ -22,6 +22,7 @@ namespace GaleLb.State.Nodes;
 /// <para>
 /// An unreachable suspect leaves in the same way, but min_routable still applies: a missing answer proves less than a wrong one.
 /// </para>
+/// <para>A spared node counts as removed, so that it does not keep a dead node in the rings.</para>
 /// </remarks>
 public static class EjectionGuard
 {
@@ -29,9 +30,11 @@ public static class EjectionGuard
     public static StateText? Hold(ClusterState state, NodeRecord node, LogTime now, FailureEvidence evidence)
     {
         NodeHealthSettings settings = state.NodeHealth;
-        if (!node.InRing || (evidence == FailureEvidence.Answer && IsReplaceable(state, node, now)))
+        if (!node.InRing || node.IsSpared)
             return null;
-        int inRing = state.Tally.InRing;
+        if (evidence == FailureEvidence.Answer && IsReplaceable(state, node, now))
+            return null;
+        int inRing = state.Tally.InRing - state.Tally.Spared;
         int working = inRing - CountBypassedOthers(state, node);
         if (working - 1 < settings.MinRoutable)
             return new StateText(TextCode.HeldByMinRoutable, settings.MinRoutable, working);
@@ -39,7 +42,7 @@ public static class EjectionGuard
         {
             if (evidence == FailureEvidence.Unreachable && !IsSafeFromProbes(state, node) && IsReplaceable(state, node, now))
                 return null;
-            return HoldSuspect(state.Tally.Suspect, inRing, settings, now.Since(since)) ?? HoldSafeSuspect(state, node, since, now);
+            return HoldSuspect(CountGuarded(state), inRing, settings, now.Since(since)) ?? HoldSafeSuspect(state, node, since, now);
         }
 
         int gone = EjectionsSince(state, now.Plus(-settings.ChecksTimeoutMs));
@@ -65,6 +68,8 @@ public static class EjectionGuard
         bool IsHealthy(NodeRecord one) => !one.IsSuspect && (service.HasAsRegular(one) || service.HasAsBackup(one));
     }
 
+    private static int CountGuarded(ClusterState state) => state.Tally.Suspect - state.Tally.Spared;
+
     /// <summary>Whether a suspect is a writer, or has a service that allows no probes.</summary>
     private static bool IsSafeFromProbes(ClusterState state, NodeRecord node) => ProbedServices.OfSuspect(state, node).Any(
         service => !service.Definition.Probes || (service.Definition.Scheduler == Scheduler.First && service.Chosen == node.Name));
@@ -79,7 +84,7 @@ public static class EjectionGuard
             return null;
         ServiceRecord[] probed = [.. state.Services.Values.Where(service => service.Definition.Probes)];
         int gone = probed.Length == 0 ? 0 : state.Nodes.Values.Count(MayHaveLeftByProbes);
-        return HoldSuspect(state.Tally.Suspect + gone, state.Tally.InRing + gone, state.NodeHealth, now.Since(since));
+        return HoldSuspect(CountGuarded(state) + gone, state.Tally.InRing - state.Tally.Spared + gone, state.NodeHealth, now.Since(since));
 
         bool MayHaveLeftByProbes(NodeRecord other)
         {
@@ -104,10 +109,10 @@ public static class EjectionGuard
     {
         // The counts spare most searches through all nodes.
         int candidates = service.Backups.Nodes + (onlyBackups ? 0 : service.Regular.Nodes + service.Draining.Nodes);
-        if (candidates == 0 || state.Tally.Suspect >= state.Tally.InRing)
+        if (candidates == 0 || CountGuarded(state) >= state.Tally.InRing)
             return false;
         bool areEnough = candidates - service.Draining.Nodes > state.Tally.Suspect + 1;
-        return areEnough || state.Nodes.Values.Where(other => !other.IsSuspect && other.Name != node.Name).Any(
+        return areEnough || state.Nodes.Values.Where(other => !other.IsGuarded && other.Name != node.Name).Any(
             other => onlyBackups ? service.HasAsBackup(other) : service.CanServe(other) && !service.Bypasses(other));
     }
 
@@ -116,9 +121,10 @@ public static class EjectionGuard
     {
         // The counts spare the search unless its result can matter.
         int lastResorts = state.Services.Values.Sum(service => service.Draining.Nodes);
-        if (state.Tally.InRing - lastResorts > state.NodeHealth.MinRoutable)
+        if (state.Tally.InRing - state.Tally.Spared - lastResorts > state.NodeHealth.MinRoutable)
             return 0;
-        return state.Nodes.Values.Where(other => other is { InRing: true, Bypassed.IsEmpty: false } && other.Name != node.Name)
+        return state.Nodes.Values
+            .Where(other => other is { InRing: true, IsSpared: false, Bypassed.IsEmpty: false } && other.Name != node.Name)
             .Count(other => state.ServicesOf(other).All(service => service.Bypasses(other)));
     }
 

@@ -85,6 +85,12 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     public bool IsUnansweredSuspect { get; init; }
 
     /// <summary>
+    /// Whether the node is a silent suspect that the guards have let go. It stays only in services that have no other node, and
+    /// <see cref="NotServing"/> lists the rest.
+    /// </summary>
+    public bool IsSpared { get; init; }
+
+    /// <summary>
     /// The services that still use the node although it has failed, and at whose ports no replica gets a connection, in order. For all
     /// others, it may serve clients.
     /// </summary>
@@ -112,6 +118,9 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
 
     public ushort EffectiveWeight => WeightOverride ?? Weight;
     public bool IsSuspect => SuspectSince is not null;
+
+    /// <summary>Whether a guard keeps the node, even if it is dead. A spared node stays only while it accepts connections.</summary>
+    public bool IsGuarded => IsSuspect && !IsSpared;
 
     /// <summary>Whether the node has gale-node, and has stopped in order. Its machine may be gone for good.</summary>
     public bool HasStopped => this is { IsStatic: false, Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained };

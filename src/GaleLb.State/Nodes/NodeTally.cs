@@ -10,6 +10,9 @@ public readonly record struct NodeTally(
     /// <summary>The nodes that are down because their gale-node or server has stopped in order.</summary>
     public int Stopped { get; init; }
 
+    /// <summary>The suspects in the rings that are <see cref="NodeRecord.IsSpared"/>.</summary>
+    public int Spared { get; init; }
+
     internal NodeTally With(NodeRecord? removed, NodeRecord? added)
     {
         NodeTally tally = this;
@@ -29,6 +32,7 @@ public readonly record struct NodeTally(
         Suspect = Suspect + (node.IsSuspect ? by : 0),
         Failing = Failing + (node.IsFailing ? by : 0),
         Stopped = Stopped + (node.HasStopped ? by : 0),
+        Spared = Spared + (node is { IsSpared: true, InRing: true } ? by : 0),
         InRing = InRing + (node.InRing ? by : 0),
     };
 }

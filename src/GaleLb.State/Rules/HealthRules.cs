@@ -24,6 +24,7 @@ internal static class HealthRules
             NodeSuspectCleared => Clear(t, node),
             NodeDown down => TakeDown(t, node, down.Reason, FailureEvidence.Silence),
             NodeUnreachable unreachable => TakeDown(t, node, unreachable.Reason, FailureEvidence.Unreachable),
+            NodeSpared spared => Spare(t, node, spared.Services),
             NodeFailureConfirmed when node.Phase == NodePhase.Down && t.State.StateVersion >= StateVersions.CurrentReasons =>
                 StayDown(t, node),
             NodeFailureConfirmed => TakeDown(t, node, DownReason.NotServing, FailureEvidence.Answer),
@@ -69,7 +70,7 @@ internal static class HealthRules
         if (node.Phase != NodePhase.Probing)
             return WrongPhase(t, node);
         t.PutNode(node, node with { Phase = NodePhase.Routable, PhaseSince = t.Now });
-        t.State = t.State with { Ejections = t.State.Ejections.Except(t.State.Ejections.Where(e => e.Node == node.Name)) };
+        ForgetEjection(t, node.Name);
         bool isChecked = !node.IsStatic || t.State.ServicesOf(node).Any(service => service.Definition.EffectiveCheck is not null);
         t.Record(EventKind.NodeRoutable, node.Name, isChecked || t.State.StateVersion < StateVersions.HeldLists
             ? new StateText(TextCode.ChecksPassed, t.State.NodeHealth.ChecksBeforeRouting)
@@ -82,6 +83,8 @@ internal static class HealthRules
         if (!node.IsSuspect)
             return WrongPhase(t, node);
         t.PutNode(node, node with { SuspectSince = null });
+        if (node.IsSpared)
+            ForgetEjection(t, node.Name);
         t.Record(EventKind.NodeSuspectCleared, node.Name, TextCode.HeardAgain);
         return t.Ok();
     }
@@ -103,6 +106,34 @@ internal static class HealthRules
         return reason is DownReason.Timeout or DownReason.NotServing or DownReason.Unanswered
             ? Fail(t, node, reason, evidence)
             : Leave(t, node, reason);
+    }
+
+    /// <summary>Takes a silent node out of all services but those that need it. The guards decide first, as if it left.</summary>
+    private static CommandAnswer Spare(Transition t, NodeRecord node, ImmutableArray<string> services)
+    {
+        if (NodeDescription.CheckServices("services", services) is { } wrong)
+            return t.Invalid(wrong.Field, wrong.Message);
+        if (node.Phase != NodePhase.Routable)
+            return WrongPhase(t, node);
+        string[] offered = [.. t.State.ServicesOf(node).Select(service => service.Name).Where(node.Passes)];
+        string[] kept = [.. offered.Intersect(services)];
+        if (kept.Length == 0 || !node.InRing || EjectionGuard.Hold(t.State, node, t.Now, FailureEvidence.Silence) is not null)
+            return Fail(t, node, DownReason.Timeout, FailureEvidence.Silence);
+
+        if (!node.IsSuspect)
+            RememberEjection(t, node.Name);
+        t.PutNode(node, node with
+        {
+            SuspectSince = node.SuspectSince ?? t.Now,
+            IsSpared = true,
+            IsUnansweredSuspect = false,
+            NotServing = NodeDescription.Canonical([.. node.NotServing, .. offered.Except(kept)]),
+            DrainRequests = [],
+            IsDrainRequested = false,
+        });
+        StateText needed = new(TextCode.NeededBy, string.Join(", ", kept));
+        t.Record(EventKind.NodeSuspect, node.Name, new(TextCode.StaysRoutable, TextCode.NoHeartbeat, needed));
+        return t.Ok(new(TextCode.KeptAsSuspect, needed));
     }
 
     private static CommandAnswer Leave(Transition t, NodeRecord node, DownReason reason)
@@ -226,7 +257,8 @@ internal static class HealthRules
         if (t.Now.Since(node.PhaseSince) < t.State.NodeHealth.ForgetAfterMs)
             return t.Conflict($"node '{node.Name}' is within forget_after");
         RegistrationRules.Drop(t, node);
-        t.Record(EventKind.NodeForgotten, node.Name, new(TextCode.SilentForForgetAfter, t.State.NodeHealth.ForgetAfterMs));
+        StateText cause = new(TextCode.SilentForForgetAfter, t.State.NodeHealth.ForgetAfterMs);
+        t.Record(EventKind.NodeForgotten, node.Name, ForgottenDrainRules.Keep(t, node) ? new(TextCode.DrainStays, cause) : cause);
         return t.Ok();
     }
 
@@ -249,6 +281,9 @@ internal static class HealthRules
             ejections = ejections.Remove(ejections[0]);
         t.State = t.State with { Ejections = ejections.Add(new Ejection(t.Now, node)) };
     }
+
+    private static void ForgetEjection(Transition t, string node) =>
+        t.State = t.State with { Ejections = t.State.Ejections.Except(t.State.Ejections.Where(e => e.Node == node)) };
 
     private static CommandAnswer WrongPhase(Transition t, NodeRecord node) =>
         t.Conflict($"node '{node.Name}' is {(node.IsSuspect ? "suspect" : node.Phase.ToString().ToLowerInvariant())}");

@@ -15,7 +15,12 @@ internal static class NodeCommandRules
         if (command is DefineNode define)
             return define.IsGuarded ? t.Attempt(() => DefineGuarded(t, define.Definition)) : DefinitionRules.Define(t, define.Definition);
         if (t.State.FindNode(command.Node) is not { } node)
-            return t.UnknownNode(command.Node);
+        {
+            return t.State.FindForgottenDrain(command.Node) is { } forgotten
+                ? ForgottenDrainRules.Apply(t, forgotten, command)
+                : t.UnknownNode(command.Node);
+        }
+
         return command switch
         {
             DrainNode drain => Drain(t, node, drain),
@@ -30,12 +35,12 @@ internal static class NodeCommandRules
     /// <summary>The guards see each drain after those before it. The caller takes all back if one is refused.</summary>
     public static CommandAnswer SetDrains(Transition t, SetNodeDrains command)
     {
-        if (command.Nodes.FirstOrDefault(name => t.State.FindNode(name) is null) is { } unknown)
+        if (command.Nodes.FirstOrDefault(name => t.State.FindNode(name) is null && t.State.FindForgottenDrain(name) is null) is { } unknown)
             return t.UnknownNode(unknown);
         bool hasChanged = false;
         foreach (string name in command.Nodes)
         {
-            bool wasDrained = t.State.Nodes[name].Draining;
+            bool wasDrained = t.State.FindNode(name)?.Draining ?? t.State.FindForgottenDrain(name) is { IsDrained: true };
             CommandAnswer answer = Apply(t, command.IsDrained ? new DrainNode(name, command.Force) : new UndrainNode(name));
             if (!answer.IsOk && hasChanged && command.IsDrained)
                 return t.Conflict($"without the other named nodes, {answer.Message}", answer.Field);

@@ -107,6 +107,7 @@ internal static class RestoreRules
             NodeIndexesFree = next.NodeIndexesFree,
             GenerationNext = next.GenerationNext,
             Blacklist = next.Blacklist,
+            ForgottenDrains = next.ForgottenDrains,
             Ejections = next.Ejections,
             Blocks = next.Blocks,
             Lingering = placed.Lingering,

@@ -82,6 +82,8 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     /// </summary>
     public NodeRecord PutNode(NodeRecord? before, NodeRecord after)
     {
+        if (before is null)
+            after = ForgottenDrainRules.Resume(this, after);
         ImmutableArray<string> bypassed = FindingRules.BypassesAfter(State, before, after);
         foreach (string service in before?.Bypassed ?? [])
         {
@@ -96,6 +98,7 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
             Bypassed = bypassed,
             Closed = ClosedPortRules.After(State, before, after),
             IsUnansweredSuspect = after.IsUnansweredSuspect && after.IsSuspect,
+            IsSpared = after.IsSpared && after.IsSuspect,
         });
     }
 
@@ -119,6 +122,9 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     /// <summary>Replaces a record by one at the same place, which may have another name. The caller counts all services again.</summary>
     public void Overwrite(NodeRecord before, NodeRecord after)
     {
+        // A rename can drop the last drain request. A snapshot then lacks this mark, and its reader would count the node differently.
+        if (after.DrainRequests.IsEmpty && State.StateVersion >= StateVersions.SafeDefaults)
+            after = after with { IsDrainRequested = false };
         after = after with { LastChange = Index, RingTokens = RingInput.Tokens(State.HashSeed, after) };
         ImmutableSortedSet<NodeAtAddress> holders = State.AddressHolders.Except(AddressesOf(before)).Union(AddressesOf(after));
         State = State with

@@ -41,6 +41,9 @@ internal sealed class HealthSimulation
     public List<Command> Proposed { get; } = [];
     public Func<Command, bool> Losing { get; set; } = _ => false;
 
+    /// <summary>Whether a majority of the replicas reports its probes of spared nodes.</summary>
+    public bool AreProbesAnswered { get; set; } = true;
+
     public SimulatedNode this[string name] => _nodes[name];
     public NodeRecord Record(string name) => State.FindNode(name.Split('#')[0]) ?? throw new InvalidOperationException($"no node {name}");
     public IEnumerable<string> Ring(string service) => State.Nodes.Values.Where(State.Services[service].HasInRing).Select(n => n.Name);
@@ -75,6 +78,7 @@ internal sealed class HealthSimulation
             }
 
             Decide();
+            ProbeSpared();
         }
 
         return this;
@@ -148,7 +152,7 @@ internal sealed class HealthSimulation
         Check.NoteChanges(State, Now);
         ImmutableArray<NodeRecord> nodes = Check.FindPortsToProbe(Now);
         foreach (NodeRecord node in nodes)
-            Check.ProbedPorts(node, closedOn(node.Name), Now);
+            Check.ProbedPorts(node, closedOn(node.Name), isReached: null, Now);
         Run(0.1);
         return string.Join(' ', nodes.Select(node => node.Name));
     }
@@ -161,6 +165,21 @@ internal sealed class HealthSimulation
         ulong? checksIndex = simulated.NamesChecks ? simulated.ChecksIndex ?? State.FindChecksIndex().Value : null;
         Check.Observe(simulated.Heartbeat() with { ChecksIndex = checksIndex }, Now);
         simulated.NextAt = Now + TimeSpan.FromMilliseconds(State.NodeHealth.HeartbeatIntervalMs);
+    }
+
+    private void ProbeSpared()
+    {
+        if (State.Tally.Spared == 0)
+            return;
+        Check.NoteChanges(State, Now);
+        foreach (NodeRecord node in Check.FindPortsToProbe(Now).Where(node => node.IsSpared))
+        {
+            SimulatedNode simulated = _nodes.Values.First(one => one.Name == node.Name);
+            string[] tried = [.. ProbedServices.InUseDespiteFailure(State, node).Select(service => service.Name)];
+            bool? isReached = AreProbesAnswered ? tried.Intersect(simulated.OpenPorts).Any() : null;
+            bool isCertain = AreProbesAnswered && simulated.AreOtherPortsClosed;
+            Check.ProbedPorts(node, isCertain ? tried.Except(simulated.OpenPorts) : [], isReached, Now);
+        }
     }
 
     private void Decide()
@@ -194,6 +213,12 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
 
     public SecondReport? Second { get; set; }
     public bool Silent { get; set; }
+
+    /// <summary>The services at whose ports a probe reaches it while it is spared. By default, a silent node is dead.</summary>
+    public ImmutableArray<string> OpenPorts { get; set; } = [];
+
+    /// <summary>False if a probe cannot tell about the other ports, as with UDP behind a router.</summary>
+    public bool AreOtherPortsClosed { get; set; } = true;
 
     /// <summary>False for a node of an earlier release.</summary>
     public bool NamesChecks { get; set; } = true;

@@ -206,7 +206,8 @@ public sealed class NodeHealthEvaluatorTests
         simulation.Run(120);
 
         simulation.State.Tally.Should().Match<NodeTally>(t => t.Routable == 5 && t.Suspect == 5 && t.Down == 5);
-        simulation.Proposed.Count(c => c is NodeDown).Should().Be(10, "what is held back is not proposed over and over");
+        simulation.Proposed.Count(c => c is NodeSpared).Should().Be(10, "what is held back is not proposed over and over");
+        simulation.Proposed.Count(c => c is NodeDown).Should().Be(5, "the spared nodes are dead");
         simulation["n10"].Silent = false;
         simulation.Until(() => !simulation.Record("n10").IsSuspect, atMost: 1.2);
     }

@@ -8,10 +8,12 @@ namespace GaleLb.State.Tests.Rules;
 /// outdated. Each node has its own address, and there is only one service.
 /// </summary>
 /// <param name="sparesLastNodes">Whether the last node of a service is not blacklisted, as from state version 4 on.</param>
+/// <param name="keepsDrains">Whether a drain and the weight 0 outlast their node, as from state version 12 on.</param>
 internal sealed class NaiveNodes(
-    int blackListAfterFails, long blackListExpiryMs, long flowGraceMs, long forgetAfterMs, bool sparesLastNodes)
+    int blackListAfterFails, long blackListExpiryMs, long flowGraceMs, long forgetAfterMs, bool sparesLastNodes, bool keepsDrains)
 {
     private readonly Dictionary<string, NaiveNode> _nodes = [];
+    private readonly Dictionary<string, (bool Draining, bool HasWeightZero)> _forgotten = [];
     private readonly Dictionary<string, (long Until, bool Ordered)> _blacklist = [];
 
     private bool IsDeserted => sparesLastNodes && !_nodes.Values.Any(n => n.Phase == NodePhase.Routable && n.CanServe);
@@ -50,7 +52,7 @@ internal sealed class NaiveNodes(
         BlacklistExpired c => _blacklist.TryGetValue(c.Node, out var entry) && now >= entry.Until && EndBlacklisting(c.Node, now),
         UnbanNode c => _blacklist.ContainsKey(c.Node) && EndBlacklisting(c.Node, now),
         NodeDecision c => _nodes.TryGetValue(c.Node, out NaiveNode? node) && Decide(c, node, now),
-        NodeCommand c => _nodes.TryGetValue(c.Node, out NaiveNode? node) && Request(c, node, now),
+        NodeCommand c => _nodes.TryGetValue(c.Node, out NaiveNode? node) ? Request(c, node, now) : RequestOfForgotten(c),
         _ => throw new InvalidOperationException(command.ToString()),
     };
 
@@ -59,8 +61,11 @@ internal sealed class NaiveNodes(
         if (!_nodes.TryGetValue(c.Node, out NaiveNode? node))
         {
             bool banned = _blacklist.ContainsKey(c.Node);
+            _forgotten.Remove(c.Node, out (bool Draining, bool HasWeightZero) orders);
             _nodes[c.Node] = new NaiveNode
             {
+                Draining = orders.Draining,
+                Weight = orders.HasWeightZero ? 0 : null,
                 Phase = banned ? NodePhase.Blacklisted : c.Serving ? NodePhase.Probing : NodePhase.Down,
                 Reason = banned || c.Serving ? DownReason.None : DownReason.NotServing,
                 Refused = banned,
@@ -99,6 +104,8 @@ internal sealed class NaiveNodes(
                 node.Fails = 0;
                 return true;
             case NodeForget when node.Phase == NodePhase.Down && now - node.Since >= forgetAfterMs:
+                if (keepsDrains && !node.CanServe)
+                    _forgotten[c.Node] = (node.Draining, node.Weight == 0);
                 return _nodes.Remove(c.Node);
             default:
                 return false;
@@ -128,6 +135,16 @@ internal sealed class NaiveNodes(
             default:
                 return false;
         }
+    }
+
+    private bool RequestOfForgotten(NodeCommand c)
+    {
+        if (c is not (UndrainNode or RemoveNode or SetNodeWeight { Weight: null }) || !_forgotten.Remove(c.Node, out var orders))
+            return false;
+        orders = (orders.Draining && c is SetNodeWeight, orders.HasWeightZero && c is UndrainNode);
+        if (orders != default)
+            _forgotten[c.Node] = orders;
+        return true;
     }
 
     private bool EndBlacklisting(string name, long now)

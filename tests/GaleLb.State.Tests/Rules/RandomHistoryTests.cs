@@ -158,7 +158,7 @@ public sealed class RandomHistoryTests
         };
         Random random = new(seed);
         Cluster cluster = Cluster.BootstrappedAt(version, health);
-        NaiveNodes naive = new(3, 20_000, 30_000, 60_000, sparesLastNodes: version >= 4);
+        NaiveNodes naive = new(3, 20_000, 30_000, 60_000, sparesLastNodes: version >= 4, keepsDrains: version >= 12);
         Dictionary<CommandKind, int> accepted = [];
         for (int step = 0; step < 4000; step++)
         {
@@ -322,6 +322,7 @@ public sealed class RandomHistoryTests
             ({ Draining: true }, _) => new UndrainNode(name),
             ({ } node, < 3) => new NodeServiceHealth(name, node.LastChange, some),
             ({ } node, < 5) => new NodeClosedPorts(name, node.LastChange, some),
+            ({ } node, 11) when state.StateVersion >= StateVersions.SafeDefaults => new NodeSpared(name, node.LastChange, some),
             (_, < 8) => new ReplaceService(Switched(random, Cluster.Service(service.Name, service.Definition.Port))),
             _ when service.IsHeld => new RetryCheck(service.Name, service.CheckChange, Force: random.Next(4) == 0),
             _ => new ServiceChecked(

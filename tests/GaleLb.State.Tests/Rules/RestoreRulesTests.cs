@@ -121,7 +121,7 @@ public sealed class RestoreRulesTests
         typeof(ClusterState).GetProperties().Where(property => property.CanWrite).Select(property => property.Name).Should().BeEquivalentTo(
             [
                 "HashSeed", "Services", "Rings", "Nodes", "AddressHolders", "Tally", "Retired", "Blacklist", "Ejections", "Blocks",
-                "Groups", "Pools", "Size", "Lingering", "Bindings", "Access", "Floating",
+                "Groups", "Pools", "Size", "Lingering", "Bindings", "Access", "Floating", "ForgottenDrains",
                 "AppliedIndex", "LogTime", "StateVersion", "ClusterId", "NodeHealth", "Baseline", "Staged", "SettingsLastChange",
                 "MemberFiles", "MemberFilesLastChange", "Addresses", "DrainedMembers", "WithdrawnAddresses", "Events",
                 "FailoverTimes", "WriterFence",

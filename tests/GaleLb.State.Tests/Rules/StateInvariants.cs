@@ -40,6 +40,7 @@ internal static class StateInvariants
         {
             Failing = nodes.Count(n => n.State == NodeState.Routable && n.NotServing.Except(n.DrainRequests).Any()),
             Stopped = nodes.Count(n => n.HasStopped),
+            Spared = nodes.Count(n => n.IsSpared && n.IsSuspect && n.InRing),
         };
         if (state.Tally != expected)
             Assert.Fail($"tally {state.Tally} but {expected}");

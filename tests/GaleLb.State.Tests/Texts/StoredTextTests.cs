@@ -40,8 +40,9 @@ public sealed class StoredTextTests
 
         Enum.GetValues<TextCode>().Except(state.Events.Select(e => e.Text).Concat(answers).SelectMany(Codes))
             .Should().BeEquivalentTo(
-                [TextCode.ServiceCount, TextCode.NoReason, TextCode.AddressTaken, TextCode.ServiceFlags],
-                "a cluster starts with version 1, a node that returns has an address, and all flags of a service have a meaning");
+                [TextCode.ServiceCount, TextCode.NoReason, TextCode.AddressTaken, TextCode.ServiceFlags, TextCode.DrainDropped],
+                "a cluster starts with version 1, a node that returns has an address, all flags of a service have a meaning, "
+                + "and ForgottenDrainTests has the thousand drains");
 
         static IEnumerable<TextCode> Codes(StateText text) => text.Values.SelectMany(Codes).Prepend(text.Code);
     }

@@ -51,6 +51,8 @@ internal sealed class TextHistory
             history.ReleaseFloating();
         if (version >= StateVersions.HeldLists)
             history.KeepFailedNodes();
+        if (version >= StateVersions.SafeDefaults)
+            history.OutlastSilence();
         return history._cluster.State;
     }
 
@@ -87,6 +89,19 @@ internal sealed class TextHistory
         Do(new NodeServiceHealth("blue", Seen("blue"), ["shop"]));
         Do(new NodeClosedPorts("blue", Seen("blue"), ["shop"]));
         Do(new NodeClosedPorts("blue", Seen("blue"), []));
+    }
+
+    private void OutlastSilence()
+    {
+        Do(new AddService(Cluster.Service("mail", 25)));
+        Do(new NodeRegister("quiet", LogIndex.Zero, Cluster.At("10.0.8.3"), Serving: true));
+        Do(new NodeRoutable("quiet", Seen("quiet")));
+        Do(new NodeSpared("quiet", Seen("quiet"), ["mail"]));
+        Do(new DrainNode("quiet", Force: true));
+        Do(new NodeDown("quiet", Seen("quiet"), DownReason.Leaving));
+        _cluster.Wait(_cluster.State.NodeHealth.ForgetAfterMs);
+        Do(new NodeForget("quiet", Seen("quiet")));
+        Do(new NodeRegister("quiet", LogIndex.Zero, Cluster.At("10.0.8.3"), Serving: true));
     }
 
     private void RenameServices()

@@ -26,7 +26,8 @@ internal sealed class ClosedPortMonitor(
         {
             IEnumerable<IGrouping<string, ProbedPort>> closed = ports[node.Name].GroupBy(port => port.Service, StringComparer.Ordinal)
                 .Where(votes => votes.Count() >= quorum && !votes.Any(port => port.IsOpen));
-            health.ProbedPorts(node, closed.Select(votes => votes.Key));
+            bool isReached = ports[node.Name].Any(port => port.IsOpen);
+            health.ProbedPorts(node, closed.Select(votes => votes.Key), isReached || answers.Length >= quorum ? isReached : null);
         }
     }
 }

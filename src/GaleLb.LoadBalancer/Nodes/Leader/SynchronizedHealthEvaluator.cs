@@ -114,10 +114,10 @@ internal sealed class SynchronizedHealthEvaluator(
     }
 
     /// <inheritdoc cref="NodeHealthEvaluator.ProbedPorts"/>
-    public void ProbedPorts(NodeRecord node, IEnumerable<string> closed)
+    public void ProbedPorts(NodeRecord node, IEnumerable<string> closed, bool? isReached)
     {
         lock (_gate)
-            _evaluator.ProbedPorts(node, closed, _now.Time);
+            _evaluator.ProbedPorts(node, closed, isReached, _now.Time);
     }
 
     /// <summary>Records that a follower has sent a batch.</summary>

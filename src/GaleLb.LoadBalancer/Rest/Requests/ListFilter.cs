@@ -19,6 +19,7 @@ internal static class ListFilter
     private const string Suspect = "suspect", Failing = "failing";
     private static readonly ImmutableArray<string> States = [.. Enum.GetValues<NodeState>().Select(Word), Suspect, Failing];
     private static readonly ImmutableArray<string> ServiceStates = ["serving", "on_backup", "checking", "no_nodes"];
+    private static readonly ImmutableArray<string> NodeFilters = ["state", "service", "name", "search"];
     private static readonly ImmutableArray<EventKind> Kinds = [.. Enum.GetValues<EventKind>()];
 
     /// <summary>Nodes by <c>state</c>, <c>service</c>, <c>name</c> and <c>search</c>.</summary>
@@ -49,6 +50,8 @@ internal static class ListFilter
 
         bool MatchesText(NodeRecord node) => (names.Length == 0 || Matches(names, node.Name)) && isFound(node);
     }
+
+    public static bool HasNodeFilter(HttpRequest request) => NodeFilters.Any(request.Query.ContainsKey);
 
     /// <summary>Services by <c>state</c> and <c>search</c>.</summary>
     public static Func<ServiceRecord, bool> OfServices(HttpRequest request)

@@ -85,6 +85,8 @@ internal sealed class NodeApi(
         NodesDocument answer = Nodes(state, ListPage.Read(request).Of(sorted));
         foreach (NodeDocument node in answer.Nodes)
             (node.Rates, node.ClusterOpenConnections) = (rates(node.Id), open?.Of(node.Id));
+        if (!state.ForgottenDrains.IsEmpty && !ListFilter.HasNodeFilter(request))
+            answer.Forgotten = [.. state.ForgottenDrains.Select(Describe)];
         return Results.Json(answer with { Total = found.Length, CountedBy = open?.Replicas }, RestJson.Answers.NodesDocument);
     }
 
@@ -177,6 +179,9 @@ internal sealed class NodeApi(
             Warning = states.ConflictsIn(state).Warning(node),
         }.With(NodeKeys.Parameters.Keys, node);
     }
+
+    private static ForgottenNodeDocument Describe(ForgottenDrain drain) =>
+        new() { Id = drain.Node, Drained = drain.IsDrained, WeightZero = drain.HasWeightZero };
 
     private IResult Blacklist()
     {

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes.Leader;
 
-/// <summary>All three nodes fall silent, and n2 and n3 stay as suspects. The leader gets no connection to them.</summary>
+/// <summary>All three nodes fall silent, and stay as suspects. n1 is spared. The leader gets no connection to them.</summary>
 public sealed class ClosedPortMonitorTests
 {
     [Theory]
@@ -34,11 +34,14 @@ public sealed class ClosedPortMonitorTests
         await monitor.RunOnceAsync(CancellationToken.None);
         await side.RoundAsync();
 
-        ports.Probed.Should().Equal("n2", "n3");
+        ports.Probed.Should().Equal("n1", "n2", "n3");
         side.Node("n2").Closed.Should().Equal(isClosed ? [service] : []);
+        side.Node("n1").InRing.Should().Be(!isClosed);
     }
 
     private static ConnectResponse Finds(string service, bool? isOpen) => isOpen is { } known
-        ? new ConnectResponse { Ports = { new ProbedPort { Node = "n2", Service = service, IsOpen = known } } }
+        ? new ConnectResponse { Ports = { Port("n1", service, known), Port("n2", service, known) } }
         : new ConnectResponse();
+
+    private static ProbedPort Port(string node, string service, bool isOpen) => new() { Node = node, Service = service, IsOpen = isOpen };
 }
