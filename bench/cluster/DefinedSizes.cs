@@ -3,7 +3,7 @@ using System.Text;
 
 namespace GaleLb.Bench.Cluster;
 
-/// <summary>Services and nodes for the replicas' files. The services use UDP, so that no checks hide what their number costs.</summary>
+/// <summary>Services and nodes for the replicas' files. Each service has a range, so that no checks hide what their number costs.</summary>
 internal static class DefinedSizes
 {
     /// <summary>Each service gets nodes, and so a ring, of its own.</summary>
@@ -13,7 +13,8 @@ internal static class DefinedSizes
         for (int service = 0; service < services; service++)
         {
             text.Append(
-                CultureInfo.InvariantCulture, $"[[services]]\nname = \"s-{service}\"\nport = {1000 + service}\nprotocol = \"udp\"\n");
+                CultureInfo.InvariantCulture,
+                $"[[services]]\nname = \"s-{service}\"\nport = \"{1000 + (2 * service)}-{1001 + (2 * service)}\"\nprotocol = \"udp\"\n");
         }
 
         for (int node = 0; node < nodes; node++)

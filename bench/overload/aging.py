@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from gale import TIMEOUT
 from harness.checks import wait
-from network import Network, nodes, service
+from network import Network, nodes, unchecked
 from rounds import in_turn
 
 Result = tuple[int, str, str, float]
@@ -20,7 +20,7 @@ ROUNDS = 6
 
 def definitions(weight: int) -> str:
     """Returns 22 kB, which end with the weight of the last node."""
-    return service(81, 'protocol = "udp"') + nodes(500) + f"weight = {weight}\n"
+    return unchecked(81) + nodes(500) + f"weight = {weight}\n"
 
 
 def reload(network: Network, weight: int) -> None:

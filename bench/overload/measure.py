@@ -15,13 +15,13 @@ import rounds
 from gale import TIMEOUT, run_benchmark
 from harness.checks import wait
 from harness.rest import Connection
-from network import ADDRESS, FARM, LOAD, PORT, Network, address_of, nodes, service
+from network import ADDRESS, FARM, LOAD, PORT, Network, address_of, nodes, service, unchecked
 from report import report
 
 Figures = Iterator[tuple[str, float]]
 Change = Callable[[Network, str], None]
 PATIENCE = 0.9  # of a new connection, in seconds; clients repeat a SYN after 1 s
-UNCHECKED = service(81, 'protocol = "udp"')
+UNCHECKED = unchecked(81)
 
 
 def read_metrics(network: Network) -> Figures:
@@ -63,7 +63,7 @@ def add_tls(network: Network) -> Figures:
 def add_lists(network: Network) -> Figures:
     name, chance = "application-server-{:04}.example.org", random.Random(1)
     names = [name.format(n) for n in range(320)]
-    lists = "".join(service(port, f'protocol = "udp"\nnodes = {chance.sample(names, 300)}') for port in range(2000, 2500))
+    lists = "".join(unchecked(port, f"nodes = {chance.sample(names, 300)}") for port in range(2000, 3000, 2))
     return add(network, lists + nodes(len(names), name))
 
 

@@ -32,6 +32,11 @@ def service(port: int, keys: str = "") -> str:
     return f'[[services]]\nname = "s{port}"\naddresses = ["{ADDRESS}"]\nport = {port}\n{keys}\n'
 
 
+def unchecked(port: int, keys: str = "") -> str:
+    """Returns a service with two ports. A range has no default check."""
+    return f'[[services]]\nname = "s{port}"\naddresses = ["{ADDRESS}"]\nport = "{port}-{port + 1}"\nprotocol = "udp"\n{keys}\n'
+
+
 def with_share(nice: int = -10) -> list[object]:
     return ["setsid", "sh", "-c", WITH_SHARE, nice]
 

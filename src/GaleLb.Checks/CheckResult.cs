@@ -25,6 +25,12 @@ public readonly record struct CheckResult(CheckOutcome Outcome, string Detail)
     /// <summary>Whether the node has refused the TCP connection, so that no server has seen the check.</summary>
     public bool IsRefusal { get; init; }
 
+    /// <summary>Whether the connection has failed or the time has run out, so that no answer of a server was judged.</summary>
+    public bool IsBrokenOff { get; init; }
+
+    /// <summary>Whether the check could not ask its question: it has not reached the server, or a database has turned it away.</summary>
+    public bool LacksAnswer => IsBrokenOff || Outcome == CheckOutcome.Unreached || Login is LoginOutcome.Full or LoginOutcome.Refused;
+
     /// <summary>Of a check that has not passed: what a database has answered.</summary>
     public LoginOutcome Login { get; init; }
 
@@ -42,5 +48,5 @@ public readonly record struct CheckResult(CheckOutcome Outcome, string Detail)
     /// <summary>The server has sent nothing until the timeout. Without a connection, nothing shows that its machine is alive.</summary>
     internal static CheckResult Late(IPEndPoint target, bool isUdp) => isUdp
         ? new CheckResult(CheckOutcome.Unreached, $"sending to {target}: no answer in time")
-        : Failed($"{target} accepted a connection, but did not answer in time");
+        : Failed($"{target} accepted a connection, but did not answer in time") with { IsBrokenOff = true };
 }

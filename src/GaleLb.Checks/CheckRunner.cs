@@ -12,6 +12,9 @@ public sealed class CheckRunner(CheckSecrets secrets, TimeProvider time)
 {
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long the default check of UDP waits for a refusal of this machine. Other checks of its round wait for it.</summary>
+    private static readonly TimeSpan OwnRefusalTimeout = TimeSpan.FromMilliseconds(250);
+
     private readonly MySqlLogins _logins = new(time);
 
     public CheckSecrets Secrets { get; } = secrets;
@@ -36,6 +39,13 @@ public sealed class CheckRunner(CheckSecrets secrets, TimeProvider time)
     {
         if (target.Check is { Type: CheckType.Tcp, Send: "", Expect: "", Steps.IsEmpty: true })
             return await ConnectAsync(target.EndPoint, Own, timeout);
+        if (target.IsDefaultUdp && Own.Contains(target.EndPoint.Address))
+        {
+            using CancellationTokenSource limit = new(OwnRefusalTimeout, time);
+            using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, timeout);
+            return await RunAsync(target with { IsDefaultUdp = false }, either.Token);
+        }
+
         Credentials credentials;
         try
         {
@@ -127,7 +137,7 @@ public sealed class CheckRunner(CheckSecrets secrets, TimeProvider time)
         }
         catch (Exception error) when (error is IOException or AuthenticationException)
         {
-            return CheckResult.Failed($"{target.EndPoint}: {error.GetBaseException().Message}");
+            return CheckResult.Failed($"{target.EndPoint}: {error.GetBaseException().Message}") with { IsBrokenOff = error is IOException };
         }
         finally
         {
@@ -189,5 +199,8 @@ public sealed class CheckRunner(CheckSecrets secrets, TimeProvider time)
     private static CheckResult Failure(string action, SocketException error) => new(
         error.SocketErrorCode is SocketError.ConnectionRefused or SocketError.ConnectionReset
             ? CheckOutcome.Failed : CheckOutcome.Unreached,
-        $"{action}: {error.Message}");
+        $"{action}: {error.Message}")
+    {
+        IsBrokenOff = true,
+    };
 }

@@ -83,7 +83,7 @@ internal sealed class NodeAgent(
         await using SecondAddressMonitor second = new(new(options, time, log.Write, log.Warn), options.HealthCheck.Interval, time);
         await using NodeChecks checks = new(options, time, TakeReport, log.Write) { BeforeReturn = second.CatchUpAsync };
         await using TrialChecks trials = new(options, time, log.Write);
-        await using FaultMonitor faults = new(options, host, time, log.Write, log.Warn);
+        await using FaultMonitor faults = new(options, host, time, log.Write, log.Warn) { ReadCheckFaults = () => checks.Faults };
         Caller caller = new(identity.Name, options.Node.Ip, () => credentials.Read(time));
         ReplicaConnector connector = new(replicas, _selector, caller, time, Progress, TakeFailure, WarnOfFailedList);
         try

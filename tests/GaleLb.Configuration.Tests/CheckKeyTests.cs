@@ -96,8 +96,7 @@ public sealed class CheckKeyTests
     }
 
     [Fact]
-    public void Read_UdpServiceWithNodesAndNoCheck_Warns() =>
-        Read($"protocol = 'udp'\n{Node}").Warnings.Should().ContainSingle().Which.ToString().Should().Contain("UDP service has no check");
+    public void Read_UdpServiceWithNodesAndNoCheck_DoesNotWarn() => Read($"protocol = 'udp'\n{Node}").Warnings.Should().BeEmpty();
 
     private static ConfigurationResult<LoadBalancerOptions> Read(string keys) => ConfigurationErrorTests.ReadLoadBalancer(Head + keys);
 }

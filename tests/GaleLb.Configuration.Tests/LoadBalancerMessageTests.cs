@@ -85,10 +85,10 @@ public sealed class LoadBalancerMessageTests
     [InlineData("", "dns = 'a'\nname_servers = ['10.1']", "*name_servers[0]: * is not one*")]
     [InlineData("", "dns = 'a'\nname_servers = ['fe80::1%1']", "*name_servers[0]: * is not one*")]
     [InlineData("", "dns = 'a'\nname_servers = ['[fd00::1]:53']", null)]
-    [InlineData("protocol = 'udp'", "dns = 'a.b'", "warning: *this UDP service has no check*")]
-    [InlineData("protocol = 'udp'", "dns = 'a.b'\nservices = ['web']", "warning: *this UDP service has no check*")]
-    [InlineData("protocol = 'udp'\ncheck.type = 'udp'", "dns = 'a.b'", null)]
-    [InlineData("protocol = 'udp'\nnodes = ['other']", "dns = 'a.b'", null)]
+    [InlineData("scheduler = 'least_load'", "dns = 'a.b'", "warning: *has no effect on the nodes*")]
+    [InlineData("scheduler = 'least_load'", "dns = 'a.b'\nservices = ['web']", "warning: *has no effect on the nodes*")]
+    [InlineData("protocol = 'udp'", "dns = 'a.b'", null)]
+    [InlineData("scheduler = 'least_load'\nnodes = ['other']", "dns = 'a.b'", null)]
     [InlineData("scheduler = 'least_load'", "dns = 'a.b'\nother_services = ['other']", null)]
     public void Read_ServiceAndNode_ReportsOnlyTheMistake(string service, string node, string? message) =>
         Expect($"{Web}{service}\n{Db}{node}", message);

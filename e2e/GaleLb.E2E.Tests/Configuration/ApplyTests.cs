@@ -60,9 +60,10 @@ public sealed class ApplyTests : BareReplicaTests
             }
         }
 
-        // The nodes have no check, because their services are UDP.
+        // The nodes have no check, because their services are ranges.
         static string Large(int round) => string.Concat(
-            Enumerable.Range(0, 500).Select(i => $"[[services]]\nname = 'r{round}-s{i}'\nport = {20000 + i}\nprotocol = 'udp'\n").Concat(
+            Enumerable.Range(0, 500).Select(
+                i => $"[[services]]\nname = 'r{round}-s{i}'\nport = '{20000 + (2 * i)}-{20001 + (2 * i)}'\nprotocol = 'udp'\n").Concat(
                 Enumerable.Range(0, 1000).Select(
                     i => $"[[nodes]]\nname = 'r{round}-n{i}'\nip = '10.98.2.{20 + (i / 5)}'\nport = {30000 + i}\nweight = 0\n"
                         + $"services = ['r{round}-s{i % 500}']\n")));

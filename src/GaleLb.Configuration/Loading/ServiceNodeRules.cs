@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
@@ -36,13 +35,6 @@ internal static class ServiceNodeRules
             }
 
             bool hasNodes = nodes.Any(definition.Includes) || sources.Any(source => FindsMembers(source, definition));
-            if (hasNodes && definition is { Protocol: Protocol.Udp, HealthCheck: null })
-            {
-                service.Section.Warn(service.PortKey,
-                    "this UDP service has no check, so a node in [[nodes]] gets datagrams even if its server has stopped; expected a "
-                    + "service in [[services]] with a check, such as { type = \"udp\" }");
-            }
-
             if (hasNodes && definition.Scheduler.Implementation() is { UsesLoad: true } scheduler)
             {
                 service.Section.Warn(ServiceKeys.Scheduler,

@@ -92,7 +92,7 @@ internal sealed partial class CheckVotes
             return combined;
         }
 
-        ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.Checked.EffectiveCheck is not null)];
+        ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.Checked.CheckIn(state.StateVersion) is not null)];
         List<string> notServing = [], draining = [];
         bool hasAnswered = false, isAwaited = false;
         _differences = [];
@@ -182,7 +182,8 @@ internal sealed partial class CheckVotes
         return new SecondReport(node.SecondPlace!.Address, [.. doubted.Where(Fails)]);
 
         // A replica may still report a service that was removed or has lost its check.
-        bool Fails(string name) => count.State.FindService(name) is { Forwarded.EffectiveCheck: not null } service
+        bool Fails(string name) => count.State.FindService(name) is { } service
+            && service.Forwarded.CheckIn(count.State.StateVersion) is not null
             && IsOut(votes, service, isIn: !node.SecondNotServing.Contains(name), count);
     }
 
@@ -238,7 +239,7 @@ internal sealed partial class CheckVotes
     /// <summary>The time in which one cause changes the results of all replicas and nodes. The replicas take turns.</summary>
     private static TimeSpan SettlingTime(ServiceRecord service)
     {
-        ServiceCheck check = service.Checked.EffectiveCheck ?? service.Forwarded.EffectiveCheck!;
+        ServiceCheck check = service.Checked.EffectiveCheck ?? service.Forwarded.EffectiveCheck ?? ServiceCheck.DefaultUdp;
         return TimeSpan.FromMilliseconds(Math.Max(SettlingMsMin, (2 * check.IntervalMs) + check.TimeoutMs));
     }
 

@@ -88,7 +88,7 @@ internal sealed class KeptVerdicts(ClusterState state, Dictionary<string, string
     {
         IEnumerable<string> failing = heartbeat.Status == ServingStatus.Serving
             ? heartbeat.NotServing
-            : state.ServicesOf(node).Where(one => one.Checked.EffectiveCheck is not null).Select(one => one.Name);
+            : state.ServicesOf(node).Where(one => one.Checked.CheckIn(state.StateVersion) is not null).Select(one => one.Name);
         return heartbeat with
         {
             Status = ServingStatus.Serving,

@@ -98,13 +98,17 @@ public sealed partial class NodeHealthEvaluator
         ServiceDefinition[] services = [.. _state.ServicesOf(node).Select(service => service.Definition)];
         // A drained server may stop without failing. Only a wrong answer shows that it runs again.
         bool hasStopped = (IsDrained(node) || node.DownReason == DownReason.Drained) && failed.MayBeOtherRole != true;
-        if (!Array.Exists(services, service => service.IsIndependent || (service.KeepsFailedNodes && !hasStopped)))
+        if (!Array.Exists(services, service => Stays(service) || (service.KeepsFailedNodes && !hasStopped)))
             return failed;
         return failed with
         {
             Status = ServingStatus.Serving,
-            NotServing = NodeDescription.Canonical([.. services.Where(service => !service.IsIndependent).Select(service => service.Name)]),
+            NotServing = NodeDescription.Canonical([.. services.Where(service => !Stays(service)).Select(service => service.Name)]),
         };
+
+        // A node with gale-node names the default checks that fail. With a check of its own, it runs none.
+        bool Stays(ServiceDefinition service) => service.IsIndependent
+            && !(node.IsStatic ? service.HasDefaultUdpCheckIn(_state.StateVersion) : failed.NotServing.Contains(service.Name));
     }
 
     private bool MayBeOfPendingCheck(Heartbeat result, ServiceRecord service)
@@ -146,7 +150,8 @@ public sealed partial class NodeHealthEvaluator
         bool choosesWriter = service.AwaitsFirstChoice;
         if (choosesWriter && waited < Timeout && _state.SourcesOf(service.Definition.Group).Any(HasNoNode))
             return null;
-        TimeSpan checkTime = TimeSpan.FromMilliseconds(service.Definition.EffectiveCheck is { } check ? check.Rise * check.TimeoutMs : 0);
+        ServiceCheck? check = service.Definition.CheckIn(_state.StateVersion);
+        TimeSpan checkTime = TimeSpan.FromMilliseconds(check is null ? 0 : check.Rise * check.TimeoutMs);
         bool isLate = waited >= Timeout + Timeout + (choosesWriter ? checkTime : TimeSpan.Zero);
         bool takesUnnamed = waited >= Interval + UnnamedChecksTime;
         bool isComplete = true, isServed = false;

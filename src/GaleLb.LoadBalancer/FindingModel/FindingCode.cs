@@ -76,6 +76,10 @@ internal static class FindingCode
         "change_pending", Risk, Leader, "no node passes a changed check, port or list", "Correct the change, or the nodes");
     public static readonly string CheckUnusable = Define(
         "check_unusable", Risk, Replica, "a replica cannot use a file of a check", "Repair that file");
+    public static readonly string CheckUnreached = Define(
+        "check_unreached", Risk, FindingScope.Cluster,
+        "a node stays although it [cannot reach the check](checks.md#nodes-with-a-check-of-their-own) of a service",
+        "Let the node reach that check on its own machine");
     public static readonly string CheckDisagreement = Define(
         "check_disagreement", Risk, Leader, "the checks of one replica differ from those of the majority");
     public static readonly string NodeOutdated = Define(
@@ -194,7 +198,9 @@ internal static class FindingCode
         "Its server must listen at the service's port");
     public static readonly string LoadUnknown = Define("load_unknown", Note, Leader, "`least_load` has nodes that report no load");
     public static readonly string CheckWeak = Define(
-        "check_weak", Note, Leader, "a UDP service has no check, or a check cannot notice a refused PROXY header");
+        "check_weak", Note, Leader,
+        "a node stays although it [refuses the default check](checks.md#the-default-check-of-udp) of UDP, or a check cannot notice a "
+        + "refused PROXY header");
 
     // Access.
     public static readonly string CertificateFault = Define(

@@ -131,7 +131,8 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
     /// <summary>Names the services that have lost a running machine only because it fails the checks of other services.</summary>
     private string Followers(ClusterState state, NodeRecord node)
     {
-        ILookup<bool, ServiceRecord> isChecked = state.ServicesOf(node).ToLookup(service => service.Definition.EffectiveCheck is not null);
+        ILookup<bool, ServiceRecord> isChecked =
+            state.ServicesOf(node).ToLookup(service => service.Definition.CheckIn(state.StateVersion) is not null);
         bool isFailing = node is { Phase: NodePhase.Down, DownReason: DownReason.NotServing } or { Phase: NodePhase.Routable };
         if (!isFailing || !isChecked[true].Any(service => !services.IsSilent(node, service.Name)))
             return "";

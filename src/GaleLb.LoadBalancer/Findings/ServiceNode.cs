@@ -91,8 +91,8 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
 
     /// <summary>Whether a service has no check of its own, and other services of the node have one.</summary>
     private static bool Follows(NodeRecord node, ServiceRecord service, ClusterState state) =>
-        service.Definition is { EffectiveCheck: null, IsIndependent: false }
-        && state.ServicesOf(node).Any(other => other.Definition.EffectiveCheck is not null);
+        !service.Definition.IsIndependent && service.Definition.CheckIn(state.StateVersion) is null
+        && state.ServicesOf(node).Any(other => other.Definition.CheckIn(state.StateVersion) is not null);
 
     private static string Describe(DownReason reason) => reason switch
     {

@@ -6,9 +6,11 @@ namespace GaleLb.Node.Checks;
 /// <summary>Reads the check that the cluster has for a service.</summary>
 internal static class CheckConfigReader
 {
-    /// <summary>Returns null for the default. The substitute applies if the check is of a later release than this program.</summary>
+    /// <summary>Returns null for a connection. The substitute applies if the check is of a later release than this program.</summary>
     public static ServiceCheck? Read(ServiceConfig service)
     {
+        if (service.HasDefaultUdpCheck)
+            return ServiceCheck.DefaultUdp;
         if (service.ExtendedCheck is { } extended && IsSupported(extended))
             return Read(extended);
         return service.Check is { } basic ? Read(basic) : null;

@@ -16,9 +16,18 @@ internal sealed record PortTarget(string Service, IPEndPoint EndPoint)
 
     /// <inheritdoc cref="GaleLb.Checks.CheckTarget.AsksByTcp"/>
     public bool AsksByTcp { get; init; }
+
+    /// <inheritdoc cref="GaleLb.Checks.CheckTarget.IsDefaultUdp"/>
+    public bool IsDefaultUdp { get; init; }
+
+    /// <summary>Whether the server may serve its clients although this node can never reach the check.</summary>
+    public bool MayBeUnreachable { get; init; }
+
+    /// <summary>Equal for services that use the same port in the same way.</summary>
+    public PortTarget Shared => this with { Service = "" };
 }
 
-/// <summary>Selects the ports to check if the configuration contains no check: those on which the node's services must listen.</summary>
+/// <summary>Selects the ports to check: those of the node's services. Beside a check of the node, only named checks run.</summary>
 internal static class CheckPlan
 {
     /// <param name="services">The services of the cluster.</param>
@@ -26,24 +35,29 @@ internal static class CheckPlan
     /// <returns>Empty if no check can tell whether the services work.</returns>
     public static ImmutableArray<PortTarget> Ports(NodeOptions options, IReadOnlyCollection<ServiceConfig> services, IPAddress own)
     {
-        if (options.HealthCheck.Tcp is { } tcp)
-            return [new PortTarget("", new IPEndPoint(tcp.Address ?? own, tcp.Port))];
-        ServiceConfig[] mine = Mine(options, services);
-        if (options.Node.ServicePort != 0 && mine.All(service => CheckConfigReader.Read(service) is null)
-            && !mine.Any(service => IsChecked(service) && IsElsewhere(options.Node, service)))
-        {
-            return mine.Length > 0 && !mine.Any(IsChecked) ? [] : [new PortTarget("", new IPEndPoint(own, options.Node.ServicePort))];
-        }
-
+        ServiceConfig[] mine = [.. Mine(options, services).OrderBy(service => service.Name, StringComparer.Ordinal)];
         ImmutableArray<IPAddress> held = NodeServiceAddresses.Wanted(options, services);
-        return
-        [
-            .. mine
-                .Where(service => HasCheck(service) && service.TargetPort is > 0 and <= ushort.MaxValue)
-                .OrderBy(service => service.Name, StringComparer.Ordinal)
-                .Select(service => TargetOf(options.Node, service, held, own)),
-        ];
+        if (options.HealthCheck.Tcp is { } tcp)
+            return [new PortTarget("", new IPEndPoint(tcp.Address ?? own, tcp.Port)), .. TargetsOf(service => service.RequiresCheck)];
+        if (HasOwnCheck(options))
+            return [.. TargetsOf(service => service.RequiresCheck)];
+        if (options.Node.ServicePort == 0 || mine.Any(NeedsOtherCheck))
+            return [.. TargetsOf(_ => true)];
+        IPEndPoint common = new(own, options.Node.ServicePort);
+        if (TargetsOf(service => service.HasDefaultUdpCheck).ToArray() is [_, ..] udp)
+            return [.. mine.Where(IsChecked).Select(service => new PortTarget(service.Name, common)), .. udp];
+        return mine.Length > 0 && !mine.Any(IsChecked) ? [] : [new PortTarget("", common)];
+
+        bool NeedsOtherCheck(ServiceConfig service) => !service.HasDefaultUdpCheck
+            && (CheckConfigReader.Read(service) is not null || (IsChecked(service) && IsElsewhere(options.Node, service)));
+
+        IEnumerable<PortTarget> TargetsOf(Func<ServiceConfig, bool> isWanted) => mine
+            .Where(service => isWanted(service) && HasCheck(service) && service.TargetPort is > 0 and <= ushort.MaxValue)
+            .Select(service => TargetOf(options, service, held, own));
     }
+
+    /// <summary>Whether the node's file names a check.</summary>
+    public static bool HasOwnCheck(NodeOptions options) => options.HealthCheck is not { Tcp: null, Http: null, IsOfMachine: false };
 
     /// <summary>The ports to which pending changes would send clients, unless the check of their service uses them.</summary>
     /// <param name="closed">New ports that have refused so far. They stay after a change, unless it is forced.</param>
@@ -55,7 +69,8 @@ internal static class CheckPlan
            where IsChecked(service) && service is { Forwarding: "l4", TargetPort: > 0 and <= ushort.MaxValue }
            let port = new PortTarget(service.Name, new IPEndPoint(own, PortOf(options.Node, service)))
            where ChangesPort(options.Node, service) || (service.FormerTargetPort == 0 && closed.Contains(port))
-           where !checkedPorts.Any(other => other.Service == port.Service && other.EndPoint.Equals(port.EndPoint))
+           where !checkedPorts.Any(other => (other.Service, other.MayBeUnreachable) == (port.Service, false)
+               && other.EndPoint.Equals(port.EndPoint))
            select port,
     ];
 
@@ -63,20 +78,26 @@ internal static class CheckPlan
         && PortOf(node, service)
             != PortOf(node, new(service) { TargetPort = service.FormerTargetPort, TargetPortSet = service.FormerTargetPortSet });
 
-    private static PortTarget TargetOf(NodeIdentityOptions node, ServiceConfig service, ImmutableArray<IPAddress> held, IPAddress own)
+    private static PortTarget TargetOf(NodeOptions options, ServiceConfig service, ImmutableArray<IPAddress> held, IPAddress own)
     {
         ServiceCheck check = CheckConfigReader.Read(service) ?? ServiceCheck.Default;
         // A check of another port is for the node itself, not for the service's address.
-        IPEndPoint target = check.Port > 0 ? new(own, check.Port) : new(AddressOf(service, held, own), PortOf(node, service));
+        IPEndPoint target = check.Port > 0 ? new(own, check.Port) : new(AddressOf(service, held, own), PortOf(options.Node, service));
+        // With L2 and L3, a server may listen only at a service address that another program has added.
+        bool isBesideClients = service.Forwarding != "l4" && target.Address.Equals(own);
         return new PortTarget(service.Name, target)
         {
             Check = check with { Port = 0 },
             AsksByTcp = check.Type == CheckType.Dns && service.Protocol == "tcp",
+            IsDefaultUdp = service.HasDefaultUdpCheck,
+            MayBeUnreachable = service.HasDefaultUdpCheck
+                ? service.HasAddedCheck || isBesideClients
+                : service.HasAddedCheck && HasOwnCheck(options),
         };
     }
 
     /// <summary>Whether the cluster's check of a service, or else a connection, can tell that it works.</summary>
-    public static bool HasCheck(ServiceConfig service) =>
+    private static bool HasCheck(ServiceConfig service) =>
         IsChecked(service) || CheckConfigReader.Read(service) is { Port: > 0 } or { SpeaksUdp: true };
 
     /// <summary>The ports of this node's TCP services that use its load. A load from a program or URL is for all ports.</summary>

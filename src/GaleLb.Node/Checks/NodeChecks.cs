@@ -25,6 +25,8 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     private readonly long _startedAt = time.GetTimestamp();
     private readonly CheckSecrets _secrets = new(options.Security.SecretsDirectory);
     private readonly ServerAdvice _advice = new(options, Listeners.Read, time);
+    private readonly UnreachedChecks _unreached = new();
+    private ImmutableArray<string> _mine;
     private ImmutableArray<PortTarget> _ports;
     private ImmutableArray<PortTarget> _newPorts;
     private ImmutableArray<IPAddress> _own;
@@ -36,6 +38,9 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
 
     /// <inheritdoc cref="ServiceMonitor.BeforeReturn"/>
     public Func<CancellationToken, Task>? BeforeReturn { get; init; }
+
+    /// <inheritdoc cref="UnreachedChecks.Faults"/>
+    public IEnumerable<HostFault> Faults => _unreached.Faults;
 
     public TimeSpan Now => time.GetElapsedTime(_startedAt);
 
@@ -56,28 +61,34 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     {
         HealthCheckOptions settings = options.HealthCheck;
         _advice.Use(services, own);
-        bool isFixed = settings.Http is not null || settings.IsOfMachine;
-        ImmutableArray<PortTarget> ports = isFixed ? [] : CheckPlan.Ports(options, services, own);
+        ImmutableArray<PortTarget> ports = CheckPlan.Ports(options, services, own);
+        // They matter only to a node with a check of its own and checks of services.
+        ImmutableArray<string> mine = CheckPlan.HasOwnCheck(options) && ports.Any(port => port.Service.Length > 0)
+            ? [.. CheckPlan.Mine(options, services).Select(service => service.Name)]
+            : [];
         ImmutableArray<IPAddress> addresses = [own, .. NodeServiceAddresses.Wanted(options, services)];
         ImmutableArray<PortRange> proxyPorts = CheckPlan.ProxyPorts(options, services);
         ImmutableArray<PortTarget> newPorts = CheckPlan.NewPorts(options, services, own, ports, _running?.ClosedPorts ?? []);
-        if (_running is null || !HasSameTargets() || !newPorts.SequenceEqual(_newPorts))
+        if (_running is null || !HasSameTargets() || !HasSameServices())
         {
             await DisposeAsync();
             if (!_ports.IsDefault && !ports.SequenceEqual(_ports))
             {
                 string[] unchanged = [.. ports.Intersect(_ports).Select(port => port.Service)];
-                _failures.Keep(unchanged);
+                _failures.Keep(CheckPlan.HasOwnCheck(options) ? [.. unchanged, ""] : unchanged);
                 _logins.Keep(unchanged);
             }
 
-            (_ports, _newPorts, _own, _proxyPorts) = (ports, newPorts, addresses, proxyPorts);
+            (_ports, _newPorts, _own, _proxyPorts, _mine) = (ports, newPorts, addresses, proxyPorts, mine);
+            _unreached.Use(ports);
             _running = Start(settings);
         }
         await _running.First.WaitAsync(cancellationToken);
         return _running.Latest;
 
         bool HasSameTargets() => ports.SequenceEqual(_ports) && addresses.SequenceEqual(_own) && proxyPorts.SequenceEqual(_proxyPorts);
+
+        bool HasSameServices() => newPorts.SequenceEqual(_newPorts) && mine.SequenceEqual(_mine);
     }
 
     public async ValueTask DisposeAsync()
@@ -91,17 +102,21 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     private Running Start(HealthCheckOptions settings)
     {
         CheckRunner runner = new(_secrets, time) { Own = _own };
-        IServiceCheck check = settings switch
+        IServiceCheck? own = settings switch
         {
             { Http: { } target } => new HttpServiceCheck(target, runner, _proxyPorts),
             { IsOfMachine: true } => new MachineServiceCheck(settings, new MachineCheckRunner()),
-            // Without ports, as with UDP services that have no check, the node counts as serving while it runs.
-            _ => new PortServiceCheck(_ports, runner, _proxyPorts)
-            {
-                Slow = settings.Timeout > settings.Interval ? new(runner, settings.Interval, settings.Timeout, time) : null,
-            },
+            _ => null,
+        };
+        // Without ports, as with ranges that have no check, the node counts as serving while it runs.
+        IServiceCheck check = new PortServiceCheck(_ports, runner, _proxyPorts)
+        {
+            Slow = settings.Timeout > settings.Interval ? new(runner, settings.Interval, settings.Timeout, time) : null,
+            Unreached = _unreached,
         };
         ImmutableArray<string> services = [.. _ports.Select(port => port.Service)];
+        if (own is not null)
+            (check, services) = services.IsEmpty ? (own, services) : (new OwnAndServiceChecks(own, check, services), services.Add(""));
         NewPortCheck withNewPorts = new(check, _newPorts, _own)
         {
             Limit = settings.Timeout > settings.Interval ? (settings.Interval, time) : null,
@@ -111,6 +126,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         ServiceReport Count(ServiceReport result)
         {
             ServiceReport counted = _failures.Count(_logins.Take(result, services, _failures.IsPassing, Now), services);
+            counted = WithFailureOfNode(counted);
             return withNewPorts.AddRefusals(counted) with
             {
                 Answers = [],
@@ -120,6 +136,18 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
                 Warning = _advice.Find(passes: result.Detail.Length == 0),
             };
         }
+    }
+
+    /// <summary>Lets the whole node fail if its own check does, or if it fails the checks of all its services.</summary>
+    private ServiceReport WithFailureOfNode(ServiceReport report)
+    {
+        HashSet<string> failed = [.. report.NotServing.Except(report.Draining)];
+        bool failsAll = !_mine.IsEmpty && (failed.Contains("") || failed.IsSupersetOf(_mine));
+        if (report.Status == ServingStatus.Serving && !failsAll)
+            return report;
+        // Unlike the checks of other services, these take a node out of an independent service.
+        IEnumerable<string> closed = _ports.Where(port => port.IsDefaultUdp).Select(port => port.Service);
+        return report with { Status = ServingStatus.NotServing, NotServing = [.. closed], Draining = [] };
     }
 
     private sealed class Running : IAsyncDisposable

@@ -16,17 +16,20 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Check
     /// <summary>Null if each round waits for all its checks.</summary>
     public SlowChecks? Slow { get; init; }
 
+    public UnreachedChecks Unreached { get; init; } = new();
+
     public async Task<ServiceReport> CheckAsync(CancellationToken cancellationToken)
     {
-        // Several services may use the same port in the same way.
-        PortTarget[] ports = [.. targets.Select(Resolve).Distinct()];
+        PortTarget[] ports = [.. targets.Select(target => target.Shared).Distinct()];
         if (Slow is null)
         {
             CheckResult[] all = await Task.WhenAll(ports.Select(port => runner.RunAsync(TargetOf(port), cancellationToken)));
+            all = [.. ports.Zip(all, Unreached.Take)];
             return ReportOf(ports, all) with { Answers = AnswersOf(ports, [.. all.Cast<CheckResult?>()]) };
         }
 
         CheckResult?[] results = await Slow.RunAsync([.. ports.Select(TargetOf)], cancellationToken);
+        results = [.. ports.Zip(results, (port, result) => result is { } ended ? Unreached.Take(port, ended) : result)];
         _last = [.. results.Zip(_last ?? results, (result, last) => result ?? last)];
         return ReportOf(ports, [.. _last.Select(result => result ?? CheckResult.Passed)]) with
         {
@@ -52,9 +55,9 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Check
     private ImmutableArray<(string, CheckResult)> AnswersOf(PortTarget[] ports, CheckResult?[] results)
     {
         ImmutableArray<(string, CheckResult)> answers = [];
-        foreach (PortTarget target in targets.Where(target => target.Check.MayLogIn))
+        foreach (PortTarget target in targets.Where(target => target.Check.MayLogIn && !Unreached.Contains(target)))
         {
-            if (results[Array.IndexOf(ports, Resolve(target))] is { } result)
+            if (results[Array.IndexOf(ports, target.Shared)] is { } result)
                 answers = answers.Add((target.Service, result));
         }
 
@@ -65,10 +68,9 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Check
     {
         ExpectsHeader = proxyPorts.Any(ports => ports.Contains(port.EndPoint.Port)),
         AsksByTcp = port.AsksByTcp,
+        IsDefaultUdp = port.IsDefaultUdp,
     };
 
     private ImmutableArray<string> ServicesAt(HashSet<PortTarget> ports) =>
-        [.. targets.Where(target => ports.Contains(Resolve(target))).Select(target => target.Service)];
-
-    private static PortTarget Resolve(PortTarget target) => target with { Service = "" };
+        [.. targets.Where(target => ports.Contains(target.Shared)).Select(target => target.Service)];
 }

@@ -5,7 +5,7 @@ using GaleLb.Rpc.V1;
 
 namespace GaleLb.Node.Checks;
 
-/// <summary>Finds what the check of this node can miss: UDP services without a check, and servers that listen only on loopback.</summary>
+/// <summary>Finds what the check of this node can miss: servers that listen only on loopback.</summary>
 /// <param name="listeners">Returns the local ends of the sockets that wait for clients, for "tcp" or "udp".</param>
 internal sealed class ServerAdvice(NodeOptions options, Func<string, IEnumerable<IPEndPoint>> listeners, TimeProvider time)
 {
@@ -27,18 +27,18 @@ internal sealed class ServerAdvice(NodeOptions options, Func<string, IEnumerable
             (_services, _isLocal, _last) = ([.. CheckPlan.Mine(options, services)], IPAddress.IsLoopback(own), null);
     }
 
-    /// <summary>Returns the warnings; empty for none. It looks again when the result of the check changes, and otherwise rarely.</summary>
+    /// <summary>Returns the warning; empty for none. It looks again when the result of the check changes, and otherwise rarely.</summary>
     public string Find(bool passes)
     {
         lock (_gate)
         {
             if (_last is not { } last || last.Passed != passes || time.GetElapsedTime(last.At) >= Interval)
-                _last = last = (string.Join("; ", FindAll()), passes, time.GetTimestamp());
+                _last = last = (FindHidden(), passes, time.GetTimestamp());
             return last.Text;
         }
     }
 
-    private IEnumerable<string> FindAll()
+    private string FindHidden()
     {
         List<string> hidden = [];
         foreach (IGrouping<string, ServiceConfig> services in _services.GroupBy(service => service.Protocol, StringComparer.Ordinal))
@@ -51,11 +51,9 @@ internal sealed class ServerAdvice(NodeOptions options, Func<string, IEnumerable
             }
         }
 
-        if (hidden.Count > 0 && !_isLocal)
-            yield return $"the server of {Names(hidden)} listens only on loopback, where clients cannot reach it";
-        string[] ignored = [.. _services.Where(service => service.Protocol == "udp" && !CheckPlan.HasCheck(service)).Select(s => s.Name)];
-        if (ignored.Length > 0 && options.HealthCheck is { Tcp: null, Http: null, IsOfMachine: false })
-            yield return $"the UDP service {Names(ignored)} has no check, so it gets datagrams even if its server has stopped";
+        return hidden.Count > 0 && !_isLocal
+            ? $"the server of {Names(hidden)} listens only on loopback, where clients cannot reach it"
+            : "";
     }
 
     private static bool IsLoopback(IPEndPoint listener) =>

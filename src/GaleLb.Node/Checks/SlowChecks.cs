@@ -15,7 +15,8 @@ internal sealed class SlowChecks(CheckRunner runner, TimeSpan interval, TimeSpan
             _running[target] = StartAsync(target);
         Task all = Task.WhenAll(_running.Values);
         await all.WaitAsync(interval, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return await Task.WhenAll(targets.Select(TakeAsync));
+        Dictionary<CheckTarget, Task<CheckResult?>> results = targets.Distinct().ToDictionary(target => target, TakeAsync);
+        return await Task.WhenAll(targets.Select(target => results[target]));
     }
 
     private async Task<CheckResult> StartAsync(CheckTarget target)

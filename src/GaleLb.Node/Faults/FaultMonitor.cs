@@ -6,8 +6,8 @@ using GaleLb.Rpc.V1;
 namespace GaleLb.Node.Faults;
 
 /// <summary>
-/// Searches for reasons why this host cannot serve the clients of L2 and L3 services. It does so in the background, so that no heartbeat
-/// waits for it.
+/// Searches for reasons why this host cannot serve the clients of L2 and L3 services, and adds the checks that it cannot reach. It does so
+/// in the background, so that no heartbeat waits for it.
 /// </summary>
 /// <param name="log">Receives a line when a fault ends; called from any thread.</param>
 /// <param name="warn">Receives a line when a fault begins; called from any thread.</param>
@@ -27,6 +27,9 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
     private volatile HostFaults? _latest;
     private long? _searchedAt;
     private string _failure = "";
+
+    /// <summary>Returns the faults of the node's checks; called from any thread.</summary>
+    public required Func<IEnumerable<HostFault>> ReadCheckFaults { get; init; }
 
     /// <summary>The search that <see cref="Take"/> started last.</summary>
     public Task Searching { get; private set; } = Task.CompletedTask;
@@ -89,6 +92,7 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
         [
             .. services.SelectMany((each, i) => Of(each.Service, HostFaultKind.WrongAnswerAddress, answers[i])),
             .. services.SelectMany(each => Of(each.Service, HostFaultKind.Unprepared, each.Fault)),
+            .. ReadCheckFaults(),
         ];
 
         static HostFault[] Of(ServiceConfig service, HostFaultKind kind, string? detail) =>
@@ -103,7 +107,11 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
             warn($"warning: {Title(fault)}: {fault.Detail}");
         _logged = found;
 
-        static string Title(HostFault fault) =>
-            $"service {fault.Service}: {(fault.Kind == HostFaultKind.Unprepared ? "node_unprepared" : "wrong_answer_address")}";
+        static string Title(HostFault fault) => $"service {fault.Service}: " + fault.Kind switch
+        {
+            HostFaultKind.Unprepared => "node_unprepared",
+            HostFaultKind.WrongAnswerAddress => "wrong_answer_address",
+            _ => "check_unreached",
+        };
     }
 }

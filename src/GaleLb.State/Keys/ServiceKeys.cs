@@ -341,8 +341,8 @@ public static class ServiceKeys
     public static readonly Key<ServiceDefinition> Independent = All.Add<bool>(new(
         tag: 33, "independent", KeyKinds.Flag, s => s.IsIndependent, (s, v) => s with { IsIndependent = v })
     {
-        Help = "For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the "
-            + "machine or its gale-node answers (docs/operations/checks.md).",
+        Help = "For a range of ports or UDP without check: whether the service keeps a node that fails its own check, or those of all "
+            + "its other services, as long as the machine or its gale-node answers (docs/operations/checks.md).",
         Since = StateVersions.KeptNodes,
         AppliesTo = s => s.EffectiveCheck is null,
     });

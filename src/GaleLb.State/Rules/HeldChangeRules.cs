@@ -33,7 +33,7 @@ internal static class HeldChangeRules
         ServiceDefinition former = before.Forwarded, next = after.Definition;
         bool mayWait = AreInForce(t) && t.State.StateVersion >= StateVersions.HeldLists && next.Scheduler != Scheduler.First;
         bool isServing = before.Regular.Nodes > 0 || before.IsOnFailedNodes;
-        bool hasListToCheck = next.EffectiveCheck is not null && !next.Nodes.Equals(former.Nodes);
+        bool hasListToCheck = next.CheckIn(t.State.StateVersion) is not null && !next.Nodes.Equals(former.Nodes);
         if (!mayWait || !isServing || !hasListToCheck)
             return after;
         ILookup<bool, NodeRecord> isKnown = t.State.Nodes.Values.Where(next.Includes).ToLookup(former.Includes);
@@ -113,7 +113,8 @@ internal static class HeldChangeRules
         bool IsAffected(ServiceRecord service)
         {
             bool hasRestarted = service.CheckChange == t.Index && service.Pending is { Former.Stage: ChangeStage.Checking };
-            return !hasRestarted && service.Definition.EffectiveCheck is not null && Differs(service.Definition, node.Port, changed.Port);
+            bool isChecked = service.Definition.CheckIn(t.State.StateVersion) is not null;
+            return !hasRestarted && isChecked && Differs(service.Definition, node.Port, changed.Port);
         }
     }
 

@@ -134,7 +134,7 @@ internal static class RenameRules
                     IsDrainRequested = false,
                 });
             }
-            else if (service.Definition.EffectiveCheck is not null)
+            else if (service.Definition.CheckIn(t.State.StateVersion) is not null)
             {
                 IEnumerable<string> known = node.NotServing.Where(t.State.Services.ContainsKey);
                 t.PutNode(node, node with { NotServing = NodeDescription.Canonical([.. known, name]) });

@@ -113,7 +113,7 @@ internal sealed class RestoredHealth(Transition t, ClusterState present, Renames
     private void AwaitUnchecked(ServiceRecord service)
     {
         NodeRecord? writer = service.Chosen is null ? null : t.State.FindNode(service.Chosen);
-        if (writer is null || !service.CanServe(writer) || service.Definition.EffectiveCheck is null)
+        if (writer is null || !service.CanServe(writer) || service.Definition.CheckIn(t.State.StateVersion) is null)
             return;
         if (!WasMember(FindPresent(writer), service.Name))
             return;

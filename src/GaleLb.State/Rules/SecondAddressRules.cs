@@ -69,7 +69,7 @@ internal static class SecondAddressRules
     public static void AwaitService(Transition t, string name, ServiceRecord? former)
     {
         ServiceRecord service = t.State.Services[name];
-        NodeRecord[] added = [.. t.State.Nodes.Values.Where(node => Checks(service, node) && IsAdded(node))];
+        NodeRecord[] added = [.. t.State.Nodes.Values.Where(node => Checks(t, service, node) && IsAdded(node))];
         if (added.Length == 0)
             return;
         t.PutService(service with { CheckChange = t.Index });
@@ -84,7 +84,7 @@ internal static class SecondAddressRules
     /// <summary>Keeps the clients of these services from the second address of a node, until it has passed their checks.</summary>
     public static void Await(Transition t, NodeRecord node, IEnumerable<ServiceRecord> services)
     {
-        string[] awaited = [.. services.Where(service => Checks(service, node)).Select(service => service.Name)];
+        string[] awaited = [.. services.Where(service => Checks(t, service, node)).Select(service => service.Name)];
         if (awaited.Length == 0)
             return;
         ImmutableArray<string> all = [.. node.SecondNotServing.Where(t.State.Services.ContainsKey).Union(awaited)];
@@ -113,10 +113,10 @@ internal static class SecondAddressRules
         return after;
     }
 
-    private static bool Checks(ServiceRecord service, NodeRecord node)
+    private static bool Checks(Transition t, ServiceRecord service, NodeRecord node)
     {
         bool isUsed = node.SecondPlace is { } second && service.UsesSecond(second.Address) && service.Includes(node);
-        return isUsed && service.Forwarded.EffectiveCheck is not null;
+        return isUsed && service.Forwarded.CheckIn(t.State.StateVersion) is not null;
     }
 
     private static StateText Describe(NodePlace? place) => place?.Address.ToString() ?? (StateText)TextCode.NoAddress;

@@ -22,14 +22,27 @@ internal static class ServiceCheckRules
         if (t.State.StateVersion < StateVersions.PendingChecks)
             return after;
         NodeRecord[] nodes = [.. t.State.Nodes.Values.Where(after.Includes)];
-        if (after.Definition.EffectiveCheck is null || nodes.Length == 0)
+        if (after.Definition.CheckIn(t.State.StateVersion) is null || nodes.Length == 0)
             return after with { Pending = null };
         // A service whose list gives it its first nodes is like a new one.
         if (before is null || !t.State.Nodes.Values.Any(before.Includes))
             return after with { CheckChange = t.Index, Pending = PendingCheck.New };
         bool hasOtherTarget = HeldChangeRules.AreInForce(t) && !HasSamePortAndHeader(before.Definition, after.Definition, nodes);
-        bool isUnchanged = before.Pending is null && !hasOtherTarget && HasSameCheck(before.Definition, after.Definition, nodes);
+        bool isUnchanged = before.Pending is null && !hasOtherTarget && HasSameCheck(t, before.Definition, after.Definition, nodes);
         return isUnchanged ? after : Restart(t, before, after);
+    }
+
+    /// <summary>Sets <see cref="ServiceRecord.AddedCheck"/> before the state version rises. A new cluster has version 1.</summary>
+    public static void NoteAddedChecks(Transition t, uint next)
+    {
+        if (t.State.StateVersion is 1 or >= StateVersions.SafeDefaults || next < StateVersions.SafeDefaults)
+            return;
+        foreach (ServiceRecord service in t.State.Services.Values)
+        {
+            ServiceDefinition present = service.Checked;
+            if ((present.HasDefaultUdpCheckIn(next) ? ServiceCheck.DefaultUdp : present.HealthCheck) is { } check)
+                t.PutService(service with { AddedCheck = new ServiceCheck { Type = check.Type, Port = check.Port } });
+        }
     }
 
     /// <summary>Returns a changed service that waits for new results.</summary>
@@ -65,7 +78,7 @@ internal static class ServiceCheckRules
     public static void AwaitListed(Transition t, ServiceRecord former)
     {
         ServiceRecord service = t.State.Services[former.Name];
-        if (service.Definition.EffectiveCheck is not { } check || service.Pending is { IsNew: true }
+        if (service.Definition.CheckIn(t.State.StateVersion) is not { } check || service.Pending is { IsNew: true }
             || t.State.StateVersion < StateVersions.ServicePolicy)
         {
             return;
@@ -92,7 +105,8 @@ internal static class ServiceCheckRules
     /// </summary>
     public static void AwaitFirstChoice(Transition t, ServiceRecord service)
     {
-        bool isOpen = service is { Definition: { Scheduler: Scheduler.First, EffectiveCheck: not null }, HasUsableNodes: false };
+        bool isOpen = service is { Definition.Scheduler: Scheduler.First, HasUsableNodes: false }
+            && service.Definition.CheckIn(t.State.StateVersion) is not null;
         if (isOpen && service.Pending is not { IsNew: false } && t.State.StateVersion >= StateVersions.FirstChoices)
             t.PutService(service with { CheckChange = t.Index, Pending = PendingCheck.New });
     }
@@ -158,10 +172,12 @@ internal static class ServiceCheckRules
     }
 
     /// <summary>Whether the results so far stay valid. How often and how patiently a check runs does not matter for that.</summary>
-    private static bool HasSameCheck(ServiceDefinition before, ServiceDefinition after, NodeRecord[] nodes)
+    private static bool HasSameCheck(Transition t, ServiceDefinition before, ServiceDefinition after, NodeRecord[] nodes)
     {
-        ServiceCheck check = after.EffectiveCheck!;
-        if (before.EffectiveCheck is not { } former)
+        uint version = t.State.StateVersion;
+        ServiceCheck check = after.CheckIn(version)!;
+        // A named check fails on nodes that pass the default one of UDP, such as those whose firewall rejects it.
+        if (before.CheckIn(version) is not { } former || before.HasDefaultUdpCheckIn(version) != after.HasDefaultUdpCheckIn(version))
             return false;
         ServiceCheck formerWithNewTiming =
             former with { IntervalMs = check.IntervalMs, TimeoutMs = check.TimeoutMs, Rise = check.Rise, Fall = check.Fall };

@@ -48,6 +48,9 @@ public sealed record ServiceCheck
     /// <summary>The check of TCP services without another one.</summary>
     public static readonly ServiceCheck Default = new();
 
+    /// <summary>The check of UDP services without another one.</summary>
+    public static readonly ServiceCheck DefaultUdp = new() { Type = CheckType.Udp };
+
     /// <summary>The names of the types in files, requests and messages. The first is the default.</summary>
     public static readonly ImmutableArray<(string Name, CheckType Value)> Types =
         [.. Enum.GetValues<CheckType>().Select(type => (type.ToString().ToLowerInvariant(), type))];

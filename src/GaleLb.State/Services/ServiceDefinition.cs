@@ -65,14 +65,18 @@ public sealed partial record ServiceDefinition(
     /// <summary>The time over which a node that begins to get connections reaches its weight; 0 for none.</summary>
     public long SlowStartMs { get; init; }
 
-    /// <summary>How to check the service on nodes; null for a connection to its port.</summary>
+    /// <summary>How to check the service on nodes; null for the default of its protocol.</summary>
     public ServiceCheck? HealthCheck { get; init; }
 
-    /// <summary>
-    /// The check that applies; null if there is none. The ports of a range may be open only while they are used, and UDP has no
-    /// connections.
-    /// </summary>
+    /// <summary>The check that applies in every state version. <see cref="CheckIn"/> adds the default of UDP.</summary>
     public ServiceCheck? EffectiveCheck => HealthCheck ?? (IsCheckable ? ServiceCheck.Default : null);
+
+    /// <summary>Returns the check that applies; null if there is none. The ports of a range may be open only while they are used.</summary>
+    public ServiceCheck? CheckIn(uint stateVersion) => HasDefaultUdpCheckIn(stateVersion) ? ServiceCheck.DefaultUdp : EffectiveCheck;
+
+    /// <summary>Whether the service has <see cref="ServiceCheck.DefaultUdp"/> because it names no check.</summary>
+    public bool HasDefaultUdpCheckIn(uint stateVersion) =>
+        stateVersion >= StateVersions.SafeDefaults && this is { HealthCheck: null, Protocol: Protocol.Udp, IsRange: false };
 
     /// <summary>Why the check needs a port; null if it has one, or can use that of the service.</summary>
     public string? CheckPortFault => HealthCheck is { Port: 0 } check && !HasPortFor(check)

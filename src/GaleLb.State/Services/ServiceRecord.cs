@@ -80,6 +80,16 @@ public sealed record ServiceRecord
     /// <summary>Not null while the results for <see cref="CheckChange"/> are awaited.</summary>
     public PendingCheck? Pending { get; init; }
 
+    /// <summary>
+    /// The type and port of the check that an upgrade to <see cref="StateVersions.SafeDefaults"/> has added for some nodes; otherwise null.
+    /// The service may have worked without it, so a node that cannot reach it stays.
+    /// </summary>
+    public ServiceCheck? AddedCheck { get; init; }
+
+    /// <summary>Whether a definition of this service still has the type and port of <see cref="AddedCheck"/>.</summary>
+    public bool HasAddedCheck(ServiceDefinition definition) => AddedCheck is { } added
+        && definition.CheckIn(StateVersions.SafeDefaults) is { } check && (check.Type, check.Port) == (added.Type, added.Port);
+
     /// <summary>Whether the service has the scheduler first, and chooses its node when the awaited results are there.</summary>
     internal bool AwaitsFirstChoice => Pending is { IsNew: true } && Definition.Scheduler == Scheduler.First;
 

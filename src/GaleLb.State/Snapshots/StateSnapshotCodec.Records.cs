@@ -26,7 +26,7 @@ public static partial class StateSnapshotCodec
     private const byte DrainingFlag = 0x40;
 
     private static NodeRecord Node(scoped ref FieldCodec codec, NodeRecord? value) =>
-        WithTagged(ref codec, AllNodeFields.Value, value, UntaggedNode(ref codec, value));
+        WithTagged(ref codec, NodeFields, value, UntaggedNode(ref codec, value));
 
     private static NodeRecord UntaggedNode(scoped ref FieldCodec codec, NodeRecord? value)
     {

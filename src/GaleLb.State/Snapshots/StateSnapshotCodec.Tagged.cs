@@ -32,15 +32,17 @@ public static partial class StateSnapshotCodec
         .Field(tag: 3, new KeyKind<NodePlace?>(Place), n => n.SecondPlace, (n, v) => n with { SecondPlace = v })
         .Field(tag: 4, ServiceNames, n => n.SecondNotServing, (n, v) => n with { SecondNotServing = v })
         .Field(tag: 5, KeyKinds.Flag, n => n.IsUnansweredSuspect, (n, v) => n with { IsUnansweredSuspect = v })
-        .Field(tag: 6, ServiceNames, n => n.Closed, (n, v) => n with { Closed = v });
+        .Field(tag: 6, ServiceNames, n => n.Closed, (n, v) => n with { Closed = v })
+        .Field(tag: 7, KeyKinds.Flag, n => n.IsSpared, (n, v) => n with { IsSpared = v });
 
     private static readonly KeyTable<ServiceRecord> ServiceFields = new KeyTable<ServiceRecord>(
             new() { Definition = ServiceKeys.All.Blank, Endpoints = [], LastChange = default })
         .Field(tag: 1, new KeyKind<FormerCheck?>(FormerCheck), s => s.Pending?.Former, WithFormerCheck)
         .Field(tag: 2, new KeyKind<NodeList?>(FormerNodes), s => s.Pending?.FormerNodes, WithFormerNodes)
-        .Field(tag: 20, KeyKinds.Flag, s => s.TakesRegistrations, (s, v) => s with { TakesRegistrations = v })
-        .Field(tag: 21, KeyKinds.Text, s => s.FormerWriter, (s, v) => s with { FormerWriter = v })
-        .Field(tag: 22, new KeyKind<LogIndex?>(Entry), s => s.WriterChange, (s, v) => s with { WriterChange = v });
+        .Field(tag: 3, KeyKinds.Flag, s => s.TakesRegistrations, (s, v) => s with { TakesRegistrations = v })
+        .Field(tag: 4, KeyKinds.Text, s => s.FormerWriter, (s, v) => s with { FormerWriter = v })
+        .Field(tag: 5, new KeyKind<LogIndex?>(Entry), s => s.WriterChange, (s, v) => s with { WriterChange = v })
+        .Field(tag: 6, new KeyKind<ServiceCheck?>(AddedCheck), s => s.AddedCheck, (s, v) => s with { AddedCheck = v });
 
     private static readonly KeyTable<ClusterState> ClusterFields = new KeyTable<ClusterState>(ClusterState.Empty)
         .Field(tag: 1, Members, s => s.DrainedMembers, (s, v) => s with { DrainedMembers = v })
@@ -51,8 +53,9 @@ public static partial class StateSnapshotCodec
         .Field(tag: 8, ServiceIds, s => s.ServiceIdsFree, (s, v) => s with { ServiceIdsFree = v })
         .Field(tag: 9, FileDigests, s => s.FormerFiles, (s, v) => s with { FormerFiles = v })
         .Field(tag: 10, new KeyKind<AccessState>(AccessState.Fields), s => s.Access, (s, v) => s with { Access = v })
-        .Field(tag: 20, new KeyKind<LogIndex?>(Entry), s => s.WriterFence, (s, v) => s with { WriterFence = v })
-        .WithFloating(tag: 11, s => s.Floating, (s, v) => s with { Floating = v });
+        .WithFloating(tag: 11, s => s.Floating, (s, v) => s with { Floating = v })
+        .Field(tag: 12, ForgottenDrain.List, s => s.ForgottenDrains, (s, v) => s with { ForgottenDrains = v })
+        .Field(tag: 13, new KeyKind<LogIndex?>(Entry), s => s.WriterFence, (s, v) => s with { WriterFence = v });
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
 
@@ -66,6 +69,8 @@ public static partial class StateSnapshotCodec
     private static FormerCheck FormerCheck(scoped ref FieldCodec codec, FormerCheck? value) => new(
         codec.Bool(value?.Check is not null) ? codec.Tagged(CheckKeys.All, value?.Check) : null,
         (ChangeStage)codec.Choice((byte?)value?.Stage, (byte)ChangeStage.Retrying, "a stage of a change"));
+
+    private static ServiceCheck AddedCheck(scoped ref FieldCodec codec, ServiceCheck? value) => codec.Tagged(CheckKeys.All, value);
 
     private static ServiceRecord WithFormerCheck(ServiceRecord service, FormerCheck? former) =>
         service.Pending is { IsNew: false } pending ? service with { Pending = pending with { Former = former } } : service;

@@ -110,7 +110,7 @@ public static partial class StateSnapshotCodec
         state = state with { Events = [.. codec.List(value?.Events.ToImmutableArray(), ClusterState.EventsMax, 31, Event)] };
         ImmutableList<RememberedAnswer> answers = codec.Sequence(
             value?.AnswerKeys.ConvertAll(key => value.Answers[key]), ClusterState.AnswersMax, 27, Answer);
-        state = WithTagged(ref codec, AllClusterFields.Value, value, state);
+        state = WithTagged(ref codec, ClusterFields, value, state);
         return codec.IsWriting ? state : state with
         {
             AnswerKeys = answers.ConvertAll(a => a.Key),

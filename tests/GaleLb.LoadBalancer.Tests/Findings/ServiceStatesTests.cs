@@ -241,6 +241,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     {
         await AddAsync("web", Http);
         await AddAsync("vpn", """ "protocol":"udp" """);
+        Apply(new ReplaceService(_api.State.Services["vpn"].Definition with { LastPort = 20_000 }));
         Apply(new NodeDown("node-2", _api.State.Nodes["node-2"].LastChange, DownReason.NotServing));
         FailedCheck failure = FailedCheck.Of(new CheckResult(outcome, "refused"), default);
 

@@ -89,6 +89,7 @@ internal sealed class ControlledGroup : IAsyncDisposable
         NullLogger<NodeChecker>.Instance)
     {
         ForwardsNothing = false,
+        Paths = Side.Facts.Paths,
     };
 
     public async ValueTask DisposeAsync()

@@ -44,16 +44,6 @@ public sealed class ServerAdviceTests
     }
 
     [Fact]
-    public void Find_UdpService_WarnsUnlessSomethingChecksIt()
-    {
-        ServiceConfig plain = new(Web) { Protocol = "udp" }, asked = new(plain) { ExtendedCheck = new CheckConfig { Type = "udp" } };
-
-        Advice(plain).Find(passes: true).Should().StartWith("the UDP service web has no check");
-        Advice(asked).Find(passes: true).Should().BeEmpty();
-        Advice(plain, new TcpCheckTarget(null, 80)).Find(passes: true).Should().BeEmpty();
-    }
-
-    [Fact]
     public void Read_SocketsOfThisProcess_AreFound()
     {
         using TcpListener tcp = new(IPAddress.Parse("127.0.0.3"), 0);
@@ -76,19 +66,19 @@ public sealed class ServerAdviceTests
     }
 
     [Fact]
-    public void Find_ManyServicesWithoutACheck_NamesThreeOfUdp()
+    public void Find_ManyServersOnLoopback_NamesThree()
     {
+        _listeners = $"127.0.0.1:{Web.TargetPort}";
         ServerAdvice advice = Advice(Web);
-        ServiceConfig[] udp = [.. "abcde".Select(name => new ServiceConfig { Name = $"{name}", Protocol = "udp" })];
 
-        advice.Use([new(Web) { LastPort = 90 }, .. udp], IPAddress.Loopback);
+        advice.Use([.. "abcde".Select(name => new ServiceConfig(Web) { Name = $"{name}" })], IPAddress.Parse("10.0.0.1"));
 
-        advice.Find(passes: true).Should().StartWith("the UDP service a, b, c and 2 more has no check");
+        advice.Find(passes: true).Should().Match("the server of a (*), b (*), c (*) and 2 more listens only on loopback*");
     }
 
-    private ServerAdvice Advice(ServiceConfig service, TcpCheckTarget? own = null)
+    private ServerAdvice Advice(ServiceConfig service)
     {
-        NodeOptions options = TestOptions.Create(tcp: own);
+        NodeOptions options = TestOptions.Create();
         ServerAdvice advice = new(
             options, _ => _listeners.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(IPEndPoint.Parse), _time);
         advice.Use([service], IPAddress.Parse("10.0.0.1"));

@@ -211,7 +211,7 @@ public sealed class FaultMonitorTests : IAsyncLifetime
         NodeLog log = new(TextWriter.Null, _time);
         HostSetup host = new(options, new(options, _network, log, _time), new(forwarding, _network, _tunnels, log), log);
         host.Hold(Own, services);
-        _monitor = new FaultMonitor(options, host, _time, _lines.Add, _lines.Add);
+        _monitor = new FaultMonitor(options, host, _time, _lines.Add, _lines.Add) { ReadCheckFaults = () => [] };
     }
 
     private async Task<HostFaults> SearchAsync()

@@ -6,11 +6,12 @@ using GaleLb.State.Services;
 
 namespace GaleLb.State.Tests.Health;
 
-/// <summary>The nodes serve "web", and two services of UDP without a check. Only "vpn" can be independent.</summary>
+/// <summary>The nodes serve "web", and two ranges of UDP without a check. Only "vpn" can be independent.</summary>
 public sealed class IndependentServiceTests
 {
-    private static readonly ServiceDefinition Dns = Cluster.Shared("dns", 53) with { Protocol = Protocol.Udp };
-    private static readonly ServiceDefinition Vpn = Cluster.Shared("vpn", 51820) with { Protocol = Protocol.Udp, IsIndependent = true };
+    private static readonly ServiceDefinition Dns = Cluster.Shared("dns", 53) with { Protocol = Protocol.Udp, LastPort = 54 };
+    private static readonly ServiceDefinition Vpn =
+        Cluster.Shared("vpn", 51820) with { Protocol = Protocol.Udp, LastPort = 51821, IsIndependent = true };
 
     [Theory]
     [InlineData(true, false, "n1 n2 n3")]
@@ -31,6 +32,24 @@ public sealed class IndependentServiceTests
         nodes.Finds = (_, _, _) => Finding.Passes;
         nodes.Run(6);
         Rings(simulation).Should().AllBe("n1 n2 n3");
+    }
+
+    [Theory]
+    [InlineData(false, "web", "n1 n2 n3")]
+    [InlineData(false, "vpn", "n2 n3")]
+    [InlineData(false, "web vpn", "n2 n3")]
+    [InlineData(true, "web", "n1 n2 n3")]
+    [InlineData(true, "web vpn", "n2 n3")]
+    public void DefinedNode_ServiceHasOneUdpPort_OnlyItsDefaultCheckDecides(bool isIndependent, string stopped, string ring)
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 3);
+        HealthSimulation simulation = AddServices(nodes.Simulation, Vpn with { LastPort = Vpn.Port, IsIndependent = isIndependent });
+        nodes.Run(6);
+
+        nodes.Finds = (_, node, service) => node == "n1" && stopped.Split(' ').Contains(service) ? Finding.Refused : Finding.Passes;
+        nodes.Run(10);
+
+        Rings(simulation)[2].Should().Be(ring);
     }
 
     [Fact]

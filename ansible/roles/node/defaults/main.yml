@@ -5,15 +5,17 @@
 # Where the balanced service listens on the node.
 gale_service_port: 8080
 
+# The names of the services that the node takes part in, as [web, dns]. By default it has no such list.
+gale_node_services: []
+
 # A node's share of new connections is its weight's share of all weights.
 gale_node_weight: 100
 
 # The node's address in the other IP version: an address, "none", or "auto" for one of the interface that has its first address.
 gale_node_second_ip: auto
 
-# Keys of [health_check], as { http: "http://127.0.0.1:8080/health", fall: 3 }. By default a TCP connection to the service's port.
-gale_health_check:
-  tcp: "{{ gale_service_port }}"
+# Keys of [health_check], as { http: "http://127.0.0.1:8080/health", fall: 3 }. By default the node runs the checks of its services.
+gale_health_check: {}
 
 # Keys of [load], as { exec: ["/usr/local/bin/load"] }. By default the node reports its number of connections.
 gale_node_load: {}

@@ -1,11 +1,10 @@
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.FindingModel;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes.Checks;
 
-/// <summary>Finds what keeps this replica from checking the defined nodes of a service.</summary>
+/// <summary>Finds what keeps the nodes of a service from being checked.</summary>
 internal static class CheckWarnings
 {
     /// <param name="services">The services that have defined nodes.</param>
@@ -13,17 +12,19 @@ internal static class CheckWarnings
     {
         foreach (ServiceDefinition service in services)
         {
-            if (service is { Protocol: Protocol.Udp, HealthCheck: null })
-            {
-                string message = $"The UDP service {service.Name} has no check, so a node gets datagrams even if its server has stopped. "
-                    + "Give it a check, for example of the type \"udp\" or \"dns\".";
-                yield return new(FindingCode.CheckWeak, message) { Service = service.Name };
-            }
-            else if (service.HealthCheck is { } check && secrets.FindFault(check) is { } fault)
+            if (service.HealthCheck is { } check && secrets.FindFault(check) is { } fault)
             {
                 string message = $"This replica cannot check service {service.Name}: {fault}.";
                 yield return new(FindingCode.CheckUnusable, message) { Service = service.Name };
             }
         }
+    }
+
+    /// <summary>Describes a node that stays in a UDP service although it refuses the default check.</summary>
+    public static Finding OfIgnoredRefusal(string service, string node, string refusal)
+    {
+        string message = $"Node {node} refuses the default check of the UDP service {service} ({refusal}). It stays, because it may serve "
+            + "its clients all the same. Start its server, let that listen at the checked address too, or give the service a check.";
+        return new(FindingCode.CheckWeak, message) { Service = service };
     }
 }

@@ -77,7 +77,26 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public bool IsTcp { get; set; }
 
     /// <summary>What runs for this service. It is equal for services that differ only in what they make of the results.</summary>
-    public CheckTarget Request => new(_asked, Target) { ExpectsHeader = ExpectsHeader, AsksByTcp = IsTcp && Check.Type == CheckType.Dns };
+    public CheckTarget Request => new(_asked, Target)
+    {
+        ExpectsHeader = ExpectsHeader,
+        AsksByTcp = IsTcp && Check.Type == CheckType.Dns,
+        IsDefaultUdp = Role != DefaultUdpRole.None,
+    };
+
+    public DefaultUdpRole Role { get; init; }
+
+    /// <summary>Whether the node was in use when this check began, and its port has not been open since.</summary>
+    public bool IsUnproven { get; set; }
+
+    /// <summary>Of the default check of UDP: whether the last one has found a machine that lives, and does not refuse datagrams.</summary>
+    public bool IsOpen { get; set; }
+
+    /// <summary>The refusal of the last default check of UDP, if it has not counted; otherwise null.</summary>
+    public string? IgnoredRefusal { get; set; }
+
+    /// <summary>How many datagrams of clients the node had refused at the last check; null before the first one.</summary>
+    public long? RefusedClients { get; set; }
 
     /// <summary>The last result; null before the first one.</summary>
     public CheckResult? Last { get; private set; }

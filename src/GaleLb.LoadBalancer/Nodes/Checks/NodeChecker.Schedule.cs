@@ -130,7 +130,7 @@ internal sealed partial class NodeChecker
         {
             CheckStart begun = new(Now, Late, TimeSpan.FromMilliseconds(target.Check.TimeoutMs));
             CheckResult result = isAllowed(target.EndPoint.Address)
-                ? await RunAsync(target, services)
+                ? await RunAsync(node, target, services)
                 : new(CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
             if (isAtSecond)
                 FinishAtSecond(node, services, result, begun, stop);

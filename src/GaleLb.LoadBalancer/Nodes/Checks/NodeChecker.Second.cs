@@ -43,7 +43,7 @@ internal sealed partial class NodeChecker
         CheckResult result;
         try
         {
-            result = await (target.PassesOnSilence ? RunAsync(target, services) : RunAsync(target));
+            result = await (target.PassesOnSilence ? RunAsync(node, target, services) : RunAsync(target));
         }
         catch (Exception error)
         {
@@ -76,26 +76,31 @@ internal sealed partial class NodeChecker
         service.State is { } state ? state == CheckOutcome.Failed : node.Record.SecondNotServing.Contains(service.Service);
 
     /// <summary>Returns the checks for the ports that clients use. The first address alone decides about a change of them.</summary>
-    private static ImmutableArray<CheckedService> PlanSecond(CheckedNode node, ServiceRecord[] own)
+    private ImmutableArray<CheckedService> PlanSecond(CheckedNode node, ServiceRecord[] own)
     {
         if (node.Record is not { SecondPlace.Address: var address, ForwardedPort: var port })
             return [];
         Dictionary<string, CheckedService> running = node.AtSecond.ToDictionary(service => service.Service);
         ILookup<string, TimeSpan> turns = node.Services.ToLookup(service => service.Service, service => service.NextAt);
         ServiceDefinition[] withHeader = [.. own.Select(service => service.Forwarded).Where(service => service.ProxyProtocol)];
-        return [.. own.Where(s => s.UsesSecond(address) && s.Forwarded.EffectiveCheck is not null).Select(s => Plan(s.Forwarded))];
+        uint version = _followed.StateVersion;
+        return [.. own.Where(s => s.UsesSecond(address) && s.Forwarded.CheckIn(version) is not null).Select(Plan)];
 
-        CheckedService Plan(ServiceDefinition service)
+        CheckedService Plan(ServiceRecord record)
         {
-            ServiceCheck check = service.EffectiveCheck!;
+            ServiceDefinition service = record.Forwarded;
+            ServiceCheck check = service.CheckIn(version)!;
             IPEndPoint target = new(address, check.Port != 0 ? check.Port : service.PortOn(port));
             CheckedService next = new(service.Name, check, target, state: null)
             {
                 ExpectsHeader = withHeader.Any(sender => sender.ExpectsHeaderAt(target.Port, port)),
                 IsTcp = service.Protocol == Protocol.Tcp,
+                Role = PlannedCheck.RoleOf(record, service, version),
+                IsUnproven = !node.Record.SecondNotServing.Contains(service.Name),
                 NextAt = turns[service.Name].FirstOrDefault(),
             };
-            return running.GetValueOrDefault(service.Name) is { } same && (same.Check, same.Request) == (check, next.Request) ? same : next;
+            CheckedService? known = running.GetValueOrDefault(service.Name);
+            return known is not null && (known.Check, known.Request, known.Role) == (check, next.Request, next.Role) ? known : next;
         }
     }
 

@@ -17,11 +17,17 @@ internal sealed partial class NodeChecker
     private ILookup<string, CheckedService>? _compared;
 
     /// <summary>Runs the check that these services of one node share.</summary>
-    private async Task<CheckResult> RunAsync(CheckTarget target, CheckedService[] services)
+    private async Task<CheckResult> RunAsync(CheckedNode node, CheckTarget target, CheckedService[] services)
     {
         if (!target.PassesOnSilence)
             return await RunAsync(target, services[0].HasExtraTime ? ExtraTime : TimeSpan.Zero);
         Observation seen = await ObserveAsync(target, confirms: false);
+        CheckResult result = await JudgeLifeAsync(target, services, seen);
+        return target.IsDefaultUdp ? JudgePort(node, services, result, seen) : result;
+    }
+
+    private async Task<CheckResult> JudgeLifeAsync(CheckTarget target, CheckedService[] services, Observation seen)
+    {
         if (seen.Result.Outcome != CheckOutcome.Passed)
             return seen.Result;
         IPAddress address = target.EndPoint.Address;
@@ -57,11 +63,14 @@ internal sealed partial class NodeChecker
     private async Task<Observation> ObserveAsync(CheckTarget target, bool confirms)
     {
         using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs), Time);
-        Task<CheckResult> check = environment.RunAsync(target, timeout.Token);
+        Task<CheckResult> check =
+            target.IsDefaultUdp ? RunDefaultAsync(target, timeout.Token) : environment.RunAsync(target, timeout.Token);
         Task<MachineSigns> listening = environment.ListenAsync(target.EndPoint.Address, confirms, check);
         CheckResult result = await check;
         bool isAnswered = !timeout.IsCancellationRequested;
         MachineSigns signs = await listening;
+        if (target.IsDefaultUdp && result.Outcome != CheckOutcome.Passed)
+            return new Observation(CheckResult.Passed, signs.Given, signs.IsUnresolved) { Error = result };
         if (result.Outcome != CheckOutcome.Passed)
             return new Observation(result, LifeSigns.None, signs.IsUnresolved);
         return isAnswered && !signs.IsLocal
@@ -72,14 +81,19 @@ internal sealed partial class NodeChecker
     /// <summary>Returns the checks of some other nodes that work. A firewall may treat the other IP version differently.</summary>
     private CheckTarget[] FindCompared(IPAddress address, CheckedService[] services, LifeSigns former)
     {
-        _compared ??= _nodes.Values.SelectMany(node => node.Services.Concat(node.AtSecond)).Where(other => !other.LacksSigns)
-            .ToLookup(other => other.Service);
-        IEnumerable<CheckedService> healthy = services.SelectMany(service => _compared[service.Service])
+        IEnumerable<CheckedService> healthy = services.SelectMany(service => ComparedWith(service.Service))
             .Where(other => other is { State: CheckOutcome.Passed, LacksSigns: false });
         IEnumerable<CheckedService> comparable = healthy
             .Where(other => other.Target.AddressFamily == address.AddressFamily && !other.Target.Address.Equals(address))
             .Where(other => Outlives(other.Signs, former));
         return [.. comparable.Select(other => other.Request).Distinct().Take(ComparedMax)];
+    }
+
+    private IEnumerable<CheckedService> ComparedWith(string service)
+    {
+        _compared ??= _nodes.Values.SelectMany(node => node.Services.Concat(node.AtSecond)).Where(other => !other.LacksSigns)
+            .ToLookup(other => other.Service);
+        return _compared[service];
     }
 
     /// <summary>Whether a node with the given signs is known to work better than one that has stopped giving the former ones.</summary>
@@ -95,5 +109,9 @@ internal sealed partial class NodeChecker
         return signs.HasFlag(LifeSigns.Echo) ? "ping" : "the check";
     }
 
-    private readonly record struct Observation(CheckResult Result, LifeSigns Given, bool IsUnresolved);
+    private readonly record struct Observation(CheckResult Result, LifeSigns Given, bool IsUnresolved)
+    {
+        /// <summary>The error that the default check of UDP has got from the network. It is judged after the signs of life.</summary>
+        public CheckResult? Error { get; init; }
+    }
 }

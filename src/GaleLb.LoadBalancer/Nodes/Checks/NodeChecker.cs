@@ -75,7 +75,7 @@ internal sealed partial class NodeChecker(
     public required bool ForwardsNothing { get; init; }
 
     /// <summary>What keeps this replica from checking services.</summary>
-    public IEnumerable<Finding> Findings => CheckWarnings.Find(Volatile.Read(ref _served), _secrets);
+    public IEnumerable<Finding> Findings => CheckWarnings.Find(Volatile.Read(ref _served), _secrets).Concat(FindIgnoredRefusals());
 
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
@@ -185,6 +185,8 @@ internal sealed partial class NodeChecker(
     private CheckResult Judge(CheckedNode node, CheckedService service, CheckResult result, CheckResult? handshake)
     {
         ServiceCheck check = service.Check;
+        if (service.Role != DefaultUdpRole.None)
+            return JudgeByOtherChecks(node, service, result);
         NoteUseOfPort(service, result);
         if (IsFiltered(service, result))
             return JudgeFiltered(node, service, result, handshake);
@@ -293,9 +295,10 @@ internal sealed partial class NodeChecker(
 
     private void Follow(ClusterState state)
     {
-        if (ReferenceEquals(state.Nodes, _followed.Nodes) && ReferenceEquals(state.Services, _followed.Services))
+        bool hasSameVersion = state.StateVersion == _followed.StateVersion;
+        if (hasSameVersion && ReferenceEquals(state.Nodes, _followed.Nodes) && ReferenceEquals(state.Services, _followed.Services))
             return;
-        bool hasSameChecks = HaveSameChecks(_followed, state);
+        bool hasSameChecks = hasSameVersion && HaveSameChecks(_followed, state);
         _followed = state;
         _checksIndex = state.FindChecksIndex().Value;
         _reached = null;
@@ -354,7 +357,8 @@ internal sealed partial class NodeChecker(
         ILookup<string, CheckedService> former = running.ToLookup(s => s.Service, StringComparer.Ordinal);
         ILookup<IPEndPoint, CheckedService>? byTarget = null;
         Dictionary<IPEndPoint, long> delays = [];
-        foreach (PlannedCheck planned in PlannedCheck.Of(record, own).Select(p => p.KeepClosedPort(former[p.Service.Name], record)))
+        IEnumerable<PlannedCheck> plan = PlannedCheck.Of(record, own, _followed.StateVersion);
+        foreach (PlannedCheck planned in plan.Select(p => p.KeepClosedPort(former[p.Service.Name], record)))
         {
             (ServiceRecord service, ServiceCheck check, IPEndPoint target) = (planned.Service, planned.Check, planned.Target);
             ServiceDefinition defined = service.Definition;
@@ -369,6 +373,8 @@ internal sealed partial class NodeChecker(
                     AwaitedBy = isAwaited ? service.CheckChange.Value : 0,
                     ReplacesCheck = isAwaited && service.Pending is { IsNew: false },
                     ExpectsHeader = planned.ExpectsHeader,
+                    Role = planned.Role,
+                    IsUnproven = StateOf(record, service.Name) is not null,
                     NewPort = planned.NewPort,
                     NewPortCheck = planned.NewPort is { } port ? PlannedCheck.PortCheckOf(defined, port) : null,
                     NextAt = now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs),

@@ -12,8 +12,10 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 internal sealed record PlannedCheck(
     ServiceRecord Service, ServiceCheck Check, IPEndPoint Target, bool ExpectsHeader, bool IsTrial, IPEndPoint? NewPort)
 {
+    public DefaultUdpRole Role { get; init; }
+
     /// <param name="services">All services of the node.</param>
-    public static IEnumerable<PlannedCheck> Of(NodeRecord node, ServiceRecord[] services)
+    public static IEnumerable<PlannedCheck> Of(NodeRecord node, ServiceRecord[] services, uint stateVersion)
     {
         ServiceDefinition[] withHeader = [.. services.Select(s => s.Checked).Where(s => s.ProxyProtocol)];
         ServiceDefinition[] withNewHeader = [.. services.Select(s => s.Definition).Where(s => s.ProxyProtocol)];
@@ -28,11 +30,22 @@ internal sealed record PlannedCheck(
 
         PlannedCheck? Plan(ServiceRecord service, ServiceDefinition defined, ushort nodePort, ServiceDefinition[] senders)
         {
-            if (defined.EffectiveCheck is not { } check)
+            if (defined.CheckIn(stateVersion) is not { } check)
                 return null;
             IPEndPoint target = new(node.Place!.Address, check.Port != 0 ? check.Port : defined.PortOn(nodePort));
-            return new(service, check, target, senders.Any(s => s.ExpectsHeaderAt(target.Port, nodePort)), IsTrial: false, NewPort: null);
+            return new(service, check, target, senders.Any(s => s.ExpectsHeaderAt(target.Port, nodePort)), IsTrial: false, NewPort: null)
+            {
+                Role = RoleOf(service, defined, stateVersion),
+            };
         }
+    }
+
+    /// <summary>With L2 and L3, a server may listen only at the service's address, where no replica can ask it.</summary>
+    public static DefaultUdpRole RoleOf(ServiceRecord service, ServiceDefinition defined, uint stateVersion)
+    {
+        if (!defined.HasDefaultUdpCheckIn(stateVersion))
+            return DefaultUdpRole.None;
+        return defined.Forwarding != ForwardingMode.L4 || service.HasAddedCheck(defined) ? DefaultUdpRole.Compares : DefaultUdpRole.Decides;
     }
 
     /// <summary>A node whose new port refuses stays out after the change has taken effect, until that port opens.</summary>
@@ -47,7 +60,7 @@ internal sealed record PlannedCheck(
     }
 
     /// <summary>Whether a running check can go on as this one. The results of a trial may be too old to choose the nodes by.</summary>
-    public bool Continues(CheckedService running) => (IsTrial || !running.IsTrial)
+    public bool Continues(CheckedService running) => (IsTrial || !running.IsTrial) && Role == running.Role
         && (Check, Target, ExpectsHeader, NewPort).Equals((running.Check, running.Target, running.ExpectsHeader, running.NewPort));
 
     /// <summary>Whether the results of another service count for this one. Their fallbacks can differ while these are not in use.</summary>

@@ -65,13 +65,13 @@ internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNe
         };
         foreach (ServiceRecord service in state.Services.Values)
         {
-            ServiceConfig defined = Describe(service.Definition, state);
+            ServiceConfig defined = Describe(service, service.Definition, state);
             (uint, bool) port = (defined.TargetPort, defined.TargetPortSet);
             if (service.Pending is { Former: not null } change && (change.TargetPort, change.TargetPortSet) != port)
                 (defined.FormerTargetPort, defined.FormerTargetPortSet) = (change.TargetPort, change.TargetPortSet);
             else if (service.Pending is { IsNew: false, Former: null })
                 (defined.FormerTargetPort, defined.FormerTargetPortSet) = port;
-            response.Services.Add(service.IsHeld ? Describe(service.Checked, state) : defined);
+            response.Services.Add(service.IsHeld ? Describe(service, service.Checked, state) : defined);
             if (service.IsHeld)
                 response.Trials.Add(defined);
         }
@@ -79,7 +79,7 @@ internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNe
         return response;
     }
 
-    private static ServiceConfig Describe(ServiceDefinition definition, ClusterState state)
+    private static ServiceConfig Describe(ServiceRecord service, ServiceDefinition definition, ClusterState state)
     {
         ServiceConfig config = new()
         {
@@ -93,12 +93,18 @@ internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNe
             UsesLoad = definition.Scheduler.Implementation().UsesLoad,
             ProxyProtocol = definition.ProxyProtocol,
             TargetPortSet = (definition.TargetPortSet || definition.IsRange) && state.StateVersion >= StateVersions.TargetPortSet,
+            RequiresCheck = definition.HealthCheck is not null && state.StateVersion >= StateVersions.SafeDefaults,
+            HasDefaultUdpCheck = definition.HasDefaultUdpCheckIn(state.StateVersion),
+            HasAddedCheck = service.HasAddedCheck(definition),
         };
         long graceMs = definition.FlowGraceMs ?? state.NodeHealth.FlowGraceMs;
         if (definition.Forwarding != ForwardingMode.L4)
             config.FlowGraceMs = graceMs == ServiceDefinition.Forever ? ulong.MaxValue : (ulong)graceMs;
         if (definition.HealthCheck is { } check)
             CheckMessages.AddTo(config, check);
+        // Nodes that do not know the default run it as a named check. They would fail where it cannot reach a server that works.
+        if (config is { HasDefaultUdpCheck: true, HasAddedCheck: false } && definition.Forwarding == ForwardingMode.L4)
+            CheckMessages.AddTo(config, ServiceCheck.DefaultUdp);
         config.Addresses.AddRange(definition.Addresses.Select(a => a.ToString()));
         return config;
     }

@@ -22,7 +22,7 @@ internal sealed class NodeService(
     private readonly NodeConfig _config = new(store, () => seconds.Allowed);
     private readonly ReportedFaults _faults = new(store);
 
-    public IEnumerable<Finding> Findings => earlier.Findings;
+    public IEnumerable<Finding> Findings => earlier.Findings.Concat(_faults.Findings);
 
     /// <summary>What the nodes with a stream to this replica report about their hosts. Thread-safe.</summary>
     public IEnumerable<NodeFault> Faults => _faults.Current;

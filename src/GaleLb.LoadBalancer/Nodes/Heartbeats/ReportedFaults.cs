@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Nodes.Checks;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -17,37 +19,57 @@ internal sealed class ReportedFaults(StateStore store)
 
     private readonly ConcurrentDictionary<(string Node, ulong Instance), NodeFault[]> _reports = new();
 
-    /// <summary>Those of registered processes, for the L2 and L3 services that they belong to.</summary>
+    /// <summary>Those of registered processes, for the services that they belong to.</summary>
     public IEnumerable<NodeFault> Current
     {
         get
         {
             ClusterState state = store.State;
             return _reports.SelectMany(report => state.FindNode(report.Key.Node) is { } node && node.Instance == report.Key.Instance
-                ? report.Value.Where(fault => FindDirect(state, fault.Service)?.Includes(node) == true)
+                ? report.Value.Where(fault => FindConcerned(state, fault)?.Includes(node) == true)
                 : []);
         }
     }
 
+    /// <summary>One for each service with nodes that cannot reach its check.</summary>
+    public IEnumerable<Finding> Findings => Current.Where(fault => fault.Kind == NodeFaultKind.CheckUnreached)
+        .OrderBy(fault => fault.Node, StringComparer.Ordinal).DistinctBy(fault => fault.Service).Select(DescribeUnreached);
+
     /// <summary>Begins a stream. Disposing the result removes its faults.</summary>
     public Reporter Open() => new(this, store);
 
-    private static ServiceDefinition? FindDirect(ClusterState state, string service) =>
-        state.FindService(service)?.Definition is { Forwarding: not ForwardingMode.L4 } definition ? definition : null;
+    private Finding DescribeUnreached(NodeFault fault)
+    {
+        if (store.State.FindService(fault.Service) is { Checked.HealthCheck: null })
+            return CheckWarnings.OfIgnoredRefusal(fault.Service, fault.Node, fault.Detail);
+        string message = $"Node {fault.Node} cannot reach the check of service {fault.Service} ({fault.Detail}), so only its own check "
+            + "decides whether it gets clients.";
+        return new(FindingCode.CheckUnreached, message) { Service = fault.Service, Node = fault.Node };
+    }
+
+    /// <summary>Returns null unless the service exists, and can have this fault. Only L2 and L3 need a prepared host.</summary>
+    private static ServiceDefinition? FindConcerned(ClusterState state, NodeFault fault)
+    {
+        ServiceDefinition? service = state.FindService(fault.Service)?.Definition;
+        return fault.Kind == NodeFaultKind.CheckUnreached || service?.Forwarding != ForwardingMode.L4 ? service : null;
+    }
+
+    private static NodeFaultKind? KindOf(HostFault fault) => fault.Kind switch
+    {
+        HostFaultKind.Unprepared => NodeFaultKind.Unprepared,
+        HostFaultKind.WrongAnswerAddress => NodeFaultKind.WrongAnswerAddress,
+        HostFaultKind.CheckUnreached => NodeFaultKind.CheckUnreached,
+        _ => null,
+    };
 
     private static NodeFault[] Read(ClusterState state, HeartbeatRequest request)
     {
-        IEnumerable<HostFault> relevant =
-            request.Faults.Items.Where(fault => fault.Kind is HostFaultKind.Unprepared or HostFaultKind.WrongAnswerAddress)
+        IEnumerable<NodeFault> relevant = request.Faults.Items.Where(fault => KindOf(fault) is not null)
+            .Select(fault => new NodeFault(request.Node, fault.Service, KindOf(fault)!.Value, fault.Detail))
             // A node does not know which services list it.
-            .Where(fault => FindDirect(state, fault.Service)?.Lists(request.Node) == true);
-        IEnumerable<HostFault> kept = relevant.DistinctBy(fault => (fault.Service, fault.Kind)).Take(PerNodeMax);
-        return
-        [
-            .. kept.Select(fault => new NodeFault(
-                request.Node, fault.Service,
-                fault.Kind == HostFaultKind.Unprepared ? NodeFaultKind.Unprepared : NodeFaultKind.WrongAnswerAddress, Clean(fault.Detail))),
-        ];
+            .Where(fault => FindConcerned(state, fault)?.Lists(request.Node) == true);
+        IEnumerable<NodeFault> kept = relevant.DistinctBy(fault => (fault.Service, fault.Kind)).Take(PerNodeMax);
+        return [.. kept.Select(fault => fault with { Detail = Clean(fault.Detail) })];
     }
 
     private static string Clean(string detail) => detail.Length <= DetailMax && !detail.Any(char.IsControl)

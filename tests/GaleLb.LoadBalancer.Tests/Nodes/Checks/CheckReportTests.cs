@@ -71,6 +71,7 @@ public sealed class CheckReportTests : IAsyncDisposable
             NullLogger<NodeChecker>.Instance)
         {
             ForwardsNothing = false,
+            Paths = _side.Facts.Paths,
         };
 
         await checker.RunOnceAsync(CancellationToken.None);

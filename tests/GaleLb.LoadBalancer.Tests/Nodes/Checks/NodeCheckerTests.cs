@@ -103,7 +103,7 @@ public sealed class NodeCheckerTests : IDisposable
         ServiceCheck login = new() { Type = CheckType.MySql, User = "check", PasswordFile = "db" };
         foreach (ServiceDefinition service in new[]
         {
-            udp, Service("db", Port) with { HealthCheck = login }, Service("others", 1) with { Protocol = Protocol.Udp },
+            udp, Service("db", Port) with { HealthCheck = login }, Service("others", 1) with { HealthCheck = login },
         })
         {
             side.Replica.Apply(new AddService(service)).IsOk.Should().BeTrue();
@@ -112,13 +112,8 @@ public sealed class NodeCheckerTests : IDisposable
         side.Replica.Apply(new DefineNode(new NodeDefinition("a", IPAddress.Loopback, 0, 100, ["db", "log"]))).IsOk.Should().BeTrue();
         await side.Checker.RunOnceAsync(CancellationToken.None);
 
-        side.Checker.Findings.Texts().Should().SatisfyRespectively(
-            first => first.Should().StartWith("This replica cannot check service db: password_file /nonexistent/… is missing"),
-            second => second.Should().StartWith("The UDP service log has no check"));
-
-        side.Replica.Apply(new ReplaceService(udp with { HealthCheck = new ServiceCheck { Type = CheckType.Udp } })).IsOk.Should().BeTrue();
-        await side.Checker.RunOnceAsync(CancellationToken.None);
-        side.Checker.Findings.Texts().Should().ContainSingle();
+        side.Checker.Findings.Texts().Should().ContainSingle()
+            .Which.Should().StartWith("This replica cannot check service db: password_file /nonexistent/… is missing");
     }
 
     [Fact]

@@ -93,6 +93,22 @@ public sealed class ReportedFaultsTests : IAsyncLifetime
         _faults.Current.First().Should().Be(new NodeFault("n1", "web", NodeFaultKind.Unprepared, "a ".PadRight(400, 'x')));
     }
 
+    [Theory]
+    [InlineData(true, "check_unreached")]
+    [InlineData(false, "check_weak")]
+    public void Findings_NodeCannotReachTheCheckOfAnL4Service_NameIt(bool isNamed, string code)
+    {
+        ServiceCheck? check = isNamed ? new() { Port = 8008 } : null;
+        _side.Apply(new RaiseStateVersion(State.ClusterState.StateVersionMax));
+        _side.Apply(new ReplaceService(Direct("web", 80) with { Forwarding = ForwardingMode.L4, HealthCheck = check }));
+        using ReportedFaults.Reporter stream = _faults.Open();
+
+        stream.Take(Beat(Fault("web", HostFaultKind.CheckUnreached), Fault("web")), Accepted);
+
+        _faults.Current.Should().ContainSingle();
+        _faults.Findings.Select(finding => (finding.Code, finding.Service)).Should().Equal((code, "web"));
+    }
+
     private static ServiceDefinition Direct(string name, ushort port) =>
         new(name, [IPAddress.Parse("203.0.113.10")], port, Protocol.Udp, ForwardingMode.L2, HashPolicy.FiveTuple, port);
 

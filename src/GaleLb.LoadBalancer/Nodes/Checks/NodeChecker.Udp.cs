@@ -1,0 +1,134 @@
+using System.Collections.Concurrent;
+using GaleLb.Checks;
+using GaleLb.DataPlane.Probes;
+using GaleLb.LoadBalancer.FindingModel;
+using GaleLb.LoadBalancer.Paths;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Nodes.Checks;
+
+/// <content>
+/// Judges the default check of UDP services. No operator has chosen it, so it must keep nodes that serve their clients although they reject
+/// the replicas.
+/// </content>
+internal sealed partial class NodeChecker
+{
+    /// <summary>By service: the node whose refusal was ignored last, and its check.</summary>
+    private readonly ConcurrentDictionary<string, (string Node, CheckedService Check, TimeSpan At)> _ignored = new(StringComparer.Ordinal);
+
+    /// <summary>The counts of <see cref="Paths"/> that were read last, and their refusals by service and node.</summary>
+    private (object? Counts, ILookup<(string Service, string Node), (ClientPath Path, Handshakes Counts)>? ByNode) _refusals;
+
+    /// <summary>What the clients of this replica meet at the nodes.</summary>
+    public required LatestPaths Paths { get; init; }
+
+    /// <summary>An error lasts until the timeout, so that the machine has the same time for its signs of life as a silent one.</summary>
+    private async Task<CheckResult> RunDefaultAsync(CheckTarget target, CancellationToken timeout)
+    {
+        CheckResult result = await environment.RunAsync(target, timeout);
+        if (result.Outcome != CheckOutcome.Passed)
+        {
+            await Task.Delay(Timeout.InfiniteTimeSpan, Time, timeout)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        return result;
+    }
+
+    /// <summary>Returns the result that counts for services that share the default check.</summary>
+    /// <param name="life">The result by the machine's signs of life alone.</param>
+    private CheckResult JudgePort(CheckedNode node, CheckedService[] services, CheckResult life, Observation seen)
+    {
+        lock (_gate)
+        {
+            CheckResult? ofClients = TakeRefusedClients(node, services);
+            CheckResult? refusal = seen.Error is { Outcome: CheckOutcome.Failed } ? seen.Error : null;
+            if (!seen.Given.HasFlag(LifeSigns.Answer))
+                refusal ??= ofClients;
+            bool isOpen = refusal is null && seen.Error is null && life.Outcome == CheckOutcome.Passed;
+            foreach (CheckedService service in services)
+            {
+                (service.IsOpen, service.IgnoredRefusal) = (isOpen && !service.LacksSigns, null);
+                // Refused clients show that the check is right.
+                service.IsUnproven &= !isOpen && ofClients is null;
+            }
+
+            if (refusal is not { } closed)
+                return life;
+            if (Array.TrueForAll(services, CountsRefusal))
+                return closed;
+            foreach (CheckedService service in services)
+                (service.IgnoredRefusal, _ignored[service.Service]) = (closed.Detail, (node.Record.Name, service, Now));
+            return life;
+        }
+    }
+
+    private bool CountsRefusal(CheckedService service)
+    {
+        if (service.Role == DefaultUdpRole.Decides)
+            return true;
+        return !service.IsUnproven && ComparedWith(service.Service).Any(
+            other => other is { IsOpen: true, State: CheckOutcome.Passed } && other.Target.AddressFamily == service.Target.AddressFamily);
+    }
+
+    /// <summary>Returns a failure if the node has refused datagrams of clients since the last check.</summary>
+    /// <remarks>
+    /// Linux sends an address about one "port unreachable" a second. Clients that come from this replica's address use them up, and the
+    /// check would take the silence for an open port.
+    /// </remarks>
+    private CheckResult? TakeRefusedClients(CheckedNode node, CheckedService[] services)
+    {
+        CheckResult? failure = null;
+        foreach (CheckedService service in services)
+        {
+            (long? before, service.RefusedClients) = (service.RefusedClients, CountRefusedClients(node, service));
+            if (service.RefusedClients > before)
+                failure = new CheckResult(CheckOutcome.Failed, $"{service.Target} refuses the datagrams of clients");
+        }
+
+        return failure;
+    }
+
+    private long CountRefusedClients(CheckedNode node, CheckedService service)
+    {
+        // Clients use the former port until a change takes effect.
+        if (IsPending(service))
+            return 0;
+        if (Paths.Handshakes is var all && !all.Equals(_refusals.Counts))
+            _refusals = (all, all.Where(one => one.Counts.Refused > 0).ToLookup(one => (one.Path.Service, one.Path.Node)));
+        return _refusals.ByNode![(service.Service, node.Record.Name)].Where(one => IsAtTarget(one.Path)).Sum(one => one.Counts.Refused);
+
+        // The paths of a replica's own address do not say which address of the node they use.
+        bool IsAtTarget(ClientPath path) =>
+            path.Address is { } address ? address.AddressFamily == service.Target.AddressFamily : node.AtSecond.IsEmpty;
+    }
+
+    /// <summary>
+    /// Fails a machine that answers neither ping nor any of its other checks. ARP says too little: a router or a cloud may answer it.
+    /// </summary>
+    private static CheckResult JudgeByOtherChecks(CheckedNode node, CheckedService service, CheckResult result)
+    {
+        bool hasAnswered = !service.LacksSigns && (service.Signs & (LifeSigns.Echo | LifeSigns.Answer)) != LifeSigns.None;
+        if (result.Outcome != CheckOutcome.Passed || hasAnswered || service.IgnoredRefusal is not null)
+            return result;
+        CheckedService[] others = [.. node.Services.Where(other => !other.IsTrial && !other.Request.PassesOnSilence)];
+        bool areSilent = others.All(other => other.Last is { Outcome: CheckOutcome.Unreached, Login: not LoginOutcome.Refused });
+        if (others.Length == 0 || !areSilent)
+            return result;
+        service.IsOpen = false;
+        return new CheckResult(CheckOutcome.Unreached, $"{service.Target.Address} answers neither ping nor another check");
+    }
+
+    private IEnumerable<Finding> FindIgnoredRefusals()
+    {
+        foreach (KeyValuePair<string, (string Node, CheckedService Check, TimeSpan At)> entry in _ignored)
+        {
+            (string node, CheckedService check, TimeSpan at) = entry.Value;
+            // A check that is no longer planned keeps its last refusal.
+            if (check.IgnoredRefusal is { } refusal && Now - at <= 3 * CycleOf(check))
+                yield return CheckWarnings.OfIgnoredRefusal(entry.Key, node, refusal);
+            else
+                _ignored.TryRemove(entry);
+        }
+    }
+}
