@@ -143,7 +143,7 @@ internal static class FindingCode
 
     // Forwarding.
     public static readonly string NotForwarding = Define(
-        "not_forwarding", Outage, Replica, "the packet programs are not attached, or their packets cannot leave");
+        "not_forwarding", Outage, Replica, "the packet programs are not attached");
     public static readonly string ClientsRefused = Define(
         "clients_refused", Outage, Replica, "a replica refuses new connections, because of `dead_man` or its file");
     public static readonly string TableNotApplied = Define(
@@ -212,9 +212,8 @@ internal static class FindingCode
     public static readonly string ClusterOpen = Define(
         "cluster_open", Note, Replica, "accounts or machines can change the cluster without a secret",
         "See docs/operations/security.md");
-    public static readonly string NodeUnexpected = Define(
-        "node_unexpected", Note, Leader, "a node has registered itself for a service whose other nodes are all static",
-        "If that is a mistake, stop its gale-node; the key nodes of the service says which nodes it takes");
+    public static readonly string AccessWillClose = Define(
+        "access_will_close", Note, Replica, "clients use an access that the end of an [upgrade](../operations/upgrade.md) closes");
     public static readonly string SecurityChanging = Define(
         "security_changing", Risk, Replica, "a replica still takes calls without TLS, or with the former key",
         "When no replica gets any, run: galectl security finish");

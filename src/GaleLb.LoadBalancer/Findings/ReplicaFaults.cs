@@ -24,7 +24,7 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
         WarningKind.SomeBeyondL2 => new(FindingCode.L2Unreached, warning.Text) { Service = warning.Service },
         WarningKind.AllBeyondL2 => new(FindingCode.L2Unreached, warning.Text) { Service = warning.Service, Severity = Severity.Outage },
         WarningKind.ProgramAhead => new(FindingCode.ProgramAhead, warning.Text),
-        WarningKind.PortsWillClose => new(FindingCode.DataPlaneRemark, warning.Text) { Subject = "other ports" },
+        WarningKind.PortsWillClose => new(FindingCode.AccessWillClose, warning.Text) { Subject = "other ports" },
         _ => new(FindingCode.DataPlaneFault, warning.Text),
     });
 

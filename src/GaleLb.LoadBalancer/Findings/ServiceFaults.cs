@@ -60,7 +60,12 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         ILookup<bool, FailedNode> isSuspect = survey.Failed.ToLookup(failed => failed.Node.IsSuspect);
         found.AddRange(isSuspect[false].Select(failed => OfNode(state, failed, isDetailed: survey.Failed.Count <= DetailedMax)));
         if (Finding.Some(isSuspect[true].Select(failed => failed.Node.Name)) is [_, ..] names)
-            found.Add(new(FindingCode.NodesSuspect, $"Too many nodes have failed at once, so these keep their clients: {names}"));
+        {
+            string message = isSuspect[true].Any(failed => failed.Node.IsSpared)
+                ? $"No healthy node can take over, so these keep their clients: {names}. Check their gale-node, and its way to the replicas"
+                : $"Too many nodes have failed at once, so these keep their clients: {names}";
+            found.Add(new(FindingCode.NodesSuspect, message));
+        }
         return found;
     }
 

@@ -60,6 +60,8 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
             return ("failing", "it fails its check, but gets connections as a last resort");
         if (service.Bypasses(node))
             return ("failing", "connections fail on the clients' path, but it gets them as a last resort");
+        if (node.IsSpared)
+            return ("active", "suspect: it sends no heartbeats, but no healthy node can take over");
         if (node.IsSuspect)
             return ("active", "suspect: it has failed, but too many others have too");
         if (node.DrainRequests.Contains(service.Name))
@@ -80,6 +82,7 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
         _ when service.IsSwitching && !service.HasFailedChange && !service.Forwarded.Includes(node) =>
             ("checking", "the service still uses its former list"),
         _ when node.DrainRequests.Contains(service.Name) => ("draining", "it asks for a drain"),
+        { IsSpared: true } when !service.CanServe(node) => ("failing", "it sends no heartbeats, and stays only in other services"),
         _ when !service.CanServe(node) && Follows(node, service, state) => ("failing", FollowsOthers),
         _ when !service.CanServe(node) => ("failing", "it fails the check of this service"),
         _ when service.Bypasses(node) => ("failing", "bypassed: it passes its check, but connections fail on the clients' path"),

@@ -98,7 +98,7 @@ internal sealed class FindingsModule : IAsyncDisposable
         ConfigurationFindings configuration = new(
             _context.PlaneOptions, store, _context.Environment.Machine, ReadOtherMembers, () => _context.OnDisk.Options.UnusedAddresses);
         findings.Add(configuration.Read);
-        findings.Add(new AccessFindings(_context.File.Started.Security, store).Read);
+        findings.Add(new AccessFindings(_context.File.Started.Security).Read);
     }
 
     private IEnumerable<PathVerdict> ReadOtherVerdicts() => _context.Facts.Findings.View.Reports

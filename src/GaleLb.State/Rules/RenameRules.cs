@@ -13,14 +13,15 @@ internal static class RenameRules
     {
         ClusterState before = t.State;
         HashSet<string> defined = [.. change.Nodes.Select(node => node.Name)];
-        // A ban outlasts its node. A name that is banned therefore takes over nothing.
+        // A ban or a drain outlasts its node. A name that has one therefore takes over nothing.
+        bool HasOrders(string name) => before.Blacklist.ContainsKey(name) || before.FindForgottenDrain(name) is not null;
         Renames renames = Renames.None
             .WithServices(
                 change.RemovedServices.Select(name => before.Services[name].Definition),
                 change.Services.Where(service => before.FindService(service.Name) is null))
             .WithNodes(
                 change.RemovedNodes.Except(defined).Select(name => before.Nodes[name].Definition).OfType<NodeDefinition>(),
-                change.Nodes.Where(node => before.FindNode(node.Name) is null && !before.Blacklist.ContainsKey(node.Name)));
+                change.Nodes.Where(node => before.FindNode(node.Name) is null && !HasOrders(node.Name)));
         if (renames.Nodes.IsEmpty && renames.Services.IsEmpty)
             return renames;
 
