@@ -48,7 +48,7 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
 
     public bool HasWriter => Keys["scheduler"] == "first";
 
-    public bool FailsBack => HasWriter && Keys["failback"] is null;
+    public bool FailsBack => HasWriter && Keys["failback"] == "true";
 
     public bool IsPersistent => Keys["persistence"] is not null;
 
@@ -103,7 +103,7 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
         var hasWriter = random.OneIn(3);
         var hasBackup = !hasWriter && random.OneIn(3);
         keys = hasWriter
-            ? keys.With("scheduler", "'first'").Draw(random, "failback", "false")
+            ? keys.With("scheduler", "'first'").Draw(random, "failback", "true")
             : DrawAffinity(random, keys);
         keys = hasBackup ? keys.Draw(random, "min_nodes", "2").Draw(random, "backup_use", "'first'") : keys;
         return new DefinedService(number, address, [.. servers.Take(random.Next(2, 5))], keys)
@@ -134,12 +134,13 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
 
     public DefinedService With(string key, string value) => this with { Keys = Keys.With(key, value) };
 
-    /// <summary>Leaves out the keys that the last release and its state version lack.</summary>
-    public DefinedService WithoutNewKeys() => this with
+    /// <summary>Leaves out the keys that the last release and its state version lack, and sets those whose default differs there.</summary>
+    public DefinedService WithoutNewKeys()
     {
-        Keys = new(Keys.Values.RemoveRange(
-            State.Keys.ServiceKeys.All.Keys.Where(key => key.Since == State.ClusterState.StateVersionMax).Select(key => key.Name))),
-    };
+        var added = State.Keys.ServiceKeys.All.Keys.Where(key => key.Since == State.ClusterState.StateVersionMax).Select(key => key.Name);
+        var known = this with { Keys = new(Keys.Values.RemoveRange(added)) };
+        return HasWriter && !FailsBack ? known.With("failback", "false") : known;
+    }
 
     /// <summary>Draws the keys whose change must cost no connection.</summary>
     public DefinedService Tune(Random random)

@@ -53,7 +53,7 @@ public sealed class FixedSoakTests
             [
                 Service(0, "target_port = 8080", "proxy_protocol = true"), Service(1, "forwarding = 'l3'"),
                 Service(Direct, "forwarding = 'l2'"),
-                Service(3, "scheduler = 'first'", "failback = false") with { Servers = [1, 2, 3] },
+                Service(3, "scheduler = 'first'") with { Servers = [1, 2, 3] },
             ],
             SetUp.Servers.ToImmutableSortedDictionary(server => server, server => new DefinedNode(server)));
         var coverage = new Coverage();

@@ -37,6 +37,9 @@ internal sealed class Promises(Site site, Oracle oracle)
     /// <summary>The seconds for starts, BGP sessions, checks and blacklists after an outage. The manual states no sum of these.</summary>
     public const double Recovery = 25;
 
+    /// <summary>The seconds for which a new writer waits while a balancer is unheard.</summary>
+    private const double WriterFence = 5.5;
+
     private SetUp SetUp => site.SetUp;
 
     private ImmutableArray<DefinedService> Services => site.Present.Services;
@@ -165,7 +168,9 @@ internal sealed class Promises(Site site, Oracle oracle)
             {
                 // A new leader begins to count anew.
                 noticed = Math.Max(noticed, failover + ((failover > 0 ? 2 : 1) * Detection(service, server)));
-                if (service.IsDirect || fault is ServerFault.ServerStops or ServerFault.ServerUnplugged)
+                var awaitsWriter = failover > 0 && NeedsLeader(service);
+                noticed += awaitsWriter ? WriterFence : 0;
+                if (awaitsWriter || service.IsDirect || fault is ServerFault.ServerStops or ServerFault.ServerUnplugged)
                 {
                     oracle.AllowOutage(service, began, noticed);
                 }
@@ -224,7 +229,10 @@ internal sealed class Promises(Site site, Oracle oracle)
         }
     }
 
-    private bool HasBalancer(DefinedService service, Damage damage) => SetUp.Failover == Failover.None
+    /// <summary>Whether a replica without a leader drops the service's new connections.</summary>
+    private bool NeedsLeader(DefinedService service) => service.HasWriter && !SetUp.KeepsAddresses && SetUp.Machines > 1;
+
+    private bool HasBalancer(DefinedService service, Damage damage) => SetUp.Failover == Failover.None && !NeedsLeader(service)
         ? !(damage.IsOffline && damage.Replicas.Contains(service.Entry))
         : damage.HasQuorum && !damage.Replicas.Contains(service.Entry);
 

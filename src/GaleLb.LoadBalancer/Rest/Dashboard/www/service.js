@@ -101,7 +101,7 @@ function settings({ scheduler, check, protocol, slow_start: slowStart, backup_no
     `scheduler ${words(scheduler)}${policy?.failback === false ? ", no failback" : ""}`,
     check
       ? `check ${[check.type, check.path, check.port && `on port ${check.port}`].filter(Boolean).join(" ")}`
-      : protocol === "tcp" && "check tcp",
+      : rest.port === rest.last_port && `check ${protocol}`,
     backups.length > 0 && `backup nodes below ${least}${policy?.backup_use === "first" ? ", one at a time" : ""}`,
     slowStart && `slow start ${slowStart}`,
     policy?.flow_grace && `flow grace ${policy.flow_grace}`,
