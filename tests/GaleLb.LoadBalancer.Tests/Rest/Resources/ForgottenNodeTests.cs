@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 
@@ -12,6 +13,7 @@ public sealed class ForgottenNodeTests
     public async Task Nodes_DrainedNodeIsForgotten_ListsItUntilARequestEndsTheDrain(string method, string path)
     {
         await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(2);
+        api.Replica.Apply(new RaiseStateVersion(StateVersions.SafeDefaults)).IsOk.Should().BeTrue();
         api.Replica.Apply(new DrainNode("node-1", Force: false)).IsOk.Should().BeTrue();
         api.Replica.Apply(new NodeDown("node-1", api.State.Nodes["node-1"].LastChange, DownReason.Leaving)).IsOk.Should().BeTrue();
         api.Time.Advance(TimeSpan.FromDays(1));
