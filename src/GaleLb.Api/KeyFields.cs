@@ -197,8 +197,8 @@ public sealed partial record ServiceRequest
     public bool? SynCookies { get; set; }
 
     /// <summary>
-    /// For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the machine or
-    /// its gale-node answers (docs/operations/checks.md). Default: false.
+    /// For a range of ports or UDP without check: whether the service keeps a node that fails its own check, or those of all its other
+    /// services, as long as the machine or its gale-node answers (docs/operations/checks.md). Default: false.
     /// </summary>
     [KeyField("independent"), JsonPropertyOrder(33), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? Independent { get; set; }
@@ -534,8 +534,8 @@ public sealed partial record ServiceDocument
     public bool? SynCookies { get; set; }
 
     /// <summary>
-    /// For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the machine or
-    /// its gale-node answers (docs/operations/checks.md). Default: false.
+    /// For a range of ports or UDP without check: whether the service keeps a node that fails its own check, or those of all its other
+    /// services, as long as the machine or its gale-node answers (docs/operations/checks.md). Default: false.
     /// </summary>
     [KeyField("independent"), JsonPropertyOrder(33)]
     public bool Independent { get; set; }
@@ -622,8 +622,8 @@ public sealed partial record ServiceStateDocument
     public bool? SynCookies { get; set; }
 
     /// <summary>
-    /// For a service without a check: whether it keeps a node that fails the checks of all its other services, as long as the machine or
-    /// its gale-node answers (docs/operations/checks.md). Default: false.
+    /// For a range of ports or UDP without check: whether the service keeps a node that fails its own check, or those of all its other
+    /// services, as long as the machine or its gale-node answers (docs/operations/checks.md). Default: false.
     /// </summary>
     [KeyField("independent"), JsonPropertyOrder(33)]
     public bool Independent { get; set; }
