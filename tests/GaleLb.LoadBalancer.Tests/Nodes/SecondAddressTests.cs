@@ -148,7 +148,8 @@ public sealed class SecondAddressTests : IAsyncDisposable
     [Fact]
     public async Task Checks_AtTheSecondAddress_NeitherPileUpNorRunForOtherServices()
     {
-        Side.Apply(new AddService(new("udp", [OfService], 53, Protocol.Udp, ForwardingMode.L4, HashPolicy.FiveTuple, 53)));
+        Side.Apply(new AddService(
+            new("udp", [OfService], 53, Protocol.Udp, ForwardingMode.L4, HashPolicy.FiveTuple, 53) { LastPort = 54 }));
         Side.Apply(new AddService(new("four", [HolderSide.Vip], 54, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 54)));
         await CheckAsync(new() { TimeoutMs = 60_000 });
         List<IPEndPoint> targets = [];

@@ -169,7 +169,7 @@ public sealed class PendingCheckTests
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
         Command[] commands =
         [
-            new AddService(Write with { Protocol = Protocol.Udp }),
+            new AddService(Write with { Protocol = Protocol.Udp, LastPort = (ushort)(Write.Port + 1) }),
             new ReplaceService(Cluster.Web with { Hash = HashPolicy.Source, HealthCheck = new() { IntervalMs = 9000, Rise = 5 } }),
             new ReplaceService(Cluster.Web with { Port = 80 }),
         ];

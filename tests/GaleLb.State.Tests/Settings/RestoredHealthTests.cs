@@ -64,7 +64,7 @@ public sealed class RestoredHealthTests
     [Fact]
     public void Restore_ServiceWithoutACheck_WaitsForNone()
     {
-        ServiceDefinition service = Db with { Protocol = Protocol.Udp, Failback = true, Nodes = List("a", "b") };
+        ServiceDefinition service = Db with { LastPort = (ushort)(Db.Port + 1), Failback = true, Nodes = List("a", "b") };
         EditedCluster edited = new([service]);
         RestoreState restore = RestoreState.Of(edited.State, force: true);
         edited.Do(new ReplaceService(service with { Nodes = List("b") }));

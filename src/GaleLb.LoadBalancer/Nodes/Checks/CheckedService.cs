@@ -92,6 +92,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>Of the default check of UDP: whether the last one has found a machine that lives, and does not refuse datagrams.</summary>
     public bool IsOpen { get; set; }
 
+    /// <summary>Of the default check of UDP: whether the last one has found the port closed.</summary>
+    public bool IsClosed { get; set; }
+
     /// <summary>The refusal of the last default check of UDP, if it has not counted; otherwise null.</summary>
     public string? IgnoredRefusal { get; set; }
 

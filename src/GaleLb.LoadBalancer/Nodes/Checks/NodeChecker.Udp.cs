@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 internal sealed partial class NodeChecker
 {
     /// <summary>By service: the node whose refusal was ignored last, and its check.</summary>
-    private readonly ConcurrentDictionary<string, (string Node, CheckedService Check, TimeSpan At)> _ignored = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (string Node, CheckedService Check)> _ignored = new(StringComparer.Ordinal);
 
     /// <summary>The counts of <see cref="Paths"/> that were read last, and their refusals by service and node.</summary>
     private (object? Counts, ILookup<(string Service, string Node), (ClientPath Path, Handshakes Counts)>? ByNode) _refusals;
@@ -26,12 +26,11 @@ internal sealed partial class NodeChecker
     private async Task<CheckResult> RunDefaultAsync(CheckTarget target, CancellationToken timeout)
     {
         CheckResult result = await environment.RunAsync(target, timeout);
-        if (result.Outcome != CheckOutcome.Passed)
-        {
-            await Task.Delay(Timeout.InfiniteTimeSpan, Time, timeout)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        }
-
+        if (result.Outcome == CheckOutcome.Passed)
+            return result;
+        TaskCompletionSource ended = new();
+        using CancellationTokenRegistration waiting = timeout.Register(ended.SetResult);
+        await ended.Task;
         return result;
     }
 
@@ -48,18 +47,34 @@ internal sealed partial class NodeChecker
             bool isOpen = refusal is null && seen.Error is null && life.Outcome == CheckOutcome.Passed;
             foreach (CheckedService service in services)
             {
-                (service.IsOpen, service.IgnoredRefusal) = (isOpen && !service.LacksSigns, null);
+                (service.IsOpen, service.IsClosed, service.IgnoredRefusal) = (isOpen && !service.LacksSigns, refusal is not null, null);
                 // Refused clients show that the check is right.
                 service.IsUnproven &= !isOpen && ofClients is null;
             }
 
             if (refusal is not { } closed)
                 return life;
-            if (Array.TrueForAll(services, CountsRefusal))
+            bool counts = Array.TrueForAll(services, CountsRefusal);
+            Postpone(node, counts ? Array.FindAll(services, service => service.State == CheckOutcome.Failed) : services);
+            if (counts)
                 return closed;
             foreach (CheckedService service in services)
-                (service.IgnoredRefusal, _ignored[service.Service]) = (closed.Detail, (node.Record.Name, service, Now));
+                (service.IgnoredRefusal, _ignored[service.Service]) = (closed.Detail, (node.Record.Name, service));
             return life;
+        }
+    }
+
+    /// <summary>
+    /// Lets the closed ports at an address share one interval. Their checks would otherwise use up the refusals that Linux sends, and
+    /// closed ports would seem open.
+    /// </summary>
+    private static void Postpone(CheckedNode node, CheckedService[] closed)
+    {
+        foreach (CheckedService service in closed)
+        {
+            int others = node.Services.Concat(node.AtSecond)
+                .Count(other => other.IsClosed && other != service && other.Target.Address.Equals(service.Target.Address));
+            service.NextAt += TimeSpan.FromMilliseconds(others * service.Check.IntervalMs);
         }
     }
 
@@ -121,11 +136,11 @@ internal sealed partial class NodeChecker
 
     private IEnumerable<Finding> FindIgnoredRefusals()
     {
-        foreach (KeyValuePair<string, (string Node, CheckedService Check, TimeSpan At)> entry in _ignored)
+        foreach (KeyValuePair<string, (string Node, CheckedService Check)> entry in _ignored)
         {
-            (string node, CheckedService check, TimeSpan at) = entry.Value;
+            (string node, CheckedService check) = entry.Value;
             // A check that is no longer planned keeps its last refusal.
-            if (check.IgnoredRefusal is { } refusal && Now - at <= 3 * CycleOf(check))
+            if (check.IgnoredRefusal is { } refusal && Now - check.NextAt <= 3 * CycleOf(check))
                 yield return CheckWarnings.OfIgnoredRefusal(entry.Key, node, refusal);
             else
                 _ignored.TryRemove(entry);

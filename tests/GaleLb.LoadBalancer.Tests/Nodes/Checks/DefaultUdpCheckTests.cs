@@ -85,6 +85,7 @@ public sealed class DefaultUdpCheckTests : IAsyncDisposable
     {
         await StartAsync(ForwardingMode.L4, isUpgrade: false, "open", "open");
         _side.Apply(new AddService(new("web", [Address], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80)));
+        _side.Apply(new DefineNode(new NodeDefinition("a", First, 0, 100, ["log", "web"])));
         await RunAsync("open", "open", seconds: 10);
         Ring().Should().Be("a b", "a stopped web server takes no UDP service with it");
 
@@ -111,8 +112,8 @@ public sealed class DefaultUdpCheckTests : IAsyncDisposable
     {
         _side.Apply(new RaiseStateVersion(isUpgrade ? StateVersions.SafeDefaults - 1 : StateVersions.SafeDefaults));
         _side.Apply(new AddService(new("log", [Address], 514, Protocol.Udp, mode, HashPolicy.FiveTuple, 514)));
-        _side.Apply(new DefineNode(new NodeDefinition("a", First, 0, 100, ["log", "web"])));
-        _side.Apply(new DefineNode(new NodeDefinition("b", IPAddress.Parse("10.99.0.2"), 0, 100, ["log", "web"])));
+        _side.Apply(new DefineNode(new NodeDefinition("a", First, 0, 100, ["log"])));
+        _side.Apply(new DefineNode(new NodeDefinition("b", IPAddress.Parse("10.99.0.2"), 0, 100, ["log"])));
         if (isUpgrade)
         {
             foreach (string node in (string[])["a", "b"])

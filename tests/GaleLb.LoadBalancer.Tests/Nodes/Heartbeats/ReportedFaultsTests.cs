@@ -99,7 +99,6 @@ public sealed class ReportedFaultsTests : IAsyncLifetime
     public void Findings_NodeCannotReachTheCheckOfAnL4Service_NameIt(bool isNamed, string code)
     {
         ServiceCheck? check = isNamed ? new() { Port = 8008 } : null;
-        _side.Apply(new RaiseStateVersion(State.ClusterState.StateVersionMax));
         _side.Apply(new ReplaceService(Direct("web", 80) with { Forwarding = ForwardingMode.L4, HealthCheck = check }));
         using ReportedFaults.Reporter stream = _faults.Open();
 
