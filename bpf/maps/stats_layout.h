@@ -65,7 +65,7 @@ enum gale_reason {
 	GALE_ANSWERED_TIME_WAIT = 42, /* a node's ACK for a port that it has in TIME_WAIT: it gets a reset, and the client's SYN again */
 	GALE_ANSWERED_COOKIE = 43,    /* a SYN in a flood, or a probe of a client that has a cookie and no flow */
 	/* dropped */
-	GALE_DROP_COOKIE = 44, /* a segment that does not fit a handshake that the replica makes for a client with a cookie */
+	GALE_DROP_COOKIE = 44,	       /* a segment that does not fit a handshake that the replica makes for a client with a cookie */
 	GALE_DROP_WRITER_UNKNOWN = 45, /* first: a new flow while replicas may disagree about its node. The client repeats it */
 	GALE_REASONS = 46,
 };

@@ -9,7 +9,7 @@ namespace GaleLb.Decisions.Health;
 /// <param name="wasReached">True if an earlier leader has spared the node.</param>
 internal sealed class SparedPorts(bool wasReached)
 {
-    private readonly Dictionary<string, TimeSpan> _missedSince = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, TimeSpan> _missedSince = new(StringComparer.Ordinal);
     private readonly HashSet<string> _lost = new(StringComparer.Ordinal);
     private bool _wasReached = wasReached;
 

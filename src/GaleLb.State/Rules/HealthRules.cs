@@ -71,7 +71,7 @@ internal static class HealthRules
             return WrongPhase(t, node);
         t.PutNode(node, node with { Phase = NodePhase.Routable, PhaseSince = t.Now });
         ForgetEjection(t, node.Name);
-        bool isChecked = !node.IsStatic || t.State.ServicesOf(node).Any(service => service.Definition.EffectiveCheck is not null);
+        bool isChecked = !node.IsStatic || t.State.ServicesOf(node).Any(s => s.Definition.CheckIn(t.State.StateVersion) is not null);
         t.Record(EventKind.NodeRoutable, node.Name, isChecked || t.State.StateVersion < StateVersions.HeldLists
             ? new StateText(TextCode.ChecksPassed, t.State.NodeHealth.ChecksBeforeRouting)
             : TextCode.NotChecked);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
@@ -39,9 +40,9 @@ internal static class SharedNodeRules
     private static CommandAnswer? Refuse(Transition t, ClusterState before, bool namesService)
     {
         Renames renames = Renames.Between(before, t.State);
-        Dictionary<string, ServiceDefinition> staying = before.Services.Values
+        ImmutableSortedDictionary<string, ServiceDefinition> staying = before.Services.Values
             .Where(service => t.State.Services.ContainsKey(renames.OfService(service.Name)))
-            .ToDictionary(service => renames.OfService(service.Name), service => service.Definition, StringComparer.Ordinal);
+            .ToImmutableSortedDictionary(service => renames.OfService(service.Name), service => service.Definition, StringComparer.Ordinal);
         NodeRecord[] unlisted = [.. before.Nodes.Values.Where(old => Present(old) is { Services.IsEmpty: true })];
         NodeRecord[] newlyUnlisted = Array.FindAll(unlisted, old => !old.Services.IsEmpty);
         foreach (ServiceDefinition service in t.State.Services.Values.Select(s => s.Definition).Where(s => s.Nodes.IsEmpty))
@@ -65,8 +66,7 @@ internal static class SharedNodeRules
 
         NodeRecord? Present(NodeRecord old) => t.State.FindNode(renames.OfNode(old.Name));
 
-        string? OwnerOf(NodeRecord old) => staying.Where(service => service.Value.Includes(old)).Select(service => service.Key)
-            .Min(StringComparer.Ordinal);
+        string? OwnerOf(NodeRecord old) => staying.FirstOrDefault(service => service.Value.Includes(old)).Key;
     }
 
     /// <summary>Gives a node the list that its source has just got. The leader would do so only after the new service has begun.</summary>

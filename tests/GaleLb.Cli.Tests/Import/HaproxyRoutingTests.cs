@@ -147,8 +147,7 @@ public sealed class HaproxyRoutingTests
         {
             Section = ["server c 10.0.0.3 on-marked-up shutdown-backup-sessions"],
             ServerOptions = "backup",
-            Writes = ["scheduler = \"first\""],
-            Omits = ["failback"],
+            Writes = ["scheduler = \"first\"", "failback = true"],
             Notes = ["3: one server at a time"],
         },
         new()

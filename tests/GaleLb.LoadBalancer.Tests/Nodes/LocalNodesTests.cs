@@ -242,7 +242,7 @@ public sealed class LocalNodesTests
         (await StatusAsync(cluster))["warnings"].Should().Contain(Key);
         (await cluster.SendAsync("operator", "POST", "services", L3)).Being(200);
 
-        cluster.Api.Replica.Apply(new NodeRegister("c", LogIndex.Zero, Heartbeat(), Serving: true)).IsOk.Should().BeTrue();
+        cluster.Api.Replica.Apply(new NodeRegister("c", LogIndex.Zero, Heartbeat("s"), Serving: true)).IsOk.Should().BeTrue();
 
         (await StatusAsync(cluster))["warnings"].Should().Match($"*{Balancer}*no tunnel*{Second}*no tunnel*");
         (await cluster.SendAsync("operator", "PUT", "services/s", L3.Replace("81", "82"))).Being(200);

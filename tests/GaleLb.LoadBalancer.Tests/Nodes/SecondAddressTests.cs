@@ -98,7 +98,8 @@ public sealed class SecondAddressTests : IAsyncDisposable
     [InlineData(false, false, true)]
     public async Task Heartbeat_BesideASeparateNodeOfThatVersion_DropsOnlyANewAutomaticClaim(bool isAutomatic, bool hadIt, bool hasIt)
     {
-        Side.Apply(new ReplaceService(Side.State.Services["default"].Definition with { Nodes = NodeSide.AllNodes }));
+        foreach (ServiceRecord service in Side.State.Services.Values)
+            Side.Apply(new ReplaceService(service.Definition with { Nodes = NodeSide.AllNodes }));
         if (hadIt)
             await ClaimAsync(isAutomatic);
         Side.Apply(new DefineNode(new NodeDefinition("web-v6", IPAddress.Parse("fd98:2::12"), 0, 100, [])));

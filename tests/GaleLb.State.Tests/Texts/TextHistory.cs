@@ -93,7 +93,7 @@ internal sealed class TextHistory
 
     private void OutlastSilence()
     {
-        Do(new AddService(Cluster.Service("mail", 25)));
+        Do(new AddService(Cluster.Shared("mail", 25)));
         Do(new NodeRegister("quiet", LogIndex.Zero, Cluster.At("10.0.8.3"), Serving: true));
         Do(new NodeRoutable("quiet", Seen("quiet")));
         Do(new NodeSpared("quiet", Seen("quiet"), ["mail"]));

@@ -192,7 +192,7 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     public async Task Node_RefusesClients_IsTriedAtTheirPortOnlyWithFewServices(int services, bool isTried)
     {
         for (ushort port = 3; port <= services; port++)
-            _side.Apply(new AddService(Mail with { Name = $"mail{port}", Port = port }));
+            _side.Apply(new AddService(Mail with { Name = $"mail{port}", Port = port, Nodes = NodeSide.AllNodes }));
         await RefuseClientsAsync(Mail);
         await RunAsync(1);
 

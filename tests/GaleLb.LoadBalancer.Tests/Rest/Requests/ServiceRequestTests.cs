@@ -294,14 +294,14 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [Fact]
     public async Task Get_NodeWhosePortDoesNotCount_IsWarnedOfEverywhere()
     {
-        RaiseWithoutServices();
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         NodeRecord node = _api.State.FindNode("node-1")!;
         _api.Replica.Apply(
             new NodeRegister("node-1", node.LastChange, new NodeDescription(1, node.Place!.Address, 8080, 100, []), Serving: true)).IsOk
                 .Should().BeTrue();
         (await _api.GetAsync("status"))["warnings"].Should().NotContain("service_port");
 
-        await _api.SendAsync("POST", "services", """{"name":"db","port":5432,"target_port":5432}""");
+        await _api.SendAsync("POST", "services", """{"name":"db","port":5432,"target_port":5432,"nodes":["*"]}""");
 
         (await _api.GetAsync("status"))["warnings"]
             .Should().Contain("service db: target_port 5432 wins over the service_port of node-1 (8080)");
