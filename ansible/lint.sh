@@ -19,7 +19,7 @@ check() { # TOOL ARGUMENTS...
 
 declare -A package=([yamllint]=yamllint [ansible-lint]=ansible-lint [ansible-playbook]=ansible-core)
 check yamllint -c ansible/.yamllint ansible
-check ansible-lint --offline -p ansible/playbooks/*.yml ansible/tests/{bird,floating,kube,services,shared}.yml
+check ansible-lint --offline -p ansible/playbooks/*.yml ansible/tests/{bird,floating,kube,node,services,shared}.yml
 check ansible-playbook -i ansible/e2e-hosts.ini --syntax-check ansible/playbooks/*.yml
-check ansible-playbook -i ansible/tests/hosts.yml ansible/tests/{bird,floating,kube,services,shared}.yml
+check ansible-playbook -i ansible/tests/hosts.yml ansible/tests/{bird,floating,kube,node,services,shared}.yml
 exit $status

@@ -15,7 +15,8 @@ gale_node_weight: 100
 gale_node_second_ip: auto
 
 # Keys of [health_check], as { http: "http://127.0.0.1:8080/health", fall: 3 }. By default the node runs the checks of its services.
-gale_health_check: {}
+# A node whose file has only a TCP check of gale_service_port keeps that, until you set this variable; {} removes it.
+gale_health_check:
 
 # Keys of [load], as { exec: ["/usr/local/bin/load"] }. By default the node reports its number of connections.
 gale_node_load: {}

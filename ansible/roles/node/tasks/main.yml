@@ -56,6 +56,12 @@
   when: node_mode == 'none'
   notify: Restart gale-node
 
+- name: Read the present configuration
+  ansible.builtin.slurp:
+    src: "{{ node_config }}"
+  register: node_present
+  failed_when: node_present is failed and 'not found' not in node_present.msg
+
 - name: Write the configuration
   ansible.builtin.template:
     src: node.toml.j2

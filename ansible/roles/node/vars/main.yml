@@ -26,4 +26,10 @@ node_interface: "{{ ansible_facts[gale_private_interface | replace('-', '_')] }}
 node_global: "{{ node_interface.ipv6 | default([]) | rejectattr('scope', 'equalto', 'link') | map(attribute='address') | first | default('') }}"
 node_address: "{{ gale_private_address if gale_private_address is defined else node_interface.ipv4.address | default(node_global) }}"
 
+# Without its own check, a node would leave each service whose check it cannot reach.
+node_port_check: {tcp: "{{ gale_service_port }}"}
+node_port_section: "\n[health_check]\ntcp = {{ gale_service_port }}\n\n"
+node_has_port_check: "{{ node_port_section in (node_present.content | default('') | b64decode) }}"
+node_health_check: "{{ gale_health_check if gale_health_check is not none else node_port_check if node_has_port_check else {} }}"
+
 node_mode: "{{ gale_node_forwarding.mode | default('none') }}"
