@@ -52,7 +52,7 @@ start_cluster() {
 			private_interface.net_interface_private = "priv"
 			public_interface.net_interface_public = "pub"
 			data_plane.pin_path = "/sys/fs/bpf/${prefix%-}"
-			services = [{ name = "default", port = 8080 }]
+			services = [{ name = "default", port = 8080, nodes = ["*"] }]
 			nodes = [{ name = "node-2", ip = "10.98.2.12" }]
 			[load_balancer_quorum]
 			data_directory = "$directory/lb-$n"

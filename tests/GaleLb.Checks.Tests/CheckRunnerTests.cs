@@ -115,7 +115,8 @@ public sealed class CheckRunnerTests : IDisposable
 
         await timeout.CancelAsync();
 
-        (await check).Should().Be(new CheckResult(CheckOutcome.Failed, $"{Target} accepted a connection, but did not answer in time"));
+        (await check).Should().Be(
+            new CheckResult(CheckOutcome.Failed, $"{Target} accepted a connection, but did not answer in time") { IsBrokenOff = true });
     }
 
     [Fact]

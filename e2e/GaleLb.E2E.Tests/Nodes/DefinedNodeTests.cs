@@ -128,7 +128,7 @@ public sealed class DefinedNodeTests(ChangingDefinitionsFixture fixture) : Clust
         (await Cluster.Api(2).RingAsync("second")).Keys.Should().BeEquivalentTo(others);
         await Cluster.Api(1).WriteAsync(HttpMethod.Delete, Service);
 
-        static object Second(int targetPort) => new { name = "second", port = 81, target_port = targetPort };
+        static object Second(int targetPort) => new { name = "second", port = 81, target_port = targetPort, nodes = (string[])["*"] };
     });
 
     /// <summary>The node has a maintenance page, for instance.</summary>

@@ -63,12 +63,13 @@ public sealed class PlanTests
     }
 
     [Fact]
-    public void Draw_SeedsThatBeginWithTheLastRelease_HaveNoNewKey()
+    public void Draw_SeedsThatBeginWithTheLastRelease_OmitNoKeyWhoseDefaultHasChanged()
     {
-        var files = Plans.ToLookup(plan => plan.StartsReleased, plan => plan.Definitions.Toml);
+        var failbacks = Plans.SelectMany(plan => plan.Definitions.Catalog.Where(each => each.HasWriter), (plan, writer) => (plan, writer))
+            .ToLookup(one => one.plan.StartsReleased, one => one.writer.Keys["failback"] ?? "omitted");
 
-        files[true].Should().NotBeEmpty().And.NotContainMatch("*syn_cookies*");
-        files[false].Should().ContainMatch("*syn_cookies*");
+        failbacks[true].Should().NotBeEmpty().And.NotContain("omitted");
+        failbacks[false].Should().Contain("omitted");
     }
 
     [Fact]

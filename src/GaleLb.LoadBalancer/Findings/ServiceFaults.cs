@@ -61,10 +61,11 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         found.AddRange(isSuspect[false].Select(failed => OfNode(state, failed, isDetailed: survey.Failed.Count <= DetailedMax)));
         if (Finding.Some(isSuspect[true].Select(failed => failed.Node.Name)) is [_, ..] names)
         {
-            string message = isSuspect[true].Any(failed => failed.Node.IsSpared)
-                ? $"No healthy node can take over, so these keep their clients: {names}. Check their gale-node, and its way to the replicas"
-                : $"Too many nodes have failed at once, so these keep their clients: {names}";
-            found.Add(new(FindingCode.NodesSuspect, message));
+            // A spared node stays only while its port answers, so its clients are served.
+            string spared = $"No heartbeats come from {names}, which keep their clients because no healthy node can take over";
+            found.Add(isSuspect[true].All(failed => failed.Node.IsSpared)
+                ? new(FindingCode.NodesSuspect, $"{spared}. Check their gale-node and its network") { Severity = Severity.Risk }
+                : new(FindingCode.NodesSuspect, $"Too many nodes have failed at once, so these keep their clients: {names}"));
         }
         return found;
     }

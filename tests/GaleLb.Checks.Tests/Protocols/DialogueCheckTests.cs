@@ -213,7 +213,7 @@ public sealed class DialogueCheckTests : IDisposable
         closed.Connect((IPEndPoint)closed.Client.LocalEndPoint!);
 
         (await RunUdpAsync(closed.Client, new(), CancellationToken.None)).Should().Be(
-            new CheckResult(CheckOutcome.Failed, $"sending to {closed.Client.LocalEndPoint}: Connection refused"));
+            new CheckResult(CheckOutcome.Failed, $"sending to {closed.Client.LocalEndPoint}: Connection refused") { IsBrokenOff = true });
     }
 
     [Fact]

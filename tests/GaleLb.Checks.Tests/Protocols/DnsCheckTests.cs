@@ -70,7 +70,8 @@ public sealed class DnsCheckTests : IDisposable
 
         CheckResult result = await (timesOut ? _server.TimeOutAsync() : _server.EndAsync(""));
 
-        result.Should().Be(new CheckResult(CheckOutcome.Failed, $"{_server.EndPoint} {detail}"));
+        result.Should().Be(
+            new CheckResult(CheckOutcome.Failed, $"{_server.EndPoint} {detail}") { IsBrokenOff = timesOut && answer.Length == 0 });
     }
 
     [Fact]

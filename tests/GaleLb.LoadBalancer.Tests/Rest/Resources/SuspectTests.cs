@@ -1,5 +1,8 @@
 using System.Text.Json;
+using GaleLb.LoadBalancer.FindingModel;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 
@@ -26,6 +29,26 @@ public sealed class SuspectTests
 
         Number((await api.GetAsync("status")).Being(200).Json.GetProperty("nodes"), "suspect").Should().Be(0);
         (await api.GetMetricsAsync()).Split('\n').Should().Contain("galelb_nodes_suspect 0");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Suspect_IsSparedOrKeptByTheGuards_IsARiskOrAnOutage(bool isSpared)
+    {
+        await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(isSpared ? 2 : 4);
+        api.Replica.Apply(new RaiseStateVersion(StateVersions.SafeDefaults)).IsOk.Should().BeTrue();
+        foreach (NodeRecord node in api.State.Nodes.Values)
+        {
+            api.Replica.Apply(isSpared
+                ? new NodeSpared(node.Name, node.LastChange, ["default"])
+                : new NodeDown(node.Name, node.LastChange, DownReason.Timeout)).IsOk.Should().BeTrue();
+        }
+
+        Finding found = new ServiceFaults(new ServiceStates((_, _) => null), new ManualTime()).Find(api.State)
+            .Single(finding => finding.Code == FindingCode.NodesSuspect);
+
+        found.Severity.Should().Be(isSpared ? Severity.Risk : Severity.Outage);
     }
 
     [Fact]
