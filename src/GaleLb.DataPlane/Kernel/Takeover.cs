@@ -48,9 +48,13 @@ internal sealed class Takeover
         PinDirectory pins = PinDirectory.Open(options.PinDirectory, rollback);
         pins.MarkNamespace(rollback);
         Targets = new RedirectTargets([.. links.Public, Network.DeviceOf(links.Private)]);
+        ModeSelection selection = new(Network, XdpAbility.Read)
+        {
+            IsRestartWithoutXdp = IsRestartWithoutXdp(pins, links),
+            DetachesAtStop = options.ForwardAfterStop == TimeSpan.Zero,
+        };
         ModeChoice choice = refusal is null
-            ? new ModeSelection(Network, XdpAbility.Read) { IsRestartWithoutXdp = IsRestartWithoutXdp(pins, links) }
-                .Choose(options.XdpMode, links.Public, links.Private, Targets.FindUnfit(pins, Network))
+            ? selection.Choose(options.XdpMode, links.Public, links.Private, Targets.FindUnfit(pins, Network))
             : ModeChoice.Automatic(XdpMode.Tc, refusal);
         options = options with
         {

@@ -33,6 +33,9 @@ internal sealed class ModeSelection(NetworkSnapshot network, Func<Link, XdpAbili
     /// </summary>
     public bool IsRestartWithoutXdp { get; init; }
 
+    /// <summary>Whether each stop removes the programs.</summary>
+    public bool DetachesAtStop { get; init; }
+
     /// <param name="others">Other interfaces through which nodes are reached and that cannot transmit redirected packets.</param>
     public ModeChoice Choose(XdpMode wanted, IReadOnlyList<Link> publicLinks, Link privateLink, params IEnumerable<Link> others)
     {
@@ -49,6 +52,8 @@ internal sealed class ModeSelection(NetworkSnapshot network, Func<Link, XdpAbili
         IEnumerable<Link> cards = publicLinks.Prepend(target).SelectMany(link => Cards(link)!);
         if (cards.Select(card => ask(card).FindRisk(card)).FirstOrDefault(found => found is not null) is { } risk)
             return ModeChoice.Automatic(XdpMode.Tc, risk);
+        if (DetachesAtStop)
+            return ModeChoice.Automatic(XdpMode.Tc, "with on_exit = \"detach\", native XDP would reset the links at each restart");
         if (IsRestartWithoutXdp)
             return ModeChoice.Automatic(XdpMode.Tc, "the last process did not use native XDP here, and only a boot changes the choice");
         string drivers = publicLinks is [var only] ? $"the driver of {only.Name} runs" : "the drivers of all public interfaces run";

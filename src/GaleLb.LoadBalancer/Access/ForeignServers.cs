@@ -18,6 +18,9 @@ internal sealed class ForeignServers(ClusterState state, string groupName)
 {
     private readonly Dictionary<IpKey, Server[]> _servers = [];
 
+    /// <summary>Whether an address is one of a replica, where the services without addresses listen.</summary>
+    public Func<IPAddress, bool> IsOfMember { get; init; } = _ => false;
+
     private ILookup<IpKey, ServiceDefinition> ByAddress => field ??= Services.Where(service => service.Group != groupName)
         .SelectMany(service => service.Addresses, (service, address) => (service, address))
         .ToLookup(at => IpKey.Of(at.address), at => at.service);
@@ -83,7 +86,9 @@ internal sealed class ForeignServers(ClusterState state, string groupName)
             from service in Services
             where service.Group != groupName && service.Includes(node)
             select new Server(Ports.Of(service, service.PortOn(node.Port)), service);
-        return _servers[key] = [.. ofNodes, .. ByAddress[key].Select(service => new Server(Ports.Of(service, service.Port), service))];
+        IEnumerable<ServiceDefinition> listening =
+            ByAddress[key].Concat(IsOfMember(address) ? Services.Where(s => s.Group != groupName && s.Addresses.IsEmpty) : []);
+        return _servers[key] = [.. ofNodes, .. listening.Select(service => new Server(Ports.Of(service, service.Port), service))];
     }
 
     private readonly record struct Ports(Protocol Protocol, int First, int Last)

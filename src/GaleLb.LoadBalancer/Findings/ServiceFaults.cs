@@ -61,9 +61,12 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         found.AddRange(isSuspect[false].Select(failed => OfNode(state, failed, isDetailed: survey.Failed.Count <= DetailedMax)));
         if (Finding.Some(isSuspect[true].Select(failed => failed.Node.Name)) is [_, ..] names)
         {
-            // A spared node stays only while its port answers, so its clients are served.
+            // A spared node stays only while its port answers, so the clients of its services are served.
+            NodeRecord[] answering = [.. isSuspect[true].Select(failed => failed.Node).Where(node => node.IsSpared)];
+            bool areServed = isSuspect[true].Where(failed => !failed.Node.IsSpared).Select(failed => failed.Service)
+                .DistinctBy(service => service.Name).All(service => answering.Any(service.HasInRing));
             string spared = $"No heartbeats come from {names}, which keep their clients because no healthy node can take over";
-            found.Add(isSuspect[true].All(failed => failed.Node.IsSpared)
+            found.Add(areServed
                 ? new(FindingCode.NodesSuspect, $"{spared}. Check their gale-node and its network") { Severity = Severity.Risk }
                 : new(FindingCode.NodesSuspect, $"Too many nodes have failed at once, so these keep their clients: {names}"));
         }

@@ -81,6 +81,8 @@ internal sealed class FailedNodeDiagnosis(ITableSource tables, IStateSource stor
             PortState.Open or PortState.Quiet => true,
             PortState.Absent => false,
             PortState.Closed when service is { Forwarding: ForwardingMode.L4, IsRange: false } => false,
+            // The machine runs, and no healthy node could take its clients.
+            PortState.Closed when node.IsSpared => true,
             _ => null,
         };
         return isOpen is { } known ? new ProbedPort { Node = node.Name, Service = service.Name, IsOpen = known } : null;

@@ -146,7 +146,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         if (report.Status == ServingStatus.Serving && !failsAll)
             return report;
         // Unlike the checks of other services, these take a node out of an independent service.
-        IEnumerable<string> closed = _ports.Where(port => port.IsDefaultUdp).Select(port => port.Service);
+        IEnumerable<string> closed = _ports.Where(port => port.IsDefaultUdp && !_unreached.Contains(port)).Select(port => port.Service);
         return report with { Status = ServingStatus.NotServing, NotServing = [.. closed], Draining = [] };
     }
 

@@ -46,7 +46,9 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Check
         if (failed.Count == 0)
             return ServiceReport.Serving;
         string detail = string.Join("; ", results.Where(result => result.Outcome != CheckOutcome.Passed).Select(result => result.Detail));
-        ServiceReport report = failed.Count - draining.Count == ports.Length
+        // Nothing shows that the server of such a port runs, so its service follows the other checks.
+        int unproven = ports.Count(port => port.IsDefaultUdp && Unreached.Contains(port));
+        ServiceReport report = failed.Count - draining.Count == ports.Length - unproven
             ? new ServiceReport(ServingStatus.NotServing, [], detail)
             : new ServiceReport(ServingStatus.Serving, ServicesAt(failed), detail) { Draining = ServicesAt(draining) };
         return report with { MayBeOtherRole = Array.Exists(results, one => one.MayBeOtherRole) };

@@ -62,7 +62,7 @@ internal static class ClusterRules
     {
         if (command.Version <= t.State.StateVersion)
             return t.Conflict($"the state already has version {t.State.StateVersion}");
-        ServiceCheckRules.NoteAddedChecks(t, command.Version);
+        ServiceCheckRules.NoteAddedChecks(t, t.State.StateVersion, command.Version);
         t.State = t.State with { StateVersion = command.Version };
         t.Record(EventKind.StateVersionRaised, "", new(TextCode.VersionRaised, command.Version));
         return t.Ok();

@@ -112,6 +112,7 @@ internal static class RestoreRules
             Blocks = next.Blocks,
             Lingering = placed.Lingering,
         };
+        ServiceCheckRules.NoteAddedChecks(t, saved.StateVersion, present.StateVersion);
         if (isGraceful && saved.ClusterId == present.ClusterId)
             new RestoredHealth(t, present, renames).Keep();
         StateText text = new(TextCode.Restored, $"{saved.ClusterId}", $"{saved.AppliedIndex}", next.Services.Count, next.Nodes.Count);

@@ -32,10 +32,10 @@ internal static class ServiceCheckRules
         return isUnchanged ? after : Restart(t, before, after);
     }
 
-    /// <summary>Sets <see cref="ServiceRecord.AddedCheck"/> before the state version rises. A new cluster has version 1.</summary>
-    public static void NoteAddedChecks(Transition t, uint next)
+    /// <summary>Sets <see cref="ServiceRecord.AddedCheck"/> when services get a later version. A new cluster has version 1.</summary>
+    public static void NoteAddedChecks(Transition t, uint former, uint next)
     {
-        if (t.State.StateVersion is 1 or >= StateVersions.SafeDefaults || next < StateVersions.SafeDefaults)
+        if (former is 1 or >= StateVersions.SafeDefaults || next < StateVersions.SafeDefaults)
             return;
         foreach (ServiceRecord service in t.State.Services.Values)
         {

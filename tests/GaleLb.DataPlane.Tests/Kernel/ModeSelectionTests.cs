@@ -134,12 +134,15 @@ public sealed class ModeSelectionTests
         Choose(PublicCard, PrivateCard with { Mtu = mtu }).Mode.Should().Be(expected);
     }
 
-    [Fact]
-    public void Restart_AfterAProcessWithoutNativeXdp_AttachesItOnlyIfItIsSet()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Restart_AfterAProcessWithoutNativeXdpOrWithDetach_AttachesItOnlyIfItIsSet(bool detaches)
     {
         ModeSelection selection = new(new NetworkSnapshot([PublicCard, PrivateCard], []), _ => XdpAbility.Of("ice", Whole, new(6, 12)))
         {
-            IsRestartWithoutXdp = true,
+            IsRestartWithoutXdp = !detaches,
+            DetachesAtStop = detaches,
         };
 
         selection.Choose(XdpMode.Auto, [PublicCard], PrivateCard).Mode.Should().Be(XdpMode.Tc);

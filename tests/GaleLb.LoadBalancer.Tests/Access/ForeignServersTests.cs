@@ -29,6 +29,18 @@ public sealed class ForeignServersTests
         cluster.State.Nodes.ContainsKey("shop-1").Should().Be(!isRejected);
     }
 
+    [Theory]
+    [InlineData(8080, 1)]
+    [InlineData(8081, 0)]
+    public async Task Node_AtAReplica_IsRejectedAtThePortOfAServiceWithoutAddresses(int port, int rejections)
+    {
+        await using TenantCluster cluster = await StartAsync();
+
+        string[] rejected = await cluster.PutAsync("local", Service("shop", 80, $"{Own}target_port = {port}") + Node("shop-1", Second));
+
+        rejected.Should().HaveCount(rejections).And.NotContain(text => !text.Contains("belongs to service 'default'"));
+    }
+
     [Fact]
     public async Task Service_MovedToThePortOfANeighbour_KeepsItsPort()
     {

@@ -158,6 +158,25 @@ public sealed class FailedNodeDiagnosisTests
             .Should().Equal(isOpen is { } known ? [("suspect", service, known)] : []);
     }
 
+    [Theory]
+    [InlineData("tcp", false)]
+    [InlineData("l2", true)]
+    [InlineData("range", true)]
+    public async Task TryPorts_SparedNodeRefuses_IsReachedIfItMayServeItsClients(string service, bool isOpen)
+    {
+        await using NodeSide side = Start(service);
+        side.Apply(new NodeSuspectCleared("suspect", side.Node("suspect").LastChange));
+        side.Apply(new NodeDown("healthy", side.Node("healthy").LastChange, DownReason.Leaving));
+        side.Time.Advance(TimeSpan.FromMinutes(1));
+        side.Apply(new NodeSpared("suspect", side.Node("suspect").LastChange, [service]));
+        side.Node("suspect").IsSpared.Should().BeTrue();
+        _ports.Finds = (_, _) => PortState.Closed;
+
+        var ports = await _ports.DiagnosisOf(side).TryPortsAsync(["suspect"], CancellationToken.None);
+
+        ports.Select(port => port.IsOpen).Should().Equal(isOpen);
+    }
+
     private static PortState StateOf(string service, string services, string states) =>
         Enum.Parse<PortState>(states.Split(' ')[Array.IndexOf(services.Split(' '), service)]);
 

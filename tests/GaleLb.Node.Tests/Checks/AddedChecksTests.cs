@@ -63,6 +63,21 @@ public sealed class AddedChecksTests : IDisposable
         checks.Faults.Where(fault => fault is { Service: "db", Kind: HostFaultKind.CheckUnreached }).Should().HaveCount(faults);
     }
 
+    [Theory]
+    [InlineData(true, "Serving ")]
+    [InlineData(false, "NotServing ")]
+    public async Task AddedUdpCheck_WasNeverReached_FollowsTheOtherChecks(bool passesOther, string expected)
+    {
+        if (passesOther)
+            _role.Open();
+        await using NodeChecks checks = new(TestOptions.Create(), new ManualTime(), _ => { }, _ => { });
+        ServiceConfig closed = new(Log) { TargetPort = (uint)_own.Number, HasAddedCheck = true };
+
+        ServiceReport report = await checks.UseAsync([Db, closed], IPAddress.Loopback, CancellationToken.None);
+
+        $"{report.Status} {string.Join(',', report.NotServing)}".Should().Be(expected);
+    }
+
     [Fact]
     public void Take_AddedCheckGetsAWrongAnswer_CountsItAndEachLaterFailure()
     {

@@ -32,6 +32,18 @@ public sealed class AddedCheckTests
         cluster.Shares("log").Should().HaveCount(2);
     }
 
+    [Theory]
+    [InlineData(Former, true)]
+    [InlineData(StateVersions.SafeDefaults, false)]
+    public void Restore_OfABackup_NotesTheChecksThatItsVersionLacked(uint version, bool isAdded)
+    {
+        Cluster cluster = Cluster.BootstrappedAt(StateVersions.SafeDefaults);
+
+        cluster.Apply(RestoreState.Of(Cluster.BootstrappedAt(version, null, Log).State, force: true)).IsOk.Should().BeTrue();
+
+        cluster.State.Services["log"].HasAddedCheck(Log).Should().Be(isAdded);
+    }
+
     [Fact]
     public void Raise_OfANewCluster_NotesNothing() =>
         Cluster.BootstrappedAt(StateVersions.SafeDefaults, null, Log).State.Services["log"].AddedCheck.Should().BeNull();

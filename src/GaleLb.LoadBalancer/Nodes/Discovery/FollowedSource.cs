@@ -143,7 +143,7 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
     public NodeRecord[] Drained(ClusterState state) => [.. Gone(state).Where(node => node is { Weight: 0, EffectiveWeight: 0 })];
 
     private string? FindBeyondGroup(NodeDefinition node, ClusterState state, OwnPorts ownPorts) =>
-        ownPorts.FindObstacle(node) ?? new ForeignServers(state, group).FindObstacle(node);
+        ownPorts.FindObstacle(node) ?? new ForeignServers(state, group) { IsOfMember = ownPorts.IsOfMember }.FindObstacle(node);
 
     /// <summary>A node that has left the source gets the weight 0 as soon as another one can take its connections.</summary>
     private IEnumerable<NodeCommand> Differences(ClusterState state)

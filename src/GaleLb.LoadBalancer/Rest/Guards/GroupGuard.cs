@@ -94,7 +94,7 @@ internal sealed class GroupGuard(
     /// </summary>
     private static void KeepAllowedTargets(GroupContent content, string group, TargetLimits limits, OwnPorts ownPorts, ClusterState state)
     {
-        ForeignServers foreign = new(state, group);
+        ForeignServers foreign = new(state, group) { IsOfMember = ownPorts.IsOfMember };
         HashSet<string> wantedServices = [.. content.Settings.Services.Select(service => service.Name)];
         ServiceDefinition[] services =
         [

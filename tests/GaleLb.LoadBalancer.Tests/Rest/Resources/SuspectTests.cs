@@ -45,7 +45,7 @@ public sealed class SuspectTests
                 : new NodeDown(node.Name, node.LastChange, DownReason.Timeout)).IsOk.Should().BeTrue();
         }
 
-        Finding found = new ServiceFaults(new ServiceStates((_, _) => null), new ManualTime()).Find(api.State)
+        Finding found = new ServiceFaults(new ServiceStates((_, _) => default), new ManualTime()).Find(api.State)
             .Single(finding => finding.Code == FindingCode.NodesSuspect);
 
         found.Severity.Should().Be(isSpared ? Severity.Risk : Severity.Outage);
