@@ -64,6 +64,7 @@
 #   GALE_PROTOCOLS           protocols of the default service, such as "tcp", "udp"
 #   GALE_SERVICES (default)  default: TCP on each replica's own address. wide: in each family TCP and UDP, l4 and l2, and TCP by l3
 #   GALE_NAME_SERVER         the address of a name server that knows further nodes, as nodes.example
+#   GALE_NODE_SERVICES       the services that a node lists, separated by blanks; not with wide services
 #   GALE_NODE_HOST           the host name of further nodes
 #   GALE_FAMILY (4)          4 or 6: the family of the node, and with wide services which of them it serves
 #

@@ -113,6 +113,8 @@ CONFIG
 	if [[ ${GALE_SERVICES:-default} == wide ]]; then
 		names=$(wide_names "$family")
 		printf 'services = ["%s"]\n\n[forwarding]\nmode = "l3"\ndecapsulation = "%s"\n' "${names// /\", \"}" "${GALE_DECAPSULATION:-auto}"
+	elif [[ -n ${GALE_NODE_SERVICES:-} ]]; then
+		printf 'services = ["%s"]\n' "${GALE_NODE_SERVICES// /\", \"}"
 	fi
 	cat <<CONFIG
 

@@ -38,6 +38,9 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     /// <summary>The size of the file system for each replica's data directory; 0 to use the file system of the test run.</summary>
     public int DiskMegabytes { get; init; }
 
+    /// <summary>The services that each node lists, separated by blanks; empty for no list.</summary>
+    public string NodeServices { get; init; } = "";
+
     /// <summary>The replicas do not forward packets. All connections use mutual TLS.</summary>
     public static readonly ClusterShape Secured = Plain with { IsSecured = true, XdpMode = "off" };
 
@@ -123,7 +126,10 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
 
     /// <summary>Environment variables for topology.sh, for a node.</summary>
     public ImmutableArray<string> NodeSettings(int node) =>
-        [.. Settings, $"GALE_DECAPSULATION={Decapsulation}", $"GALE_FAMILY={(Family(node) == AddressFamily.InterNetworkV6 ? 6 : 4)}"];
+    [
+        .. Settings, $"GALE_DECAPSULATION={Decapsulation}", $"GALE_FAMILY={(Family(node) == AddressFamily.InterNetworkV6 ? 6 : 4)}",
+        $"GALE_NODE_SERVICES={NodeServices}",
+    ];
 
     public IPAddress NodeAddress(int node) => Topology.Address(2, 10 + node, Family(node));
 

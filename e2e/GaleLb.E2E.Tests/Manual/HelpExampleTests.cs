@@ -8,7 +8,7 @@ public class HelpExampleFixture : ClusterFixture
 {
     protected override string[] Settings => ["GALE_FAILOVER=arp", "GALE_MOVING_SOURCES=true"];
 
-    protected override ClusterShape Shape => ClusterShape.Plain with { HasPriority = true };
+    protected override ClusterShape Shape => ClusterShape.Plain with { HasPriority = true, NodeServices = "default web" };
 }
 
 public sealed class HelpExampleTests(HelpExampleFixture fixture) : HelpExamples(fixture), IClassFixture<HelpExampleFixture>
@@ -32,7 +32,7 @@ public abstract class HelpExamples(HelpExampleFixture fixture) : ClusterTests(fi
         ("10.0.0.11", "10.98.2.14"), ("10.0.0.4", "10.0.0.3"), ("10.0.0.", "10.98.2."), ("203.0.113.10", "10.98.1.60"),
         ("/etc/haproxy/", ""), ("/var/lib/gale-lb", "lb-1/data"), ("key create", "key create new.key"), ("key show", "key show new.key"),
         (" --api", " --token-file reader.token --api"), ("galectl report", "galectl report --token-file reader.token"),
-        ("bind prod", "bind shop"), ("key upgrade", "key upgrade new.key"),
+        ("bind prod", "bind shop"), ("key upgrade", "key upgrade new.key"), ("web-2 web-3", "node-2 node-3"),
     ];
 
     /// <summary>These examples create what others name.</summary>
@@ -95,7 +95,7 @@ public abstract class HelpExamples(HelpExampleFixture fixture) : ClusterTests(fi
             case [_, "export", ..]:
                 await StopAsync(1);
                 break;
-            case [_, "restore", _, "--wait"]:
+            case [_, "restore", _, "--wait" or "--keep-addresses"]:
                 await StartEmptyAsync(1, 2, 3);
                 break;
         }
