@@ -51,6 +51,7 @@ class UpgradedGale(Gale):
         for n in self.machines:
             call("mount", "-t", "bpf", "bpf", self.lab.directory(f"bpf-{n}"))
             self.lab.on(self.machine(n), "ethtool", "-K", "priv", "tx", "on")  # as on real machines
+            self.lab.on(self.machine(n), "sysctl", "-qw", "net.ipv4.conf.all.arp_announce=2")  # as the package does
             self.launch(n, self.released)
         wait("all replicas are ready", lambda: all(replica.is_ready() for replica in self.replicas.values()))
 
