@@ -46,8 +46,8 @@ internal static class AccessCommands
                 call.Output.WriteLine(
                     LocalToken.Find(LocalToken.DirectoryOf(globals.Environment.Variable), call.Api.Addresses[0])
                     ?? throw new ApiException(
-                        "no local token: this needs root or the group gale-admin, and a replica that runs here; one with an "
-                        + "api_token_file also needs a cluster_key"));
+                        "no local token: this needs root or the group gale-admin, and a replica that runs here with the same "
+                        + "GALE_RUNTIME_DIRECTORY; one with an api_token_file also needs a cluster_key"));
                 return Task.CompletedTask;
             }));
         return tokens;

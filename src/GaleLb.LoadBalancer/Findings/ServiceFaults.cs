@@ -65,9 +65,9 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
             NodeRecord[] answering = [.. isSuspect[true].Select(failed => failed.Node).Where(node => node.IsSpared)];
             bool areServed = isSuspect[true].Where(failed => !failed.Node.IsSpared).Select(failed => failed.Service)
                 .DistinctBy(service => service.Name).All(service => answering.Any(service.HasInRing));
-            string spared = $"No heartbeats come from {names}, which keep their clients because no healthy node can take over";
+            string spared = $"The gale-node of {names} is silent. These keep their clients, because no healthy node can take over";
             found.Add(areServed
-                ? new(FindingCode.NodesSuspect, $"{spared}. Check their gale-node and its network") { Severity = Severity.Risk }
+                ? new(FindingCode.NodesSuspect, spared) { Severity = Severity.Risk }
                 : new(FindingCode.NodesSuspect, $"Too many nodes have failed at once, so these keep their clients: {names}"));
         }
         return found;

@@ -23,8 +23,8 @@ public static class AdmissionRules
             !service.TakesRegistrations && WouldJoin(service.Definition) && HasStaticNodes(state, service.Definition));
         return closed is null
             ? null
-            : $"service '{closed.Name}' has only static nodes; expected this node in that service's nodes, where \"*\" stands for all, "
-                + "or a list of services without it in node.toml";
+            : $"service '{closed.Name}' has only static nodes; expected nodes = [\"*\"] in that service, or a list there of its present "
+                + "nodes and this one, or a list of services without it in node.toml";
 
         bool WouldJoin(ServiceDefinition service) => TakesUnlisted(service, name) && service.Includes(node);
     }

@@ -23,7 +23,7 @@ public sealed class AdmissionTests
         CommandAnswer answer = Register(cluster, "stranger", named.Split(' ', StringSplitOptions.RemoveEmptyEntries));
 
         (answer.Outcome, answer.Field).Should().Be((CommandOutcome.Conflict, "services"));
-        answer.Message.Should().StartWith("service 'web' has only static nodes; expected this node in that service's nodes");
+        answer.Message.Should().StartWith("service 'web' has only static nodes; expected nodes = [\"*\"] in that service");
         cluster.State.Nodes.Keys.Should().Equal("fixed");
     }
 
