@@ -38,7 +38,8 @@ public sealed class ApplyApiTests : IAsyncLifetime
         foreach (string query in new[] { "?dry_run=true", "" })
         {
             JsonElement report = (await _api.SendAsync(method, path + query, body)).Being(200).Json.GetProperty("report");
-            report.GetProperty("notes").EnumerateArray().Select(line => line.GetString()).Should().Equal("service db gets these nodes: web-1");
+            report.GetProperty("notes").EnumerateArray().Select(line => line.GetString())
+                .Should().Equal("service db gets these nodes: web-1");
         }
     }
 
