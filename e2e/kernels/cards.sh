@@ -20,7 +20,7 @@ link_of() { ip -n "${prefix}lb-1" -statistics -statistics -json link show "$1" |
 link_is() { [[ $(link_of "$1" operstate) == "$2" ]]; }                                             # INTERFACE STATE
 count_link_changes() { echo "$(link_of pub stats64.tx.carrier_changes) $(link_of priv stats64.tx.carrier_changes)"; }
 
-set_cable() { echo "set_link $(link_of "$1" ifalias) $2" >&"$cables"; } # INTERFACE on|off
+set_cable() { echo "set_link $(link_of "$1" ifalias) $2" >"$monitor"; } # INTERFACE on|off
 
 # Clients keep sending meanwhile, so the other card redirects to one without a link.
 outlasts_cable() { # INTERFACE
@@ -53,9 +53,6 @@ restarts_without_reset() { # SIGNAL
 
 on_cards() {
 	local side signal
-	exec {cables}<>"$monitor"
-	stty raw -echo <&"$cables"
-	echo >&"$cables" # The port has echoed the monitor's greeting.
 	check "cards: native XDP" start_on_cards
 	check "cards: L4 with a full MTU" moves_by 1
 	check "cards: L2 with a full MTU" moves_by 2

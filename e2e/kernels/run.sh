@@ -203,12 +203,15 @@ boot() { # RELEASE DIRECTORY
 		sleep 0.1
 	done
 	: >"$2/results"
+	rm -f "$2/monitor.in"
+	mkfifo "$2/monitor.in"
+	: >"$2/monitor.out"
 	# One thread for both processors: with one each, a kernel that patches its own code (static keys, when a program is attached) was seen to run into the
 	# breakpoint that it had taken away again, on a busy machine.
-	# The third serial port leads to the monitor, with which the guest pulls cables.
+	# The third serial port leads to the monitor, with which the guest pulls cables. It gets no answers: both ends would echo each other.
 	timeout "$seconds" "${qemu[@]}" -accel tcg,thread=single -cpu max -smp 2 -m 2048 -nodefaults -no-reboot -display none \
 		-serial "file:$2/console.log" -serial "file:$2/results" \
-		-monitor "unix:$2/qemu.sock,server=on,wait=off" -serial "unix:$2/qemu.sock" \
+		-monitor "pipe:$2/monitor" -serial "file:$2/monitor.in" \
 		-object memory-backend-memfd,id=memory,size=2G,share=on -numa node,memdev=memory \
 		-chardev "socket,id=files,path=$socket" -device vhost-user-fs-pci,chardev=files,tag=host \
 		"${network[@]}" -kernel "$kernel" -initrd "$2/initramfs" \
