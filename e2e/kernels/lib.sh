@@ -109,9 +109,9 @@ await_nodes() {
 own() { if [[ $2 == 4 ]]; then echo "10.98.2.1$1"; else echo "fd98:2::1$1"; fi; }      # NODE FAMILY
 service() { if [[ $2 == 4 ]]; then echo "10.98.9.$1"; else echo "fd98:9::$1"; fi; } # HOST FAMILY
 
-# A warning of the kernel sets bit 9.
+# A warning of the kernel sets bit 9. Its title is in capitals, unlike the "Warning:" of a bond whose partner is not up yet.
 is_unharmed() {
 	local taint
 	taint=$(</proc/sys/kernel/tainted)
-	(((taint & 512) == 0)) && ! dmesg | grep -iE 'hw csum failure|WARNING:|BUG:'
+	(((taint & 512) == 0)) && ! dmesg | grep -E 'hw csum failure|WARNING:|BUG:'
 }
