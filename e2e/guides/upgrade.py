@@ -27,7 +27,7 @@ SETTLING_SECONDS = 12  # changed checks and deadlines have had their effect by t
 def released_file(release: pathlib.Path, guide: str) -> str:
     if guide != "tutorial":
         return (release / f"configs/examples/{guide}.toml").read_text()
-    return next(block for _, block in BLOCK.findall((release / TUTORIAL).read_text()) if 'failover = "arp"' in block)
+    return next(str(block) for _, block in BLOCK.findall((release / TUTORIAL).read_text()) if 'failover = "arp"' in block)
 
 
 class UpgradedGale(Gale):

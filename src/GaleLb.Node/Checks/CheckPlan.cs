@@ -48,8 +48,10 @@ internal static class CheckPlan
             return [.. mine.Where(IsChecked).Select(service => new PortTarget(service.Name, common)), .. udp];
         return mine.Length > 0 && !mine.Any(IsChecked) ? [] : [new PortTarget("", common)];
 
-        bool NeedsOtherCheck(ServiceConfig service) => !service.HasDefaultUdpCheck
-            && (CheckConfigReader.Read(service) is not null || (IsChecked(service) && IsElsewhere(options.Node, service)));
+        bool NeedsOtherCheck(ServiceConfig service) =>
+            !service.HasDefaultUdpCheck && (CheckConfigReader.Read(service) is not null || HasOtherPort(service));
+
+        bool HasOtherPort(ServiceConfig service) => IsChecked(service) && IsElsewhere(options.Node, service);
 
         IEnumerable<PortTarget> TargetsOf(Func<ServiceConfig, bool> isWanted) => mine
             .Where(service => isWanted(service) && HasCheck(service) && service.TargetPort is > 0 and <= ushort.MaxValue)

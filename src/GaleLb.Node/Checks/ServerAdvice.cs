@@ -59,6 +59,6 @@ internal sealed class ServerAdvice(NodeOptions options, Func<string, IEnumerable
     private static bool IsLoopback(IPEndPoint listener) =>
         IPAddress.IsLoopback(listener.Address.IsIPv4MappedToIPv6 ? listener.Address.MapToIPv4() : listener.Address);
 
-    private static string Names(IReadOnlyList<string> names) =>
+    private static string Names(List<string> names) =>
         string.Join(", ", names.Take(NamesMax)) + (names.Count > NamesMax ? $" and {names.Count - NamesMax} more" : "");
 }

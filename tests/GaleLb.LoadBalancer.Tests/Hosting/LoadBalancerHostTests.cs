@@ -34,7 +34,8 @@ public sealed class LoadBalancerHostTests : IDisposable
                 "SourceFollower", "NodeChecker", "LeaderLoop", "ObservationForwarder",
                 "ServingMonitor", "WithdrawalLeader", "RemovedSources",
                 "UnansweredNodeMonitor", "WriterLease", "WriterFenceLeader",
-                "FailedNodeMonitor", "FailedNodeMonitor", "ClosedPortMonitor", "ReplicaStatusMonitor", "NodeChangeLog", "LeadershipHandover",
+                "FailedNodeMonitor", "FailedNodeMonitor", "ClosedPortMonitor", "ReplicaStatusMonitor", "NodeChangeLog",
+                "LeadershipHandover",
                 "FileReloader",
                 "FindingBoard", "FindingLeader", "IdleCollector");
             (await host.RunAsync(Task.FromResult("SIGTERM"))).Should().Be(0);

@@ -60,8 +60,9 @@ internal sealed record PlannedCheck(
     }
 
     /// <summary>Whether a running check can go on as this one. The results of a trial may be too old to choose the nodes by.</summary>
-    public bool Continues(CheckedService running) => (IsTrial || !running.IsTrial) && Role == running.Role
-        && (Check, Target, ExpectsHeader, NewPort).Equals((running.Check, running.Target, running.ExpectsHeader, running.NewPort));
+    public bool Continues(CheckedService running) => (IsTrial || !running.IsTrial)
+        && (Check, Target, ExpectsHeader, NewPort, Role)
+            .Equals((running.Check, running.Target, running.ExpectsHeader, running.NewPort, running.Role));
 
     /// <summary>Whether the results of another service count for this one. Their fallbacks can differ while these are not in use.</summary>
     public bool CanJoin(CheckedService other)
