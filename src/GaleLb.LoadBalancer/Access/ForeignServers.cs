@@ -19,7 +19,7 @@ internal sealed class ForeignServers(ClusterState state, string groupName)
     private readonly Dictionary<IpKey, Server[]> _servers = [];
 
     /// <summary>Whether an address is one of a replica, where the services without addresses listen.</summary>
-    public Func<IPAddress, bool> IsOfMember { get; init; } = _ => false;
+    public required Func<IPAddress, bool> IsOfMember { get; init; }
 
     private ILookup<IpKey, ServiceDefinition> ByAddress => field ??= Services.Where(service => service.Group != groupName)
         .SelectMany(service => service.Addresses, (service, address) => (service, address))

@@ -59,8 +59,11 @@ internal sealed class FormerAccesses(IStateSource store, CatchUp catchUp)
     {
         (ClusterState now, Shared last) = (store.State, _shared);
         if (last.State.Services != now.Services || last.State.Nodes != now.Nodes)
-            _shared = last = new(now, [.. now.Groups.Keys.Select(group => new ForeignServers(now, group).FindInUse()).OfType<string>()]);
+            _shared = last = new(now, [.. now.Groups.Keys.Select(FindInUse).OfType<string>()]);
         return last.Uses;
+
+        // The state lacks the addresses of the replicas. A target there stays too, but is not named.
+        string? FindInUse(string group) => new ForeignServers(now, group) { IsOfMember = _ => false }.FindInUse();
     }
 
     private sealed record Shared(ClusterState State, string[] Uses);
