@@ -32,8 +32,7 @@ internal static class FindingCode
     public static readonly string NodeInOtherRole = Define(
         "node_in_other_role", Note, Leader, "a node answers a check with a refusal, as the standby of a database does");
     public static readonly string NodesSuspect = Define(
-        "nodes_suspect", Outage, Leader,
-        "too many nodes have failed at once, so they keep their clients; a risk if only their heartbeats are missing",
+        "nodes_suspect", Outage, Leader, "too many nodes have failed at once, so they keep their clients",
         "Check their servers, and the network to them", seconds: 2);
     public static readonly string NodesAbsent = Define(
         "nodes_absent", Risk, Leader, "a service lists nodes that it does not have", "Add them, or correct the list", seconds: 15);

@@ -26,15 +26,16 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
     private (List<Finding> Found, long At, TimeSpan Took) _last = ([], 0, TimeSpan.Zero);
 
     /// <summary>A change can cost nodes times services, so a slow pass is followed by a rest of up to 10 s.</summary>
-    public List<Finding> Find(ClusterState state)
+    /// <param name="hasLeader">False if the state may be old.</param>
+    public List<Finding> Find(ClusterState state, bool hasLeader = true)
     {
         long begun = time.GetTimestamp();
         if (time.GetElapsedTime(_last.At, begun).TotalSeconds >= Math.Min(10, 10 * _last.Took.TotalSeconds))
-            _last = (FindNow(state), begun, time.GetElapsedTime(begun));
+            _last = (FindNow(state, hasLeader), begun, time.GetElapsedTime(begun));
         return _last.Found;
     }
 
-    private List<Finding> FindNow(ClusterState state)
+    private List<Finding> FindNow(ClusterState state, bool hasLeader)
     {
         if (!ReferenceEquals(_examined?.Nodes, state.Nodes) || !ReferenceEquals(_examined?.Services, state.Services))
         {
@@ -61,13 +62,13 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         found.AddRange(isSuspect[false].Select(failed => OfNode(state, failed, isDetailed: survey.Failed.Count <= DetailedMax)));
         if (Finding.Some(isSuspect[true].Select(failed => failed.Node.Name)) is [_, ..] names)
         {
-            // A spared node stays only while its port answers, so the clients of its services are served.
+            // Some replica reaches a spared node, but perhaps not the one that has the clients. Without a leader, that is old news.
             NodeRecord[] answering = [.. isSuspect[true].Select(failed => failed.Node).Where(node => node.IsSpared)];
-            bool areServed = isSuspect[true].Where(failed => !failed.Node.IsSpared).Select(failed => failed.Service)
+            bool areSpared = isSuspect[true].Where(failed => !failed.Node.IsSpared).Select(failed => failed.Service)
                 .DistinctBy(service => service.Name).All(service => answering.Any(service.HasInRing));
             string spared = $"The gale-node of {names} is silent. These keep their clients, because no healthy node can take over";
-            found.Add(areServed
-                ? new(FindingCode.NodesSuspect, spared) { Severity = Severity.Risk }
+            found.Add(areSpared
+                ? new(FindingCode.NodesSuspect, spared) { Severity = hasLeader ? Severity.Outage : Severity.Risk }
                 : new(FindingCode.NodesSuspect, $"Too many nodes have failed at once, so these keep their clients: {names}"));
         }
         return found;

@@ -90,7 +90,7 @@ internal sealed class FindingsModule : IAsyncDisposable
         findings.Add(LastStop.Read);
 
         ServiceFaults services = new(Services, _context.Time);
-        findings.Add(() => services.Find(store.State));
+        findings.Add(() => services.Find(store.State, _context.Facts.Findings.View.HasLeader));
         findings.Add(() => Paths?.Findings ?? []);
         findings.Add(
             () => UnservedAddresses.Find(store.State, _context.Facts.Findings.View, hasLog: !_context.Replica.Status.DirectoryEmpty));

@@ -201,7 +201,7 @@ internal sealed class ModelBalancer : ILeadership, IStateSource, ITableSource
     {
         FindingSources sources = new();
         ServiceFaults services = new(new ServiceStates(static (_, _) => default), _site.Time);
-        sources.Add(() => services.Find(State));
+        sources.Add(() => services.Find(State, Health.HasLeader));
         sources.Add(() => _paths?.Findings ?? []);
         sources.Add(() => UnservedAddresses.Find(State, Health, hasLog: true));
         sources.Add(() => AddressFindings.Find(Fitness, State, [], configured: null));

@@ -32,9 +32,10 @@ public sealed class SuspectTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Suspect_IsSparedOrKeptByTheGuards_IsARiskOrAnOutage(bool isSpared)
+    [InlineData(true, false, false)]
+    [InlineData(true, true, true)]
+    [InlineData(false, false, true)]
+    public async Task Suspect_Node_IsAnOutageUnlessItIsSparedInAnOldState(bool isSpared, bool hasLeader, bool isOutage)
     {
         await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(isSpared ? 2 : 4);
         api.Replica.Apply(new RaiseStateVersion(StateVersions.SafeDefaults)).IsOk.Should().BeTrue();
@@ -45,10 +46,10 @@ public sealed class SuspectTests
                 : new NodeDown(node.Name, node.LastChange, DownReason.Timeout)).IsOk.Should().BeTrue();
         }
 
-        Finding found = new ServiceFaults(new ServiceStates((_, _) => default), new ManualTime()).Find(api.State)
+        Finding found = new ServiceFaults(new ServiceStates((_, _) => default), new ManualTime()).Find(api.State, hasLeader)
             .Single(finding => finding.Code == FindingCode.NodesSuspect);
 
-        found.Severity.Should().Be(isSpared ? Severity.Risk : Severity.Outage);
+        found.Severity.Should().Be(isOutage ? Severity.Outage : Severity.Risk);
     }
 
     [Fact]
