@@ -67,8 +67,9 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
             bool areSpared = isSuspect[true].Where(failed => !failed.Node.IsSpared).Select(failed => failed.Service)
                 .DistinctBy(service => service.Name).All(service => answering.Any(service.HasInRing));
             string spared = $"The gale-node of {names} is silent. These keep their clients, because no healthy node can take over";
+            Severity ofSpared = hasLeader ? Severity.Outage : Severity.Risk;
             found.Add(areSpared
-                ? new(FindingCode.NodesSuspect, spared) { Severity = hasLeader ? Severity.Outage : Severity.Risk }
+                ? new(FindingCode.NodesSuspect, spared) { Severity = ofSpared }
                 : new(FindingCode.NodesSuspect, $"Too many nodes have failed at once, so these keep their clients: {names}"));
         }
         return found;
