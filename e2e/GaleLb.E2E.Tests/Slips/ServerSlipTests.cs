@@ -34,7 +34,7 @@ public sealed class ServerSlipTests(ServerSlipFixture fixture, ITestOutputHelper
             "serve_udp node $node_ip", "node_silent", Reporter.Holder) { Also = ["port_closed"] }, // while the server restarts
         new("listens-on-loopback", "agent=none", "serve node 127.0.0.1", "serve node $any", "port_closed"),
         new("udp-listens-on-loopback", "protocol=udp", "serve_udp node 127.0.0.1", "serve_udp node $node_ip")
-            { Warning = "it fails its checks", Also = ["port_closed"] },
+            { Warning = "Connection refused", Also = ["port_closed"] },
         new("listens-only-on-ipv4", "agent=none family=6", "serve node 0.0.0.0", "serve node $any", "port_closed"),
         new("l2-listens-on-own-address", "mode=l2", "serve node $node_ip", "serve node $any", "port_closed"),
 
