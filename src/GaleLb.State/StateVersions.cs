@@ -211,6 +211,15 @@ public static class StateVersions
     /// <summary>Omitted keys have their safe meanings. docs/internals/state-format.md lists them.</summary>
     public const uint SafeDefaults = 12;
 
+    /// <summary>Staged files take effect by the rules of applied ones, and the log knows which edits of files it has taken.</summary>
+    public const uint EditsOnce = 12;
+
+    /// <summary>The log has the tokens with which machines join, and knows clusters whose services are in no replica's file.</summary>
+    public const uint JoinTokens = 12;
+
+    /// <summary>A service can have a list of ports.</summary>
+    public const uint PortLists = 12;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
