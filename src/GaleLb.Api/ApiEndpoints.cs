@@ -331,10 +331,13 @@ public static class ApiEndpoints
     private static ApiParameter[] ApplyTerms =>
     [
         Switch("require_checks", "withdraw a changed check, port or list that no node passes, and answer 409."),
-        Switch("ignore_guards", "allow fewer nodes than min_routable, and the loss of a service's last one. force includes this."),
+        IgnoreGuards,
         Switch("skip_checks", "use a changed check, port or list even if no node passes it. force includes this."),
         Switch("end_connections", "end the connections of removed and moved nodes at once. force includes this."),
     ];
+
+    private static ApiParameter IgnoreGuards =>
+        Switch("ignore_guards", "allow fewer nodes than min_routable, and the loss of a service's last one. force includes this.");
 
     private static ApiParameter Switch(string name, string effect) =>
         new(name, $"true: {effect}", ParameterType.Flag) { Default = "false" };
@@ -379,7 +382,7 @@ public static class ApiEndpoints
         "/api/v1/config/staged",
         "Stage a configuration file. The cluster uses it once every voter has the same settings in its file.",
         typeof(string)) with
-    { BodyMediaType = "application/toml" };
+    { BodyMediaType = "application/toml", Parameters = [IfMatch, IfNoneMatch, IdempotencyKey, .. WriteTerms, IgnoreGuards] };
 
     public static ApiEndpoint UnstageConfig { get; } = Write("DELETE", "/api/v1/config/staged", "Withdraw the staged configuration.");
 

@@ -56,6 +56,8 @@ public sealed record ClusterState
 
     public LogIndex MemberFilesLastChange { get; init; }
 
+    public EditHistory EditHistory { get; init; } = EditHistory.Empty;
+
     /// <summary>See <see cref="Settings.FormerFiles"/>. Oldest first.</summary>
     internal ImmutableArray<ulong> FormerFiles { get; init; } = [];
 

@@ -93,6 +93,17 @@ public sealed class WriteCommandTests
         replica.Received.Single().Body.Should().Be(await File.ReadAllTextAsync(file));
     }
 
+    [Fact]
+    public async Task ConfigStage_IgnoringGuards_SaysSoInItsRequest()
+    {
+        await using ReplicaDouble replica =
+            (await ReplicaDouble.StartAsync()).Answer("PUT /api/v1/config/staged?ignore_guards=true", Committed);
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "config", "stage", SampleFile("5s"), "--ignore-guards");
+
+        run.Output.Should().Be("staged the file; committed at index 43\n");
+    }
+
     /// <summary>Tests a pipe, as in <c>config stage &lt;(envsubst &lt; lb.toml.in)</c>.</summary>
     [Fact]
     public async Task ConfigStage_APipe_IsSentAsItIs()

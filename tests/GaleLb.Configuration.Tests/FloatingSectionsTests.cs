@@ -99,11 +99,11 @@ public sealed class FloatingSectionsTests
     [Fact]
     public void Merge_OneChangedKey_KeepsTheOthersOfTheCluster()
     {
-        LoadBalancerOptions before = Read(File).Options!;
-        var changes = SettingsChange.Between(before.ToClusterSettings(), Read(File + "unit = 'b'").Options!.ToClusterSettings());
+        ClusterSettings before = Read(File).Options!.ToClusterSettings(), after = Read(File + "unit = 'b'").Options!.ToClusterSettings();
         ClusterSettings cluster = Read(File + AllKeys).Options!.ToClusterSettings();
 
-        SettingsMerge.Of(changes, cluster, before).Whole.Floating.Should().Equal(cluster.Floating[0] with { Unit = "b" });
+        SettingsMerge.Of(SettingsMerge.EditsBetween(before, after), after, cluster).Whole.Floating
+            .Should().Equal(cluster.Floating[0] with { Unit = "b" });
     }
 
     [Fact]

@@ -146,10 +146,8 @@ public sealed class ConfigurationTests : BareReplicaTests
         await Eventually.HoldsAsync("status asks for the reload", async () =>
             (await Replicas.Api(1).GetTextAsync("/api/v1/status")).Contains("To apply them: systemctl reload", StringComparison.Ordinal));
         await AgreeAsync(1, 2, 3);
-        (await ChecksTimeoutAsync(1)).Should().Be("1000", "a restart applies no file");
-        var reload = await Command.InAsync(
-            Topology.Replica(1), Repository.Binary("gale-lb"), "--config", await Replicas.WriteConfigAsync(1, Settings("2s")), "--reload");
-        reload.ExitCode.Should().Be(0, reload.ToString());
+        (await ChecksTimeoutAsync(1)).Should().Be("1000", "with enforce_single_configuration, a start applies nothing");
+        await ReloadAsync(1, "2s");
         (await ChecksTimeoutAsync(2)).Should().Be("2000");
     }
 
@@ -176,7 +174,7 @@ public sealed class ConfigurationTests : BareReplicaTests
     }
 
     [RootFact]
-    public async Task Unenforced_FilesDiffer_TheLogsSettingsRuleAndEveryReplicaShowsTheDifferences()
+    public async Task Unenforced_NewMemberDiffers_ItChangesNothingButTheEditOfAMemberDoes()
     {
         _enforce = false;
         await StartAsync("1s", "1s");
@@ -191,14 +189,12 @@ public sealed class ConfigurationTests : BareReplicaTests
                 (await DifferencesAsync(replica)) is [("3", "node_health.checks_timeout", "1000", "2000")]);
         }
 
+        // After a reload, the log is certain to have the file with which the next start compares.
+        await ReloadAsync(1, "1s");
         await RestartAllAsync("3s", "3s", "3s");
         await AgreeAsync(1, 2, 3);
-        (await ChecksTimeoutAsync(1)).Should().Be("1000", "other files change nothing");
 
-        var staged = await Command.InAsync(
-            Topology.Replica(2), Repository.Binary("galectl"), "config", "stage", await Replicas.WriteConfigAsync(0, Settings("3s")));
-        staged.ExitCode.Should().Be(0, staged.ToString());
-        await Eventually.HoldsAsync("what all files say is the cluster's once it was staged", async () =>
+        await Eventually.HoldsAsync("the start has applied the edit", async () =>
             (await Task.WhenAll(Cluster.AllReplicas.Select(ChecksTimeoutAsync))).All(value => value == "3000")
             && (await Task.WhenAll(Cluster.AllReplicas.Select(DifferencesAsync))).All(shown => shown.Length == 0));
     }
@@ -219,6 +215,13 @@ public sealed class ConfigurationTests : BareReplicaTests
 
     /// <summary>Starts or restarts a replica with this checks_timeout in its file.</summary>
     private Task RestartAsync(int replica, string checksTimeout) => Replicas.RestartAsync(replica, Settings(checksTimeout));
+
+    private async Task ReloadAsync(int replica, string checksTimeout)
+    {
+        var file = await Replicas.WriteConfigAsync(replica, Settings(checksTimeout));
+        var reload = await Command.InAsync(Topology.Replica(replica), Repository.Binary("gale-lb"), "--config", file, "--reload");
+        reload.ExitCode.Should().Be(0, reload.ToString());
+    }
 
     private string[] Settings(string checksTimeout) =>
         [$"GALE_CHECKS_TIMEOUT={checksTimeout}", $"GALE_ENFORCE_SINGLE_CONFIGURATION={(_enforce ? "true" : "false")}"];

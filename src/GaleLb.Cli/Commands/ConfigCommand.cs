@@ -61,9 +61,13 @@ internal static class ConfigCommand
     private static Command Stage(GlobalOptions globals)
     {
         Argument<FileInfo> file = new("FILE") { Description = "The new configuration file of gale-lb" };
+        Option<bool> ignoreGuards = new("--ignore-guards")
+        {
+            Description = "Allow fewer nodes than min_routable, and the loss of a service's last node",
+        };
         return globals.HandleWrite(
-            new Command("stage", "Announce a new configuration file; it takes effect once all voters use it") { file },
-            parsed => new ApiRequest(HttpMethod.Put, "config/staged")
+            new Command("stage", "Announce a new configuration file; it takes effect once all voters use it") { file, ignoreGuards },
+            parsed => new ApiRequest(HttpMethod.Put, "config/staged" + (parsed.GetValue(ignoreGuards) ? "?ignore_guards=true" : ""))
             {
                 Body = Read(parsed.GetRequiredValue(file).ToString()),
                 ContentType = "application/toml",

@@ -44,7 +44,7 @@ internal sealed class ServiceWriteCommands
         WriteOptions write = new(globals.Environment);
         Command command = Described("set", "Change a service; options that are not given keep their values", name);
         write.AddTo(command);
-        WriteOptions.DescribeForce(command, WriteOptions.ForcesChecks);
+        WriteOptions.DescribeForce(command, WriteOptions.ForcesChecks + " or take away its last node");
         globals.Handle(command, async (call, parsed, cancellation) =>
         {
             string service = parsed.GetRequiredValue(name);

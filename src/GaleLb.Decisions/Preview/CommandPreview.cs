@@ -35,13 +35,15 @@ public sealed record ServiceImpact(string Service, int Moved, int Slots, Immutab
 /// </summary>
 public sealed record CommandPreview(CommandAnswer Answer, ImmutableArray<ServiceImpact> Impacts)
 {
-    /// <summary>The state that the request would lead to.</summary>
+    /// <summary>The state that the request would lead to. Staged settings are in effect there.</summary>
     public required ClusterState After { get; init; }
 
     public static CommandPreview Of(ClusterState state, CommandEnvelope command)
     {
         (ClusterState after, CommandAnswer answer) = CommandRules.Apply(state, state.AppliedIndex.Next(), command);
-        ClusterState settled = command.Command is BaselineChange or ChangeGroup ? AssumeRoutable(after) : after;
+        if (command.Command is StageSettings && after.Staged is { } staged)
+            after = CommandRules.Apply(after, after.AppliedIndex.Next(), new CommandEnvelope(new SwitchSettings(staged.Index))).State;
+        ClusterState settled = command.Command is BaselineChange or ChangeGroup or StageSettings ? AssumeRoutable(after) : after;
         return new CommandPreview(answer, Moves(AssumeChecked(state), AssumeChecked(settled))) { After = after };
     }
 

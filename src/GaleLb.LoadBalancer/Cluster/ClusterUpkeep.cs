@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Collections.Immutable;
 using System.Security.Cryptography;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
@@ -7,7 +6,7 @@ using GaleLb.LoadBalancer.Peers;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
-using GaleLb.State.Services;
+using GaleLb.State.Rules;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
@@ -24,8 +23,8 @@ internal sealed class ClusterUpkeep(
     /// <summary>The texts for commands whose rejection this class logs itself, as an error.</summary>
     private static readonly DecisionTexts WithoutRejections = DecisionTexts.General with { NoEffect = null };
 
-    /// <summary>The staged settings last rejected, and the services at that time. Not retried until either changes.</summary>
-    private (LogIndex Staged, ImmutableArray<ServiceDefinition> Beside)? _refused;
+    /// <summary>The index of the last state in which the staged settings could not take effect, and the reason.</summary>
+    private (LogIndex State, string Reason)? _refused;
 
     /// <summary>When this replica last proposed a state version as a follower.</summary>
     private long? _raisedAt;
@@ -102,24 +101,29 @@ internal sealed class ClusterUpkeep(
         bool IsOtherVoter(Member member) => member.Role == MemberRole.Voter && !member.Vacant && member.Id != network.Self;
     }
 
-    /// <summary>Puts the staged settings into effect, unless they have been rejected beside the same services.</summary>
+    /// <summary>Puts the staged settings into effect. A refused command is in the log too, so each state is tried here first.</summary>
     private async Task SwitchAsync(LogIndex staged, CancellationToken stop)
     {
-        ImmutableArray<ServiceDefinition> beside = [.. store.State.Services.Values.Select(s => s.Definition)];
-        if (_refused is { } refused && refused.Staged == staged && refused.Beside.SequenceEqual(beside))
+        ClusterState state = store.State;
+        if (_refused?.State == state.AppliedIndex)
             return;
         CommandEnvelope change = new(new SwitchSettings(staged));
-        if (await proposer.ProposeDecisionAsync(change, WithoutRejections, log, stop) is not { } answer)
-            return;
-        if (answer.IsOk)
+        if (CommandRules.Apply(state, state.AppliedIndex.Next(), change).Answer is { IsOk: false, Message: var reason })
         {
+            if (_refused?.Reason != reason)
+            {
+                log.LogError(
+                    "All voters have the staged settings of entry {Staged}, but they cannot take effect: {Reason}", staged, reason);
+            }
+
+            _refused = (state.AppliedIndex, reason);
+        }
+        else if (await proposer.ProposeDecisionAsync(change, WithoutRejections, log, stop) is { IsOk: true } answer)
+        {
+            _refused = null;
             log.LogInformation(
                 "All voters have the staged settings of entry {Staged}: they are in effect since entry {Index}", staged, answer.Index);
-            return;
         }
-        _refused = (staged, beside);
-        log.LogError(
-            "All voters have the staged settings of entry {Staged}, but they cannot take effect: {Reason}", staged, answer.Message);
     }
 
     /// <summary>Adds the services of the file that the bootstrap had to leave out.</summary>

@@ -16,6 +16,8 @@ internal sealed class FileComparison
     private readonly ClusterState _state;
     private readonly MemberId _self;
     private readonly LoadBalancerOptions _replica;
+    private readonly ImmutableArray<KeyEdit> _newEdits;
+    private readonly ClusterSettings _nextBaseline;
 
     /// <param name="replica">The file that this process has started with.</param>
     /// <param name="ownAddresses">The addresses at which clients reach this replica and no other.</param>
@@ -30,8 +32,12 @@ internal sealed class FileComparison
         ClusterSettings taken = hasJoinedSince
             ? replica.ToClusterSettings() with { Services = [.. replica.Services.Select(WithoutOwnAddresses)] }
             : state.MemberFiles.GetValueOrDefault(self)?.Taken ?? state.Baseline;
-        Edits = SettingsChange.Between(taken.SpelledFor(state.StateVersion), File);
-        IsTaken = Edits.IsEmpty && !hasJoinedSince;
+        taken = taken.SpelledFor(state.StateVersion);
+        IsEdited = !SettingsMerge.EditsBetween(taken, File).IsEmpty;
+        IsTaken = !IsEdited && !hasJoinedSince;
+        _newEdits = IsEdited ? state.EditHistory.FindNew(self, taken, File, state.Baseline) : [];
+        _nextBaseline = _newEdits.IsEmpty ? state.Baseline : SettingsMerge.Of(_newEdits, File, state.Baseline).Whole;
+        Edits = _newEdits.IsEmpty ? [] : SettingsChange.Between(state.Baseline, _nextBaseline);
 
         bool AddsOwnAddress(ServiceDefinition service, ServiceDefinition shared) =>
             service.Addresses.Except(shared.Addresses).Any(ownAddresses.Contains);
@@ -48,7 +54,13 @@ internal sealed class FileComparison
     /// <summary>The settings of the file that are meant for the cluster.</summary>
     public ClusterSettings File { get; }
 
-    /// <summary>What has changed in the file since the cluster last took it.</summary>
+    /// <summary>Whether the file has changed since the cluster last took it.</summary>
+    public bool IsEdited { get; }
+
+    /// <summary>Whether the file has changes that the cluster has not had from another file either.</summary>
+    public bool HasNewEdits => !_newEdits.IsEmpty;
+
+    /// <summary>What the new edits would change in the baseline.</summary>
     public ImmutableArray<SettingsChange> Edits { get; }
 
     /// <summary>Whether the log knows the file as this replica's.</summary>
@@ -66,12 +78,22 @@ internal sealed class FileComparison
     /// <summary>Whether the edits only lead back to a file that the members had before.</summary>
     public bool IsFormer => FormerFiles.Contains(_state, File);
 
+    /// <summary>
+    /// Whether a start applies the new edits. Nobody watches a start, so the edits must be known to be later than the cluster's settings,
+    /// and must take no address from clients. A staged file waits for all voters.
+    /// </summary>
+    public bool AppliesAtStart()
+    {
+        if (!_state.EditHistory.Knows(_self) || IsFormer || _state.Staged is not null)
+            return false;
+        return !FindRemovals().Any(edit => edit.Entry.Section is FileEntry.Services or FileEntry.Floating);
+    }
+
     /// <summary>Returns the services, nodes, sources and pools in effect that a reload would remove.</summary>
-    public IEnumerable<string> FindRemovals()
+    public IEnumerable<SettingsChange> FindRemovals()
     {
         IEnumerable<string> pathsInEffect = SettingsEntries.Of(SettingsInEffect.Of(_state)).Select(entry => entry.Path);
-        return Edits.Where(edit => edit.After is null).IntersectBy(pathsInEffect, edit => edit.Entry.Path)
-            .Select(edit => $"{edit.Kind} {edit.Entry.Name}");
+        return Edits.Where(edit => edit.After is null).IntersectBy(pathsInEffect, edit => edit.Entry.Path);
     }
 
     /// <summary>Returns the keys in which the file differs from what is in effect. What commands have added is no difference.</summary>
@@ -85,25 +107,7 @@ internal sealed class FileComparison
         ];
     }
 
-    /// <summary>Returns the command that applies the edits.</summary>
-    /// <exception cref="InvalidDataException">An edited section is not valid together with later changes.</exception>
-    public ReloadSettings Reload(ImmutableArray<MemberDigest> members) => new(
-        SettingsMerge.Of(Edits, _state.Baseline, _replica).Whole, members, _self, File,
-        SettingsMerge.Of(Edits, SettingsInEffect.Of(_state), _replica).Edited);
-
-    /// <summary>Returns the command that records the file as taken, if the baseline already has all of its edits; otherwise null.</summary>
-    public ReloadSettings? Acknowledge(ImmutableArray<MemberDigest> members)
-    {
-        try
-        {
-            return SettingsMerge.Of(Edits, _state.Baseline, _replica).Whole.IsSameAs(_state.Baseline)
-                ? new ReloadSettings(_state.Baseline, members, _self, File, new ClusterSettings(_state.NodeHealth, []))
-                : null;
-        }
-        catch (InvalidDataException)
-        {
-            // The baseline is valid, so it does not have these edits. A reload reports the error.
-            return null;
-        }
-    }
+    /// <summary>Returns the command that applies the new edits, and records the file as taken.</summary>
+    public ReloadSettings Reload(ImmutableArray<MemberDigest> members) =>
+        new(_nextBaseline, members, _self, File, SettingsMerge.Of(_newEdits, File, SettingsInEffect.Of(_state)).Edited);
 }

@@ -11,7 +11,6 @@ using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Events;
 using GaleLb.State.Log;
 using GaleLb.State.Settings;
 
@@ -21,8 +20,8 @@ namespace GaleLb.LoadBalancer.Cluster;
 internal sealed record ReloadResult(bool IsOk, IReadOnlyList<string> Lines);
 
 /// <summary>
-/// Watches this replica's configuration file. It warns of differences from the cluster, and applies the file's changes on request.
-/// Without auto_reload, it otherwise only records that the cluster already has them, so that a later reload does not repeat them.
+/// Watches this replica's configuration file, and applies its new edits at the start and on request. Without auto_reload, it otherwise only
+/// records a file whose edits the cluster has had (docs/internals/edits.md).
 /// </summary>
 internal sealed class FileReloader(
     FileOnDisk onDisk, FileSettings running, StateStore store, IReplica replica, CommandProposer proposer, MemberDigests members,
@@ -31,16 +30,15 @@ internal sealed class FileReloader(
 {
     /// <summary>The other replicas often reload at the same time, and one change wins in each attempt.</summary>
     private const int AttemptsMax = 10;
-    private const int KeysShownMax = 12;
-    private const int RemovalsShownMax = 5;
 
-    private static readonly string Update = $"To update the file: {ReplicaAdvice.Here.UpdateFile}";
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
 
     private readonly SemaphoreSlim _turn = new(1);
+    private readonly FileFindings _advice = new(onDisk);
     private volatile Finding[] _findings = [];
     private string? _failure;
+    private bool _isStarting = true;
     private bool _isUnapplied;
     private bool _lacksRaisedKeys;
     private long _reloadedAt;
@@ -66,24 +64,26 @@ internal sealed class FileReloader(
         try
         {
             onDisk.Read();
+            _isStarting = false;
             EndFinishedSecurityChange();
             foreach (ConfigurationMessage warning in onDisk.Warnings)
                 Log.LogWarning("{Warning}", warning);
             List<string> lines = [];
-            _failure = onDisk.Errors.Count > 0 ? string.Join("; ", onDisk.Errors) : await ApplyAsync(lines, requiresChecks, stop);
-            if (_failure is null && !onDisk.Options.Programs.IsEmpty && !running.Started.Quorum.IsWitness)
+            string? failure = _failure =
+                onDisk.Errors.Count > 0 ? string.Join("; ", onDisk.Errors) : await ApplyAsync(lines, requiresChecks, stop);
+            if (failure is null && !onDisk.Options.Programs.IsEmpty && !running.Started.Quorum.IsWitness)
                 lines.Add("this machine reads exec, on_hold and on_release again; galectl addresses shows whether it passes");
             lines.AddRange(security.CompareKeys().Select(finding => finding.Message));
             foreach (string line in lines)
                 Log.LogInformation("Reload of {File}: {Line}", onDisk.Path, line);
-            if (_failure is not null)
-                Log.LogError("Reload of {File} failed: {Reason}", onDisk.Path, _failure);
+            if (failure is not null)
+                Log.LogError("Reload of {File} failed: {Reason}", onDisk.Path, failure);
             else
                 Reloaded?.Invoke();
             await CompareAsync(stop);
-            return _failure is null
+            return failure is null
                 ? new(true, [.. lines, .. _findings.Select(finding => finding.Message)])
-                : new(false, [$"the reload of {onDisk.Path} failed: {_failure}"]);
+                : new(false, [$"the reload of {onDisk.Path} failed: {failure}"]);
         }
         finally
         {
@@ -116,12 +116,18 @@ internal sealed class FileReloader(
             if (onDisk.HasChanged)
             {
                 onDisk.Read();
-                (_failure, _isUnapplied, _compared) = (null, true, null);
+                // A later edit may be half written, so it waits for its reload.
+                _isStarting &= onDisk.Errors.Count == 0 && onDisk.Settings.IsSameAs(running.Started.ToClusterSettings());
+                (_failure, _isUnapplied, _compared) = (null, !_isStarting, null);
             }
 
             EndFinishedSecurityChange();
-            if (!HasSameDefinitions(_compared, store.State))
+            if (_isStarting)
+                await ApplyAtStartAsync(stop);
+            if (_compared is null || !HasSameDefinitions(_compared, store.State))
                 await CompareAsync(stop);
+            else
+                _compared = store.State;
         }
         finally
         {
@@ -129,17 +135,45 @@ internal sealed class FileReloader(
         }
     }
 
-    /// <summary>Every change of a definition has an event, and few other entries have one of these kinds.</summary>
-    private static bool HasSameDefinitions(ClusterState? before, ClusterState now)
+    /// <summary>Decides once, as soon as this replica knows the present state.</summary>
+    private async Task ApplyAtStartAsync(CancellationToken stop)
     {
-        if (before is null || before.MemberFilesLastChange != now.MemberFilesLastChange || before.StateVersion != now.StateVersion)
-            return false;
-        return now.HasAllEventsAfter(before.AppliedIndex) && !now.EventsAfter(before.AppliedIndex).Any(MayChangeDefinition);
+        if (!catchUp.IsDone || !replica.Status.LeaderContact || !await ReadBarrier.PassAsync(replica, Time, stop))
+            return;
+        if (store.State is not { IsBootstrapped: true, IsBootstrapIncomplete: false } state)
+            return;
+        _isStarting = false;
+        if (running.Started.Quorum.IsWitness || Compare(state) is not { HasNewEdits: true } file)
+            return;
+        if (running.Started.Quorum.AutoReload)
+        {
+            _isUnapplied = !file.IsFormer;
+            return;
+        }
 
-        static bool MayChangeDefinition(StateEvent e) => e.Kind
-            is EventKind.ClusterFounded or EventKind.SettingsChanged
-            or EventKind.ServiceAdded or EventKind.ServiceChanged or EventKind.ServiceRemoved
-            or EventKind.NodeRegistered or EventKind.NodeChanged or EventKind.NodeRemoved;
+        if (members.IsEnforced || !file.AppliesAtStart())
+            return;
+        List<string> lines = [];
+        (_failure, _compared) = (await ApplyAsync(lines, requiresChecks: false, stop), null);
+        foreach (string line in lines)
+            Log.LogInformation("Edit of {File}: {Line}", onDisk.Path, line);
+        if (_failure is not null)
+            Log.LogError("The edits of {File} are not applied: {Reason}", onDisk.Path, _failure);
+    }
+
+    /// <summary>Whether a comparison of the file would have the same result in both states.</summary>
+    private static bool HasSameDefinitions(ClusterState before, ClusterState now)
+    {
+        // The guards judge a staged file by the health of nodes.
+        if (now.Staged is not null)
+            return before.AppliedIndex == now.AppliedIndex;
+        if (Marks(before) != Marks(now))
+            return false;
+        return before.AppliedIndex == now.AppliedIndex
+            || SettingsMerge.EditsBetween(SettingsInEffect.Of(before), SettingsInEffect.Of(now)).IsEmpty;
+
+        static (LogIndex, LogIndex, uint, EditHistory, bool) Marks(ClusterState state) =>
+            (state.SettingsLastChange, state.MemberFilesLastChange, state.StateVersion, state.EditHistory, HasPendingChange(state));
     }
 
     /// <summary>Returns why the changes were not applied; null if they were.</summary>
@@ -156,7 +190,7 @@ internal sealed class FileReloader(
             if (!await ReadBarrier.PassAsync(replica, Time, stop) || store.State is not { IsBootstrapped: true } state)
                 return $"this replica has no leader, or the others refuse it. On a replica that has one: galectl apply {onDisk.Path}";
             FileComparison file = Compare(state);
-            if (file.Edits.IsEmpty)
+            if (!file.IsEdited)
             {
                 lines.Add("its services, nodes, pools and health settings have not changed since the cluster took them");
                 return await AwaitChecksAsync(state.AppliedIndex, lines, requiresChecks, stop);
@@ -176,7 +210,7 @@ internal sealed class FileReloader(
 
             bool mayRepeat = result.Unknown || result.Answer?.Outcome == CommandOutcome.PreconditionFailed;
             if (!mayRepeat || attempt == AttemptsMax)
-                return obstacle ?? result.Failure ?? Describe(result.Answer!);
+                return obstacle ?? result.Failure ?? _advice.DescribeRefusal(result.Answer!, "apply");
         }
     }
 
@@ -192,16 +226,9 @@ internal sealed class FileReloader(
     private async Task<(CommandResult Result, string? Obstacle)> ProposeAsync(
         FileComparison file, ClusterState state, CancellationToken stop)
     {
-        try
-        {
-            ReloadSettings command = file.Reload(members.List());
-            string? obstacle = guard.FindObstacle(command.Edited) ?? guard.FindConflict(file.File);
-            return obstacle is not null ? (default, obstacle) : (await SubmitAsync(command, state, stop), null);
-        }
-        catch (InvalidDataException error)
-        {
-            return (default, $"{error.Message} (with the keys that the cluster and this process have now)");
-        }
+        ReloadSettings command = file.Reload(members.List());
+        string? obstacle = guard.FindObstacle(command.Edited) ?? guard.FindConflict(file.File);
+        return obstacle is not null ? (default, obstacle) : (await SubmitAsync(command, state, stop), null);
     }
 
     internal async Task<CommandResult> SubmitAsync(ReloadSettings command, ClusterState state, CancellationToken stop)
@@ -224,15 +251,11 @@ internal sealed class FileReloader(
         _compared = null;
     }
 
-    private string Describe(CommandAnswer refusal) => OverrideNames.Find(refusal.Field) is not Overrides.None and var needed
-        ? $"{refusal.Message} (galectl apply {needed.Option()} {onDisk.Path})"
-        : $"{refusal.Field}: {refusal.Message}";
-
     private IEnumerable<string> Describe(LogIndex index) =>
         (store.History.Find(index.Previous()), store.History.Find(index)) is ({ } before, { } after)
             ? SettingsChange.Between(SettingsInEffect.Of(before), SettingsInEffect.Of(after)).Select(change => change.ToString())
                 .Concat(ChangeOutcome.Describe(before, after, isDryRun: false))
-                .DefaultIfEmpty("the cluster already has its changes")
+                .DefaultIfEmpty("the cluster has already had its changes")
             : [$"committed at index {index}"];
 
     private FileComparison Compare(ClusterState state) => new(
@@ -242,89 +265,51 @@ internal sealed class FileReloader(
     private async Task CompareAsync(CancellationToken stop)
     {
         bool isReplaying = !catchUp.IsDone;
-        ClusterState state = _compared = store.State;
-        List<Finding> found = [];
-        if (onDisk.Errors.Count > 0)
-        {
-            string message = $"the configuration file has errors, so a reload or a restart fails: {onDisk.Errors[0].WithoutValues()}";
-            found.Add(new(FindingCode.FileInvalid, message));
-        }
-        else if (_failure is not null)
-        {
-            found.Add(new(FindingCode.FileInvalid, $"the last reload of {onDisk.Path} failed: {_failure}"));
-        }
-        if (OwnSections.Differences(running.Started, onDisk.Options) is { IsEmpty: false } own)
-        {
-            string message = $"{onDisk.Path} has changes that need a restart ({ReplicaAdvice.Here.Restart}): {List(own)}";
-            found.Add(new(FindingCode.FileNotApplied, message)
-            {
-                // The log has the members, so a list that follows an added replica can wait.
-                Severity = own is ["load_balancer_quorum.addresses"] ? Severity.Note : Severity.Risk,
-            });
-        }
+        ClusterState state = store.State;
         // The log may still be on its way to this replica.
-        if (!replica.Status.LeaderContact || isReplaying)
-            _compared = null;
+        _compared = replica.Status.LeaderContact && !isReplaying ? state : null;
+        List<Finding> differences = [];
         if (state.IsBootstrapped && !state.IsBootstrapIncomplete && !running.Started.Quorum.IsWitness)
         {
             FileComparison file = Compare(state);
             if (file.IsTaken)
                 running.Adopt(onDisk.Settings);
+            if (!file.HasNewEdits)
+                _failure = null;
             _lacksRaisedKeys = !isReplaying && file.LacksOnlyRaisedKeys;
-            if (!isReplaying && (file.IsTaken || !await AcknowledgeAsync(file, state, stop)))
-                found.AddRange(FindDifferences(file, state));
+            if (!isReplaying)
+            {
+                await AcknowledgeAsync(file, state, stop);
+                differences.AddRange(_advice.FindInCluster(file, state));
+            }
         }
 
+        bool isMember = replica.Status.Membership.Find(replica.Self) is not null;
+        IEnumerable<Finding> found = _advice.FindInProcess(running.Started, _failure, isMember).Concat(differences);
         _findings = [.. found.Select(finding => finding with { Subject = onDisk.Path })];
     }
 
-    /// <summary>Returns whether the log now has the file as this replica's.</summary>
-    private async Task<bool> AcknowledgeAsync(FileComparison file, ClusterState state, CancellationToken stop)
+    /// <summary>Records a file without new edits as this replica's, so that its later edits are found.</summary>
+    private async Task AcknowledgeAsync(FileComparison file, ClusterState state, CancellationToken stop)
     {
-        // The change may still be withdrawn. A reload must then find it among the edits of this file.
-        if (state.Services.Values.Any(service => service is { Definition.Group: "", Pending.Former: not null }))
-            return false;
-        if (state.StateVersion < StateVersions.AppliedFiles || !replica.Status.LeaderContact
-            || file.Acknowledge(members.List()) is not { } command)
-        {
-            return false;
-        }
-
-        _compared = null;
-        return command.Members.Any(member => member.Member == replica.Self)
-            && (await SubmitAsync(command, state, stop)).Answer is { IsOk: true };
+        if (file.HasNewEdits || state.StateVersion < StateVersions.AppliedFiles || !replica.Status.LeaderContact)
+            return;
+        bool isUnknown = state.StateVersion >= StateVersions.EditsOnce && !state.EditHistory.Knows(replica.Self);
+        // A pending change may still be withdrawn. A reload must then find it among the edits of this file.
+        bool isDue = file.IsTaken ? isUnknown : !HasPendingChange(state);
+        if (!isDue)
+            return;
+        ReloadSettings command = file.Reload(members.List());
+        CommandResult result = command.Members.Any(member => member.Member == replica.Self)
+            ? await SubmitAsync(command, state, stop)
+            : default;
+        // A refused command is in the log too, so only another state leads to the next attempt.
+        if (result.Answer is null)
+            _compared = null;
+        else if (result.Answer.IsOk)
+            running.Adopt(onDisk.Settings);
     }
 
-    private IEnumerable<Finding> FindDifferences(FileComparison file, ClusterState state)
-    {
-        if (state.Staged is { } staged && ListedSettings.DigestOf(staged.Settings) == ListedSettings.DigestOf(onDisk.Settings))
-            yield break;
-        HashSet<string> edited = [.. file.Edits.SelectMany(change => change.Paths)];
-        ILookup<bool, string> keys = file.FindDifferences().ToLookup(edited.Contains);
-        bool canApply = state.StateVersion >= StateVersions.AppliedFiles;
-        if (keys[true].Any())
-        {
-            string apply = canApply ? ReplicaAdvice.Here.Reload : $"galectl config stage {onDisk.Path}";
-            if (Finding.Some(file.FindRemovals(), RemovalsShownMax) is [_, ..] removed)
-                apply += $" (this removes {removed} from the whole cluster)";
-            string former =
-                $"{onDisk.Path} is an earlier file, as after a rollback of this machine. {Update}. Only if you want the earlier "
-                + $"settings back: {apply}. It differs in {List(keys[true])}";
-            yield return file.IsFormer
-                ? new(FindingCode.FileOutdated, former) { Severity = Severity.Risk }
-                : new(
-                    FindingCode.FileNotApplied,
-                    $"{onDisk.Path} has changes that are not in effect: {List(keys[true])}. To apply them: {apply}");
-        }
-
-        if (keys[false].Any())
-        {
-            yield return new(
-                FindingCode.FileOutdated,
-                $"the cluster has changed since it read {onDisk.Path}, and differs from it in {List(keys[false])}. {Update}"
-                + (canApply ? $". To undo the changes: galectl apply {onDisk.Path}" : ""));
-        }
-    }
-
-    private static string List(IEnumerable<string> keys) => Finding.Some(keys, KeysShownMax);
+    private static bool HasPendingChange(ClusterState state) =>
+        state.Services.Values.Any(service => service is { Definition.Group: "", Pending.Former: not null });
 }

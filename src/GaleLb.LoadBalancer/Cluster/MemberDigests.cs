@@ -21,6 +21,9 @@ internal sealed class MemberDigests(
         return [.. replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member => AcceptedDigest(member, agreed))];
     }
 
+    /// <inheritdoc cref="PeerHandshake.IsEnforced"/>
+    public bool IsEnforced => introductions.IsEnforced;
+
     /// <summary>Whether the file of a member is accepted only because a majority runs with it at present.</summary>
     public bool DependOnMajority => introductions is { IsEnforced: true, Agreed: { } logged }
         && List().Any(running => running.Digest.Length > 0 && !logged.Takes(running.Member, running.Digest));

@@ -10,7 +10,7 @@ internal static class SuggestedCommands
         "galectl backup * --directory * && galectl restore *", "galectl certs issue", "galectl cluster", "galectl cluster add",
         "galectl cluster add *", "galectl cluster drain", "galectl cluster hold", "galectl cluster recover", "galectl cluster release",
         "galectl cluster replace *", "galectl cluster replace * ADDRESS", "galectl cluster undrain *",
-        "galectl config export", "galectl config stage *",
+        "galectl config export", "galectl config stage *", "galectl config stage --ignore-guards *",
         "galectl config unstage", "galectl conntrack", "galectl disconnect", "galectl events", "galectl explain", "galectl groups bind * *",
         "galectl health", "galectl key create", "galectl node remove", "galectl node weight", "galectl restore *",
         "galectl security finish", "galectl security reopen", "galectl services show *", "galectl status", "galectl tokens create",

@@ -32,6 +32,7 @@ public static class RecoveredCluster
         SettingsLastChange = state.AppliedIndex,
         MemberFiles = state.MemberFiles.Clear(),
         MemberFilesLastChange = LogIndex.Zero,
+        EditHistory = EditHistory.Empty,
         Addresses = state.Addresses.Clear(),
         DrainedMembers = [],
     };

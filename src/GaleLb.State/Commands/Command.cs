@@ -72,7 +72,13 @@ public sealed record Batch(ImmutableArray<Command> Commands) : Command(CommandKi
 public sealed record RaiseStateVersion(uint Version) : Command(CommandKind.RaiseStateVersion);
 
 /// <summary>Stages the next baseline, so that the configuration files can be changed on one replica after the other.</summary>
-public sealed record StageSettings(ClusterSettings Settings) : Command(CommandKind.StageSettings);
+public sealed record StageSettings(ClusterSettings Settings) : Command(CommandKind.StageSettings)
+{
+    /// <summary>As <see cref="Overrides.IgnoreGuards"/>. Requires state version <see cref="StateVersions.EditsOnce"/>.</summary>
+    public bool IgnoresGuards { get; init; }
+
+    public override CommandKind Kind => IgnoresGuards ? CommandKind.StageUnguardedSettings : CommandKind.StageSettings;
+}
 
 /// <summary>Withdraws the staged baseline.</summary>
 public sealed record UnstageSettings() : Command(CommandKind.UnstageSettings);

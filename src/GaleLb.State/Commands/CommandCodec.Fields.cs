@@ -16,9 +16,13 @@ public static partial class CommandCodec
         CommandKind.Bootstrap => Fields(ref codec, (Bootstrap?)value),
         CommandKind.RaiseStateVersion => new RaiseStateVersion(codec.U32(((RaiseStateVersion?)value)?.Version)),
         CommandKind.StageSettings => new StageSettings(codec.Settings(((StageSettings?)value)?.Settings)),
+        CommandKind.StageUnguardedSettings when codec.StateVersion >= StateVersions.EditsOnce =>
+            new StageSettings(codec.Settings(((StageSettings?)value)?.Settings)) { IgnoresGuards = true },
         CommandKind.UnstageSettings => new UnstageSettings(),
         CommandKind.SwitchSettings => new SwitchSettings(codec.Index(((SwitchSettings?)value)?.Staged)),
         >= CommandKind.ApplySettings and <= CommandKind.RemoveGroup when codec.StateVersion >= StateVersions.AppliedFiles =>
+            SettingsCommandFormat.Fields(ref codec, kind, value),
+        CommandKind.WithdrawSettings when codec.StateVersion >= StateVersions.EditsOnce =>
             SettingsCommandFormat.Fields(ref codec, kind, value),
         CommandKind.BindGroup when codec.StateVersion >= StateVersions.GroupBindings => BindGroup.Fields(ref codec, (BindGroup?)value),
         CommandKind.RecordMemberCommand => Fields(ref codec, (RecordMemberCommand?)value, hasKind: false),
@@ -62,6 +66,8 @@ public static partial class CommandCodec
         CommandKind.ChangeSourceNode when codec.StateVersion >= StateVersions.SourceOwners => Fields(ref codec, (ChangeSourceNode?)value),
         CommandKind.AddService => new AddService(codec.Service(((AddService?)value)?.Definition)),
         CommandKind.ReplaceService => new ReplaceService(codec.Service(((ReplaceService?)value)?.Definition)),
+        CommandKind.ReplaceServiceGuarded when codec.StateVersion >= StateVersions.EditsOnce =>
+            new ReplaceService(codec.Service(((ReplaceService?)value)?.Definition)) { IsGuarded = true },
         CommandKind.RemoveService => new RemoveService(codec.Text(((RemoveService?)value)?.Name)),
         CommandKind.BlockClients => Fields(ref codec, (BlockClients?)value),
         CommandKind.UnblockClients => new UnblockClients(codec.Prefix(((UnblockClients?)value)?.Prefix)),

@@ -10,6 +10,9 @@ public enum CommandKind : byte
     UnstageSettings = 5,
     SwitchSettings = 6,
 
+    /// <summary>Requires state version 12.</summary>
+    StageUnguardedSettings = 9,
+
     /// <summary>Requires state version 2.</summary>
     RecordMemberCommand = 7,
 
@@ -78,6 +81,9 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 12.</summary>
     SetWriterFence = 49,
+
+    /// <summary>Requires state version 12.</summary>
+    ReplaceServiceGuarded = 48,
     BlockClients = 50,
     UnblockClients = 51,
 
@@ -122,6 +128,9 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 8.</summary>
     PlaceEmptied = 75,
+
+    /// <summary>Requires state version 12.</summary>
+    WithdrawSettings = 76,
 
     /// <summary>Requires state version 7.</summary>
     RestoreState = 80,

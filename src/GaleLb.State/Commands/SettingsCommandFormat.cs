@@ -13,6 +13,7 @@ internal static class SettingsCommandFormat
     {
         CommandKind.ApplySettings => Fields(ref codec, (ApplySettings?)value),
         CommandKind.ReloadSettings => Fields(ref codec, (ReloadSettings?)value),
+        CommandKind.WithdrawSettings => Fields(ref codec, (ReloadSettings?)value) with { IsWithdrawal = true },
         CommandKind.ChangeGroup => Fields(ref codec, (ChangeGroup?)value),
         _ => new RemoveGroup(codec.Text(((RemoveGroup?)value)?.Group), codec.Bool(((RemoveGroup?)value)?.Force)),
     };

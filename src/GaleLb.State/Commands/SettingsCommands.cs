@@ -28,4 +28,10 @@ public sealed record ApplySettings(ClusterSettings Settings, ImmutableArray<Memb
 /// <param name="Edited">The services and nodes that the file adds or changes, with what commands have changed in their other keys.</param>
 public sealed record ReloadSettings(
     ClusterSettings Settings, ImmutableArray<MemberDigest> Members, MemberId Member, ClusterSettings File, ClusterSettings Edited)
-    : BaselineChange(CommandKind.ReloadSettings, Settings, Members);
+    : BaselineChange(CommandKind.ReloadSettings, Settings, Members)
+{
+    /// <summary>Whether it takes back a pending change. Requires state version <see cref="StateVersions.EditsOnce"/>.</summary>
+    public bool IsWithdrawal { get; init; }
+
+    public override CommandKind Kind => IsWithdrawal ? CommandKind.WithdrawSettings : CommandKind.ReloadSettings;
+}

@@ -40,7 +40,8 @@ internal static class CommandGuard
     /// <summary>Returns a refusal whose field and last words name the narrowest override that the request can have.</summary>
     public static CommandAnswer Conflict(Transition t, string firstWords, Overrides needed = Overrides.IgnoreGuards)
     {
-        bool hasParts = t.Command is BaselineChange or ChangeGroup && t.State.StateVersion >= StateVersions.SingleOverrides;
+        bool isOfFile = t.Command is BaselineChange or ChangeGroup or StageSettings or SwitchSettings;
+        bool hasParts = isOfFile && t.State.StateVersion >= StateVersions.SingleOverrides;
         string name = (hasParts ? needed : Overrides.Force).Parameter();
         return t.Conflict($"{firstWords} set {name} to do it anyway", name);
     }

@@ -55,7 +55,7 @@ public static class CommandRules
         _ => null,
     };
 
-    private static CommandAnswer Run(Transition transition, Command command) =>
+    internal static CommandAnswer Run(Transition transition, Command command) =>
         SizeRules.Limit(transition, command, static (t, limited) => SharedNodeRules.Guard(t, limited, Dispatch));
 
     private static CommandAnswer Dispatch(Transition transition, Command command)

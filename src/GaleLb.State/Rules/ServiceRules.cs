@@ -18,7 +18,7 @@ internal static class ServiceRules
             t.Conflict($"a service named '{add.Service}' exists", "name"),
         AddService add => Check(t, add.Definition) ?? Add(t, add.Definition),
         ReplaceService replace when t.State.FindService(replace.Service) is null => UnknownService(t, replace.Service),
-        ReplaceService replace => Replace(t, replace.Definition with { Group = t.State.Services[replace.Service].Definition.Group }),
+        ReplaceService replace => Replace(t, replace),
         _ when t.State.FindService(requested.Service) is { } service => Remove(t, service),
         _ => UnknownService(t, requested.Service),
     };
@@ -102,7 +102,16 @@ internal static class ServiceRules
         return t.Ok();
     }
 
-    private static CommandAnswer Replace(Transition t, ServiceDefinition definition) => Check(t, definition) ?? Put(t, definition);
+    private static CommandAnswer Replace(Transition t, ReplaceService command)
+    {
+        ServiceDefinition present = t.State.Services[command.Service].Definition;
+        ServiceDefinition definition = command.Definition with { Group = present.Group };
+        if (Check(t, definition) is { } misfit)
+            return misfit;
+        if (!command.IsGuarded || definition.Equals(present))
+            return Put(t, definition);
+        return t.Attempt(() => new DefinitionChange([definition], [], [], []).CarryOut(t, Overrides.None) ?? t.Ok());
+    }
 
     private static CommandAnswer UnknownService(Transition t, string name) => t.NotFound($"no service is named '{name}'");
 

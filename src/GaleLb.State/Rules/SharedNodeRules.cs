@@ -19,22 +19,12 @@ internal static class SharedNodeRules
         if (t.State.StateVersion < StateVersions.SafeDefaults || !MayShare(command))
             return rule(t, command);
         ClusterState before = t.State;
-        return t.Attempt(() => rule(t, command) is var answer && answer.IsOk ? Check(t, command, before) ?? answer : answer);
+        bool namesService = command is not (ServiceCommand or DefineNode);
+        return t.Attempt(() => rule(t, command) is var answer && answer.IsOk ? Refuse(t, before, namesService) ?? answer : answer);
     }
 
     private static bool MayShare(Command command) =>
-        command is AddService or ReplaceService or DefineNode or ChangeGroup or BaselineChange or StageSettings or SwitchSettings;
-
-    private static CommandAnswer? Check(Transition t, Command command, ClusterState before)
-    {
-        if (command is not StageSettings stage)
-            return Refuse(t, before, namesService: command is not (ServiceCommand or DefineNode));
-        Transition.Savepoint staged = t.Save();
-        ClusterRules.Activate(t, stage.Settings);
-        CommandAnswer? refusal = Refuse(t, before, namesService: true);
-        t.GoBackTo(staged);
-        return refusal;
-    }
+        command is AddService or ReplaceService or DefineNode or ChangeGroup or BaselineChange or SwitchSettings;
 
     /// <param name="namesService">Whether the field of a refusal is a key of a whole file.</param>
     private static CommandAnswer? Refuse(Transition t, ClusterState before, bool namesService)

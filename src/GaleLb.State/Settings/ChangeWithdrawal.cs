@@ -23,7 +23,10 @@ public sealed class ChangeWithdrawal(ClusterState state, string group, IReadOnly
         if (group.Length > 0)
             return new ChangeGroup(group, Overrides.None, state.LastChangeOfOwner(group), Request: 0, edited, [], []);
         ClusterSettings file = state.MemberFiles.GetValueOrDefault(member)?.Taken ?? new ClusterSettings(state.NodeHealth, []);
-        return new ReloadSettings(Undo(state.Baseline), members, member, Undo(file), edited);
+        return new ReloadSettings(Undo(state.Baseline), members, member, Undo(file), edited)
+        {
+            IsWithdrawal = state.StateVersion >= StateVersions.EditsOnce,
+        };
     }
 
     private bool IsChanged(NodeRecord node) =>

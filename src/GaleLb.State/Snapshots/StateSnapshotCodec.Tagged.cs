@@ -7,6 +7,7 @@ using GaleLb.State.Keys;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
+using GaleLb.State.Settings;
 
 namespace GaleLb.State.Snapshots;
 
@@ -23,7 +24,7 @@ public static partial class StateSnapshotCodec
     private static readonly ListKind<ServiceId> ServiceIds = new(new(FreeServiceId), ServiceId.Max);
 
     private static readonly ListKind<ulong> FileDigests =
-        new(new(static (scoped ref codec, digest) => codec.U64(digest)), Settings.FormerFiles.CountMax);
+        new(new(static (scoped ref codec, digest) => codec.U64(digest)), FormerFiles.CountMax);
 
     private static readonly KeyTable<NodeRecord> NodeFields = new KeyTable<NodeRecord>(
             new() { Name = "", Instance = 0, Place = null, Phase = default, PhaseSince = default, RegisteredIndex = default })
@@ -47,7 +48,7 @@ public static partial class StateSnapshotCodec
     private static readonly KeyTable<ClusterState> ClusterFields = new KeyTable<ClusterState>(ClusterState.Empty)
         .Field(tag: 1, Members, s => s.DrainedMembers, (s, v) => s with { DrainedMembers = v })
         .Field(tag: 2, new LingeringKind(), s => s.Lingering, (s, v) => s with { Lingering = v })
-        .Field(tag: 3, Settings.GroupBinding.ByGroup, s => s.Bindings, (s, v) => s with { Bindings = v })
+        .Field(tag: 3, GroupBinding.ByGroup, s => s.Bindings, (s, v) => s with { Bindings = v })
         .Field(tag: 6, AddressList, s => s.WithdrawnAddresses, (s, v) => s with { WithdrawnAddresses = v })
         .Field(tag: 7, new KeyKind<FailoverTimes>(FailoverTimes.Fields), s => s.FailoverTimes, (s, v) => s with { FailoverTimes = v })
         .Field(tag: 8, ServiceIds, s => s.ServiceIdsFree, (s, v) => s with { ServiceIdsFree = v })
@@ -55,7 +56,12 @@ public static partial class StateSnapshotCodec
         .Field(tag: 10, new KeyKind<AccessState>(AccessState.Fields), s => s.Access, (s, v) => s with { Access = v })
         .WithFloating(tag: 11, s => s.Floating, (s, v) => s with { Floating = v })
         .Field(tag: 12, ForgottenDrain.List, s => s.ForgottenDrains, (s, v) => s with { ForgottenDrains = v })
-        .Field(tag: 13, new KeyKind<LogIndex?>(Entry), s => s.WriterFence, (s, v) => s with { WriterFence = v });
+        .Field(tag: 13, new KeyKind<LogIndex?>(Entry), s => s.WriterFence, (s, v) => s with { WriterFence = v })
+        .Field(tag: 14, new KeyKind<EditHistory>(EditHistory.Fields), s => s.EditHistory, (s, v) => s with { EditHistory = v })
+        .Field(tag: 15, KeyKinds.Flag, s => s.Staged?.IgnoresGuards == true, WithUnguardedStaging);
+
+    private static ClusterState WithUnguardedStaging(ClusterState state, bool ignoresGuards) =>
+        state.Staged is { } staged ? state with { Staged = staged with { IgnoresGuards = ignoresGuards } } : state;
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
 

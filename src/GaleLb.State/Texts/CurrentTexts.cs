@@ -91,6 +91,7 @@ internal static class CurrentTexts
         TextCode.SecurityFinished => "only TLS with the key or the certificates in use is accepted",
         TextCode.SecurityReopened => "accept_plain and former_cluster_key have an effect again",
         TextCode.NoReplicaPasses => "no replica passes its checks",
+        TextCode.OutdatedEdits => "its edits are older than the cluster's settings, and change nothing",
         TextCode.GroupBound => "bound to the controller {0}",
         TextCode.PoolAddress => "{0} of group {1}, pool {2}",
 

@@ -199,4 +199,7 @@ public enum TextCode : byte
 
     // Floating addresses.
     NoReplicaPasses = 234,
+
+    // Files.
+    OutdatedEdits = 250,
 }

@@ -85,6 +85,34 @@ public sealed class FileReloaderTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Start_WithAutoReload_AppliesEvenARemovalButNoFormerFile(bool isFormer)
+    {
+        await EditAsync(isFormer ? Db : Web);
+        await ReloadAsync();
+        await EditAsync(Web);
+        await ReloadAsync();
+
+        await StartAsync(Db, autoReload: true);
+
+        Services.Should().Equal(isFormer ? "web" : "db");
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public async Task Round_KeysForJoining_NeedNoRestartOfAMember(bool isMember, int findings)
+    {
+        if (!isMember)
+            _replica.Membership = _replica.Membership.Without(SoleReplica.Id);
+
+        await EditAsync("join_only = true\n" + Web);
+
+        _reloader.Findings.Should().HaveCount(findings);
+    }
+
+    [Theory]
     [InlineData(null, true)]
     [InlineData(false, false)]
     public async Task Round_FileWithFailbackBeforeVersion12_KeepsItAfterTheRaiseUnlessACommandHasSetIt(bool? byCommand, bool expected)
@@ -115,11 +143,12 @@ public sealed class FileReloaderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Round_AFileLikeTheCluster_WritesAndSaysNothing()
+    public async Task Round_AFileLikeTheCluster_IsRecordedOnceAndSaysNothing()
     {
         await EditAsync(Web + "# a comment\n");
+        await StartAsync(Web);
 
-        _store.AppliedIndex.Value.Should().Be(2);
+        _store.AppliedIndex.Value.Should().Be(3, "that entry follows the bootstrap and the state version");
         _reloader.Findings.Texts().Should().BeEmpty();
     }
 

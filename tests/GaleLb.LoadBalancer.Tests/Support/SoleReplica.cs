@@ -19,7 +19,7 @@ internal sealed class SoleReplica(StateStore store) : IReplica
     private readonly Lock _log = new();
     private MemberId? _successor;
 
-    public MemberId Self => Id;
+    public MemberId Self { get; init; } = Id;
 
     public Membership Membership { get; set; } = new([new Member(Id, Address, MemberRole.Voter)]);
 
@@ -82,7 +82,7 @@ internal sealed class SoleReplica(StateStore store) : IReplica
     public bool HandsOver { get; set; } = true;
 
     public ReplicaStatus Status => new(
-        Id, Role, new Term(1), Leader, new LogIndex(1), LastIndex, store.AppliedIndex, store.AppliedIndex,
+        Self, Role, new Term(1), Leader, new LogIndex(1), LastIndex, store.AppliedIndex, store.AppliedIndex,
         LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty, Bootstrap, Loss)
     {
         LastTerm = Unapplied is [.., var last] ? last.Term : default,
@@ -94,7 +94,7 @@ internal sealed class SoleReplica(StateStore store) : IReplica
     private LogIndex LastIndex => Unapplied is [.., var last] ? last.Index : store.AppliedIndex;
 
     /// <summary>After a transfer, the status names the successor. The role stays, so that a test can go on.</summary>
-    private MemberId Leader => Role != RaftRole.Leader ? Follows : _successor ?? Id;
+    private MemberId Leader => Role != RaftRole.Leader ? Follows : _successor ?? Self;
 
     public bool IsLeading => Role == RaftRole.Leader;
 

@@ -45,6 +45,8 @@ internal static class CommandSamples
         new ApplySettings(
             Settings, [new MemberDigest(new MemberId(0x11), "ab"), new MemberDigest(new MemberId(0x12), "")], true, Overrides.None),
         new ReloadSettings(Settings, [], new MemberId(0x11), Settings with { Services = [] }, Settings with { Services = [Cluster.Web] }),
+        new ReloadSettings(Settings, [], new MemberId(0x11), Settings, Settings with { Services = [] }) { IsWithdrawal = true },
+        new StageSettings(Settings) { IgnoresGuards = true },
         new SwitchSettings(Seen),
         new RecordMemberCommand("0000000000000011", "leadership to it"),
         new RecordMemberCommand("0000000000000011", "leadership to it", MemberRequestKind.TransferLeadership),
@@ -133,6 +135,7 @@ internal static class CommandSamples
             }),
         new AddService(Cluster.Web with { HealthCheck = ServiceCheck.Default }),
         new ReplaceService(Settings.Services[0]),
+        new ReplaceService(Settings.Services[0]) { IsGuarded = true },
         new ReplaceService(Settings.Services[0] with { Scheduler = Scheduler.LeastLoad }),
         new RemoveService("web"),
         new BlockClients(V4, 5000, "noise"),

@@ -47,7 +47,7 @@ public sealed class ServiceLimitTests
         cluster.Apply(new StageSettings(cluster.State.Baseline)).IsOk.Should().BeTrue("what was removed at run time stays so");
         ImmutableArray<ServiceDefinition> other = cluster.State.Baseline.Services.SetItem(0, Cluster.Service("other", 2));
         cluster.Apply(new StageSettings(new ClusterSettings(Health, other))).Message
-            .Should().Be("with those added at run time there would be 513 services; at most 512 are possible");
+            .Should().Be("at most 512 services are possible");
     }
 
     [Theory]
@@ -70,7 +70,7 @@ public sealed class ServiceLimitTests
         cluster.Apply(new AddService(Cluster.Service("more", 1)));
 
         cluster.Apply(new StageSettings(new(Health, Many(40, addresses: 50)))).Message
-            .Should().Be("with the services added at run time there would be 2001 addresses; at most 2000 are possible");
+            .Should().Be("services can have at most 2000 addresses in total");
     }
 
     private static ImmutableArray<ServiceDefinition> Many(int services, int addresses) =>

@@ -53,7 +53,15 @@ internal sealed class TextHistory
             history.KeepFailedNodes();
         if (version >= StateVersions.SafeDefaults)
             history.OutlastSilence();
+        if (version >= StateVersions.EditsOnce)
+            history.ReloadLate();
         return history._cluster.State;
+    }
+
+    private void ReloadLate()
+    {
+        ClusterSettings baseline = _cluster.State.Baseline, nothing = new(baseline.NodeHealth, []);
+        Do(new ReloadSettings(baseline, [new(One, "")], One, baseline with { NodeHealth = new() { FlowGraceMs = 7 } }, nothing));
     }
 
     private void ChangeAccess()

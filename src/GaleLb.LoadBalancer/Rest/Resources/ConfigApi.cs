@@ -176,7 +176,12 @@ internal sealed class ConfigApi(
     {
         byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
         ClusterSettings staged = Require(ConfigurationFile.ReadLoadBalancer(BodyName, body));
+        RequestOptions options = RequestOptions.Read(request, ApiEndpoints.StageConfig);
+        // Earlier state versions have no guards to ignore here.
+        bool ignoresGuards = options.Overrides.HasFlag(Overrides.IgnoreGuards) && states.State.StateVersion >= StateVersions.EditsOnce;
         return obstacles.FindTakenPort(staged) ?? obstacles.FindMachineAddress(staged) ?? obstacles.FindOnBalancers(staged)
-            ?? await runner.CarryOutAsync(request, _ => Stage(staged));
+            ?? await runner.CarryOutAsync(
+                request, options, _ => Stage(staged) with { IgnoresGuards = ignoresGuards },
+                options.DryRun ? new ChangeReport(parts, SettingsInEffect.Of) : null);
     }
 }

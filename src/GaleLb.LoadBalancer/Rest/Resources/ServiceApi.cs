@@ -29,7 +29,10 @@ internal sealed class ServiceApi(
         routes.Map(ApiEndpoints.Ring, (request, name) => states.ReadAsync(request, () => Ring(name)));
         routes.Map(ApiEndpoints.AddService, request => WriteAsync(request, (body, _) => AddService(body)));
         routes.Map(ApiEndpoints.ReplaceService, (request, name) => WriteAsync(
-            request, (body, options) => new ReplaceService(Define(name, body, options.Conditions.Index))));
+            request, (body, options) => new ReplaceService(Define(name, body, options.Conditions.Index))
+            {
+                IsGuarded = !options.Force && states.State.StateVersion >= StateVersions.EditsOnce,
+            }));
         routes.Map(ApiEndpoints.RemoveService, (request, name) => runner.RunAsync(request, _ => new RemoveService(name)));
     }
 

@@ -93,6 +93,27 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
         (await api.SendAsync("PUT", "config?ignore_guards=true", file, key: "once")).Being(status);
     }
 
+    [Theory]
+    [InlineData(11, 200)]
+    [InlineData(12, 409)]
+    public async Task StageOrSet_WithoutTheLastNode_MeetTheSameGuardUnlessItIsOverridden(uint version, int status)
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        api.Replica.Apply(new RaiseStateVersion(version));
+        (await api.SendAsync("PUT", "config", FileWith(80))).Being(200);
+        api.Replica.Apply(new NodeRoutable("w", api.State.Nodes["w"].LastChange));
+        string file = SampleOptions.Text(services: FileWith(80).Split("[[nodes]]")[0]);
+        const string backup = """{"port":80,"backup_nodes":["w"]}""";
+
+        (await api.SendAsync("PUT", "config/staged", file)).Being(status);
+        (await api.SendAsync("PUT", "services/web?dry_run=true", backup)).Being(status);
+
+        (await api.SendAsync("PUT", "config/staged?ignore_guards=true&dry_run=true", file)).Being(200)["report"].Should()
+            .Contain("removed node w");
+        (await api.SendAsync("PUT", "config/staged?ignore_guards=true", file)).Being(200);
+        (await api.SendAsync("PUT", "services/web?force=true", backup)).Being(200);
+    }
+
     [Fact]
     public async Task Put_RequiringChecksAgainWithTheSameKey_FailsAgain()
     {
