@@ -13,48 +13,29 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 /// finds only loopback addresses, as Debian gives them for the machine's own name. Other resolvers give the addresses of all interfaces for
 /// that name, so these need only include what the others find.
 /// </summary>
-/// <param name="warning">Returns the present warning about the source, for the status of the other replicas.</param>
-internal sealed class HostReader(string group, NodeSource source, HostResolver resolver, Func<string?> warning) : ISourceReader
+internal sealed class HostReader(NodeSource source, Dissenters dissenters) : ISourceReader
 {
     private const int ShownMax = 4;
 
     /// <summary>The resolver gives no time to live.</summary>
     private static readonly TimeSpan ValidFor = TimeSpan.FromSeconds(5);
 
-    /// <summary>The members that have disagreed. Without this, the restart of one would move the nodes to the others' addresses.</summary>
-    private ulong[] _disagreeing = [.. resolver.FindLastQuery(group, source)?.Disagreeing ?? []];
-
     public async Task<SourceAnswer?> ReadAsync(ImmutableArray<NodeDefinition> present, CancellationToken stop)
     {
-        HostQuery query = new()
-        {
-            Group = group,
-            Source = source.Name,
-            Host = source.Location,
-            Family = (uint)source.Family,
-            Warning = warning() ?? "",
-            Disagreeing = { _disagreeing },
-        };
-        ReplicaAnswer<HostAddresses>[] answers = await resolver.AskAllAsync(query, stop);
-        Found[] all = [.. answers.Where(one => one.Answer is not null).Select(one => new Found(one.Replica, one.Answer!))];
-        Member[] awaited =
-            [.. answers.Where(one => one.Answer is null && _disagreeing.Contains(one.Replica.Id.Value)).Select(one => one.Replica)];
+        (ReplicaAnswer<HostAddresses>[] answers, Member[] awaited) = await dissenters.AskAsync(stop);
+        Found[] all = [.. answers.Select(one => new Found(one.Replica, one.Answer!))];
         string? loopback = DescribeLoopback([.. all.Where(one => one.Loopback.Length > 0)]);
         Found[] counted = [.. all.Where(one => one.Addresses.Length > 0 || one.Failure.Length > 0)];
         if (counted.Length == 0)
             throw new SourceException(loopback ?? DescribeLack(all));
 
         IPAddress[] agreed = Agree(counted, awaited);
-        if (awaited.Length > 0 && !agreed.ToHashSet().SetEquals(present.Select(node => node.Address)))
-        {
-            throw new SourceException(
-                $"the replicas have resolved {source.Location} differently, so its nodes stay until {awaited[0].Address} answers again or "
-                + "is removed");
-        }
+        ImmutableArray<NodeDefinition> nodes = [.. agreed.Select(at => source.Define(at, source.Port, source.Weight))];
+        Dissenters.Await(awaited, nodes, present, $"the replicas have resolved {source.Location} differently");
         // Alone, the replica that finds more would turn all addresses of its machine into nodes.
         bool findsMore = counted.Any(one => one.Addresses.Length > agreed.Length);
-        _disagreeing = findsMore ? [.. counted.Where(one => !one.IsOwnName).Select(one => one.Replica.Id.Value)] : [];
-        return new SourceAnswer([.. agreed.Select(at => source.Define(at, source.Port, source.Weight))], ValidFor) { Remark = loopback };
+        dissenters.Set(findsMore ? counted.Where(one => !one.IsOwnName).Select(one => one.Replica) : []);
+        return new SourceAnswer(nodes, ValidFor) { Remark = loopback };
     }
 
     /// <summary>Returns the addresses that all have found.</summary>
@@ -68,7 +49,7 @@ internal sealed class HostReader(string group, NodeSource source, HostResolver r
         if (counted.All(one => one.Confirms(usual)))
             return usual;
         if (!resolved.All(one => one.Confirms(usual)))
-            _disagreeing = [.. resolved.Select(one => one.Replica).Concat(awaited).Select(member => member.Id.Value)];
+            dissenters.Set(resolved.Select(one => one.Replica).Concat(awaited));
         throw new SourceException($"the replicas resolve {source.Location} differently, so its nodes stay: {Describe(counted)}");
     }
 

@@ -4,7 +4,10 @@ using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
-/// <summary>Asks all replicas for the addresses of a host name, and answers for this one. It keeps the leader's last queries.</summary>
+/// <summary>
+/// Asks all replicas for the addresses of a host name or for their copies of a file, and answers for this one. It keeps the leader's last
+/// queries.
+/// </summary>
 internal sealed class HostResolver(PeerSurvey survey, INameLookup names, bool isWitness, TimeProvider time)
 {
     /// <summary>How long an answer waits for the resolver.</summary>
@@ -27,7 +30,7 @@ internal sealed class HostResolver(PeerSurvey survey, INameLookup names, bool is
     public HostQuery? FindLastQuery(string group, NodeSource source)
     {
         lock (_gate)
-            return source.IsHost ? _entries.GetValueOrDefault((group, source.Name, source.Location, source.Family))?.Query : null;
+            return source.IsDns ? null : _entries.GetValueOrDefault((group, source.Name, source.Location, source.Family))?.Query;
     }
 
     public async Task<HostAddresses> AnswerAsync(HostQuery query, CancellationToken cancellation)
@@ -41,7 +44,7 @@ internal sealed class HostResolver(PeerSurvey survey, INameLookup names, bool is
         {
             return entry.Previous is { } previous && time.GetElapsedTime(previous.At) < ResultLifetime
                 ? previous.Answer
-                : new HostAddresses { Failure = "the resolver does not answer" };
+                : new HostAddresses { Failure = $"the {(query.IsFile ? "file system" : "resolver")} does not answer" };
         }
     }
 
@@ -63,8 +66,11 @@ internal sealed class HostResolver(PeerSurvey survey, INameLookup names, bool is
     private Task<Result> LookUpAsync(HostQuery query) => isWitness
         ? Task.FromResult(new Result(new HostAddresses(), time.GetTimestamp()))
         : Task.Factory.StartNew(
-            () => new Result(names.Resolve(query.Host, (SourceFamily)query.Family), time.GetTimestamp()), CancellationToken.None,
+            () => new Result(LookUp(query), time.GetTimestamp()), CancellationToken.None,
             TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
+
+    private HostAddresses LookUp(HostQuery query) =>
+        query.IsFile ? FileReader.ReadDigest(query.Host) : names.Resolve(query.Host, (SourceFamily)query.Family);
 
     private static (string, string, string, SourceFamily) KeyOf(HostQuery query) =>
         (query.Group, query.Source, query.Host, (SourceFamily)query.Family);

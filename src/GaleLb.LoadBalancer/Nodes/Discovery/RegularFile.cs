@@ -16,7 +16,7 @@ internal sealed class RegularFile(string path, TimeProvider time)
     public async Task<string> ReadAsync(CancellationToken stop)
     {
         // On a thread of its own: nothing can interrupt it, and the pool has few threads.
-        Task<string> read = _late ?? Task.Factory.StartNew(Read, stop, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Task<string> read = _late ?? Task.Factory.StartNew(() => Read(path), stop, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         _late = null;
         try
         {
@@ -33,7 +33,8 @@ internal sealed class RegularFile(string path, TimeProvider time)
         }
     }
 
-    private string Read()
+    /// <summary>Blocks as long as the file system does.</summary>
+    public static string Read(string path)
     {
         if (!FileStatus.Of(path).IsRegular)
             throw new SourceException($"{path} is not a regular file");

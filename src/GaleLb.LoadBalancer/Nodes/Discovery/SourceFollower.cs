@@ -33,7 +33,7 @@ internal sealed class SourceFollower(
     /// <summary>The rounds that may still run, also of sources that are no longer followed.</summary>
     private volatile Task[] _running = [];
 
-    /// <summary>What is wrong with the sources, and which nodes have lost their source. A follower knows only about host names.</summary>
+    /// <summary>What is wrong with the sources, and which nodes have lost their source. A follower knows nothing about dns.</summary>
     public IEnumerable<Finding> Findings =>
         SourceFindings.Concat(Finding.Each(FindingCode.NodesOwnerless, _ownerless.Warnings(store.State)));
 
@@ -93,10 +93,12 @@ internal sealed class SourceFollower(
 
     private ISourceReader ReaderOf(string group, NodeSource source) => source switch
     {
-        { IsHost: true } => new HostReader(group, source, hosts, () => FindWarning(group, source)),
+        { IsHost: true } => new HostReader(source, DissentersOf(group, source)),
         { IsDns: true } => new DnsReader(source, MachineServers(), names.DnsTimeout),
-        _ => new FileReader(source, Time),
+        _ => new FileCopies(source, new FileReader(source, Time), DissentersOf(group, source), () => store.State.StateVersion),
     };
+
+    private Dissenters DissentersOf(string group, NodeSource source) => new(group, source, hosts, () => FindWarning(group, source));
 
     private string? FindWarning(string group, NodeSource source) =>
         _followed.FirstOrDefault(f => f.Group == group && f.Source.Name == source.Name) is { } followed
