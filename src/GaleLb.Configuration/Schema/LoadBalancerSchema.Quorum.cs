@@ -42,8 +42,8 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<bool> AutoReload = Section.Key("auto_reload", ValueKinds.Boolean, "false",
             (o, v) => o with { AutoReload = v },
-            "Whether this replica reloads its file when it starts and when the file changes. Replace the file by renaming, because half "
-            + "a file can remove services.");
+            "Whether this replica reloads its file when the file changes, and at its start unless the file is an earlier one. Replace the "
+            + "file by renaming, because half a file can remove services.");
 
         public static readonly ConfigurationKey<string> DataDirectory = Section.Key("data_directory", TextKinds.DirectoryPath,
             "\"/var/lib/gale-lb\"", (o, v) => o with { DataDirectory = v }, "Directory of the Raft log, the snapshots and the member id.");

@@ -20,11 +20,14 @@ internal sealed class ClusterUpkeep(
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>Trying a large file takes time from the decisions about nodes.</summary>
+    private static readonly TimeSpan SwitchInterval = TimeSpan.FromSeconds(1);
+
     /// <summary>The texts for commands whose rejection this class logs itself, as an error.</summary>
     private static readonly DecisionTexts WithoutRejections = DecisionTexts.General with { NoEffect = null };
 
-    /// <summary>The index of the last state in which the staged settings could not take effect, and the reason.</summary>
-    private (LogIndex State, string Reason)? _refused;
+    /// <summary>When the staged settings last could not take effect, and the reason.</summary>
+    private (long At, string Reason)? _refused;
 
     /// <summary>When this replica last proposed a state version as a follower.</summary>
     private long? _raisedAt;
@@ -101,12 +104,12 @@ internal sealed class ClusterUpkeep(
         bool IsOtherVoter(Member member) => member.Role == MemberRole.Voter && !member.Vacant && member.Id != network.Self;
     }
 
-    /// <summary>Puts the staged settings into effect. A refused command is in the log too, so each state is tried here first.</summary>
+    /// <summary>Puts the staged settings into effect. A refused command is in the log too, so it is tried here first.</summary>
     private async Task SwitchAsync(LogIndex staged, CancellationToken stop)
     {
-        ClusterState state = store.State;
-        if (_refused?.State == state.AppliedIndex)
+        if (_refused is { } last && time.GetElapsedTime(last.At) < SwitchInterval)
             return;
+        ClusterState state = store.State;
         CommandEnvelope change = new(new SwitchSettings(staged));
         if (CommandRules.Apply(state, state.AppliedIndex.Next(), change).Answer is { IsOk: false, Message: var reason })
         {
@@ -116,7 +119,7 @@ internal sealed class ClusterUpkeep(
                     "All voters have the staged settings of entry {Staged}, but they cannot take effect: {Reason}", staged, reason);
             }
 
-            _refused = (state.AppliedIndex, reason);
+            _refused = (time.GetTimestamp(), reason);
         }
         else if (await proposer.ProposeDecisionAsync(change, WithoutRejections, log, stop) is { IsOk: true } answer)
         {

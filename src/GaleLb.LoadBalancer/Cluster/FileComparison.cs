@@ -4,6 +4,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Keys;
 using GaleLb.State.Log;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
@@ -86,7 +87,10 @@ internal sealed class FileComparison
     {
         if (!_state.EditHistory.Knows(_self) || IsFormer || _state.Staged is not null)
             return false;
-        return !FindRemovals().Any(edit => edit.Entry.Section is FileEntry.Services or FileEntry.Floating);
+        // A machine's own address may not be there yet, and would count as an edit.
+        IEnumerable<SettingsChange> moves = Edits.Where(edit => edit is { Before: not null, After: not null })
+            .Where(edit => edit.Keys.Any(key => key.Key == ServiceKeys.Addresses.Name));
+        return !FindRemovals().Concat(moves).Any(edit => edit.Entry.Section is FileEntry.Services or FileEntry.Floating);
     }
 
     /// <summary>Returns the services, nodes, sources and pools in effect that a reload would remove.</summary>

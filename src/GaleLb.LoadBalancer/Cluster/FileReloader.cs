@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
@@ -42,6 +43,9 @@ internal sealed class FileReloader(
     private bool _isUnapplied;
     private bool _lacksRaisedKeys;
     private long _reloadedAt;
+
+    /// <summary>The settings with which the record of this file was refused. Refused commands are in the log too.</summary>
+    private LogIndex? _refusedWith;
 
     /// <summary>The state of the last comparison; null to compare again.</summary>
     private ClusterState? _compared;
@@ -118,7 +122,7 @@ internal sealed class FileReloader(
                 onDisk.Read();
                 // A later edit may be half written, so it waits for its reload.
                 _isStarting &= onDisk.Errors.Count == 0 && onDisk.Settings.IsSameAs(running.Started.ToClusterSettings());
-                (_failure, _isUnapplied, _compared) = (null, !_isStarting, null);
+                (_failure, _isUnapplied, _compared, _refusedWith) = (null, !_isStarting, null, null);
             }
 
             EndFinishedSecurityChange();
@@ -169,7 +173,7 @@ internal sealed class FileReloader(
             return before.AppliedIndex == now.AppliedIndex;
         if (Marks(before) != Marks(now))
             return false;
-        return before.AppliedIndex == now.AppliedIndex
+        return (before.Services, before.Nodes) == (now.Services, now.Nodes)
             || SettingsMerge.EditsBetween(SettingsInEffect.Of(before), SettingsInEffect.Of(now)).IsEmpty;
 
         static (LogIndex, LogIndex, uint, EditHistory, bool) Marks(ClusterState state) =>
@@ -231,7 +235,7 @@ internal sealed class FileReloader(
         return obstacle is not null ? (default, obstacle) : (await SubmitAsync(command, state, stop), null);
     }
 
-    internal async Task<CommandResult> SubmitAsync(ReloadSettings command, ClusterState state, CancellationToken stop)
+    internal async Task<CommandResult> SubmitAsync(Command command, ClusterState state, CancellationToken stop)
     {
         if (CommandCodec.FindLaterKey(command, state.StateVersion) is { } key)
             return new CommandResult(null, $"{key} needs a later state version; upgrade all replicas first", Unknown: false);
@@ -292,22 +296,22 @@ internal sealed class FileReloader(
     /// <summary>Records a file without new edits as this replica's, so that its later edits are found.</summary>
     private async Task AcknowledgeAsync(FileComparison file, ClusterState state, CancellationToken stop)
     {
-        if (file.HasNewEdits || state.StateVersion < StateVersions.AppliedFiles || !replica.Status.LeaderContact)
+        if (file.HasNewEdits || state.SettingsLastChange == _refusedWith || !replica.Status.LeaderContact)
             return;
         bool isUnknown = state.StateVersion >= StateVersions.EditsOnce && !state.EditHistory.Knows(replica.Self);
         // A pending change may still be withdrawn. A reload must then find it among the edits of this file.
-        bool isDue = file.IsTaken ? isUnknown : !HasPendingChange(state);
+        bool isDue = file.IsTaken ? isUnknown : state.StateVersion >= StateVersions.AppliedFiles && !HasPendingChange(state);
         if (!isDue)
             return;
-        ReloadSettings command = file.Reload(members.List());
-        CommandResult result = command.Members.Any(member => member.Member == replica.Self)
-            ? await SubmitAsync(command, state, stop)
-            : default;
-        // A refused command is in the log too, so only another state leads to the next attempt.
+        ImmutableArray<MemberDigest> listed = members.List();
+        Command command = file.IsTaken ? new ConfirmFile(listed, replica.Self) : file.Reload(listed);
+        CommandResult result = listed.Any(member => member.Member == replica.Self) ? await SubmitAsync(command, state, stop) : default;
         if (result.Answer is null)
             _compared = null;
         else if (result.Answer.IsOk)
             running.Adopt(onDisk.Settings);
+        else
+            _refusedWith = state.SettingsLastChange;
     }
 
     private static bool HasPendingChange(ClusterState state) =>

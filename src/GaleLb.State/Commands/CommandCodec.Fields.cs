@@ -22,7 +22,7 @@ public static partial class CommandCodec
         CommandKind.SwitchSettings => new SwitchSettings(codec.Index(((SwitchSettings?)value)?.Staged)),
         >= CommandKind.ApplySettings and <= CommandKind.RemoveGroup when codec.StateVersion >= StateVersions.AppliedFiles =>
             SettingsCommandFormat.Fields(ref codec, kind, value),
-        CommandKind.WithdrawSettings when codec.StateVersion >= StateVersions.EditsOnce =>
+        CommandKind.WithdrawSettings or CommandKind.ConfirmFile when codec.StateVersion >= StateVersions.EditsOnce =>
             SettingsCommandFormat.Fields(ref codec, kind, value),
         CommandKind.BindGroup when codec.StateVersion >= StateVersions.GroupBindings => BindGroup.Fields(ref codec, (BindGroup?)value),
         CommandKind.RecordMemberCommand => Fields(ref codec, (RecordMemberCommand?)value, hasKind: false),

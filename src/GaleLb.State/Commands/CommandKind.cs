@@ -132,6 +132,9 @@ public enum CommandKind : byte
     /// <summary>Requires state version 12.</summary>
     WithdrawSettings = 76,
 
+    /// <summary>Requires state version 12.</summary>
+    ConfirmFile = 77,
+
     /// <summary>Requires state version 7.</summary>
     RestoreState = 80,
 

@@ -14,6 +14,8 @@ internal static class SettingsCommandFormat
         CommandKind.ApplySettings => Fields(ref codec, (ApplySettings?)value),
         CommandKind.ReloadSettings => Fields(ref codec, (ReloadSettings?)value),
         CommandKind.WithdrawSettings => Fields(ref codec, (ReloadSettings?)value) with { IsWithdrawal = true },
+        CommandKind.ConfirmFile =>
+            new ConfirmFile(Members(ref codec, ((ConfirmFile?)value)?.Members), codec.Member(((ConfirmFile?)value)?.Member)),
         CommandKind.ChangeGroup => Fields(ref codec, (ChangeGroup?)value),
         _ => new RemoveGroup(codec.Text(((RemoveGroup?)value)?.Group), codec.Bool(((RemoveGroup?)value)?.Force)),
     };

@@ -35,3 +35,9 @@ public sealed record ReloadSettings(
 
     public override CommandKind Kind => IsWithdrawal ? CommandKind.WithdrawSettings : CommandKind.ReloadSettings;
 }
+
+/// <summary>
+/// Says that a member's file is as the cluster last took it, so that a start may apply later edits. Requires state version
+/// <see cref="StateVersions.EditsOnce"/>.
+/// </summary>
+public sealed record ConfirmFile(ImmutableArray<MemberDigest> Members, MemberId Member) : Command(CommandKind.ConfirmFile);

@@ -5,7 +5,6 @@ using GaleLb.State.Events;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
 using GaleLb.State.Settings;
-using GaleLb.State.Texts;
 
 namespace GaleLb.State.Rules;
 
@@ -96,7 +95,7 @@ internal sealed class BaselinePlan
                 + "(galectl config unstage), or", Overrides.Unstage);
         }
 
-        _t.Record(EventKind.SettingsChanged, "staged", TextCode.Withdrawn);
+        StagingRules.Unstage(_t);
         return null;
     }
 }

@@ -52,6 +52,7 @@ internal static class ClusterRules
         StageSettings stage => StagingRules.Stage(t, stage),
         UnstageSettings => StagingRules.Unstage(t),
         SwitchSettings change => StagingRules.Switch(t, change),
+        ConfirmFile confirm => MemberFileRules.Confirm(t, confirm),
         RecordMemberCommand record => Record(t, record),
         _ => t.Invalid("kind", $"{command.Kind} has no rule"),
     };

@@ -14,31 +14,31 @@ internal static class MemberFileRules
     /// <param name="old">The baseline before. A member without a record has had it so far.</param>
     public static void Follow(Transition t, BaselineChange command, ClusterSettings old, bool hasChanged)
     {
-        ReloadSettings? reload = command as ReloadSettings;
-        if (!hasChanged && reload is null)
+        if (!hasChanged && command is not ReloadSettings)
             return;
         if (t.State.StateVersion >= StateVersions.EditsOnce)
-        {
             KeepEdits(t, command, old);
-            if (!old.IsSameAs(command.Settings))
-                t.State = FormerFiles.Add(t.State, old);
-            // All files can still be the baseline. A copy for each member would only enlarge the state.
-            if (!hasChanged && t.State.MemberFiles.IsEmpty && IsBaselineOfMember(reload!, old))
-                return;
-        }
-
         KeepFiles(t, command, old);
     }
 
-    private static bool IsBaselineOfMember(ReloadSettings reload, ClusterSettings baseline) =>
-        reload.Member != MemberId.None && reload.File.IsSameAs(baseline);
+    public static CommandAnswer Confirm(Transition t, ConfirmFile command)
+    {
+        EditHistory history = t.State.EditHistory.WithMembers(command.Members, t.Index);
+        t.State = t.State with { EditHistory = history.Follow(command.Member, [], t.Index) };
+        return t.Ok();
+    }
 
     private static void KeepEdits(Transition t, BaselineChange command, ClusterSettings old)
     {
         EditHistory history = t.State.EditHistory.WithMembers(command.Members, t.Index);
+        ImmutableArray<KeyEdit> replaced = SettingsMerge.EditsBetween(command.Settings, old);
+        if (!replaced.IsEmpty)
+            t.State = FormerFiles.Add(t.State, old);
+        if (command is ApplySettings)
+            history = history.WithdrawUnreached(replaced);
         // A withdrawn change has never been in effect, so any file can bring it again.
         history = command is ReloadSettings { IsWithdrawal: true }
-            ? history.Withdraw(SettingsMerge.EditsBetween(command.Settings, old))
+            ? history.Withdraw(replaced)
             : history.Add(SettingsMerge.EditsBetween(old, command.Settings), t.Index);
         if (command is ReloadSettings { IsWithdrawal: false } reload && reload.Member != MemberId.None)
         {

@@ -19,7 +19,7 @@ internal static class StagingRules
         };
         if ((IsReleased(t) ? ReleasedOverlayRules.Check(t, command.Settings) : Try(t, staged)) is { } refusal)
             return refusal;
-        t.State = staged;
+        t.State = WithoutStaged(t.State) with { Staged = staged.Staged, SettingsLastChange = t.Index };
         t.Record(EventKind.SettingsChanged, "staged", ClusterRules.DescribeDifference(t.State.Baseline, command.Settings));
         return t.Ok();
     }
@@ -28,7 +28,7 @@ internal static class StagingRules
     {
         if (t.State.Staged is null)
             return t.NotFound("no settings are staged");
-        t.State = t.State with { Staged = null, SettingsLastChange = t.Index };
+        t.State = WithoutStaged(t.State) with { SettingsLastChange = t.Index };
         t.Record(EventKind.SettingsChanged, "staged", TextCode.Withdrawn);
         return t.Ok();
     }
@@ -46,6 +46,12 @@ internal static class StagingRules
         ReleasedOverlayRules.Activate(t, staged.Settings);
         return t.Ok();
     }
+
+    /// <summary>Some replicas may have the withdrawn file already. As a former one, it is not applied by their next start.</summary>
+    public static ClusterState WithoutStaged(ClusterState state) =>
+        state is { Staged: { } staged, StateVersion: >= StateVersions.EditsOnce }
+            ? FormerFiles.Add(state, staged.Settings) with { Staged = null }
+            : state with { Staged = null };
 
     private static bool IsReleased(Transition t) => t.State.StateVersion < StateVersions.EditsOnce;
 

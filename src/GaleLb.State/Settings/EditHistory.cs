@@ -63,6 +63,14 @@ public sealed record EditHistory(ImmutableArray<TakenEdit> Edits, ImmutableArray
         return this with { Edits = [.. Edits.Reverse().Where(edit => !digests.Remove(edit.Digest)).Reverse()] };
     }
 
+    /// <summary>Forgets those of these edits that no member's file has reached. No reload could bring them back otherwise.</summary>
+    internal EditHistory WithdrawUnreached(ImmutableArray<KeyEdit> edits)
+    {
+        HashSet<ulong> digests = [.. edits.Select(edit => edit.Digest())];
+        ulong reached = Files.Select(file => file.Entry).DefaultIfEmpty().Max();
+        return this with { Edits = Edits.RemoveAll(edit => edit.Entry > reached && digests.Contains(edit.Digest)) };
+    }
+
     /// <summary>
     /// Moves a member's file to the earliest entry by which the cluster had all of its edits. A later one could let the next copy of a
     /// file repeat an edit.

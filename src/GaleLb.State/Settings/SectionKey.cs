@@ -38,7 +38,8 @@ internal static class SectionKeys
     private static ulong Digest<TPart>(Key<TPart> key, TPart part)
     {
         CanonicalWriter writer = new();
-        FieldCodec codec = new(writer, ClusterState.StateVersionMax);
+        // The state stores the digest, so later releases must get the same bytes.
+        FieldCodec codec = new(writer, Math.Max(StateVersions.EditsOnce, key.StateVersionMinOf(part)));
         key.Write(ref codec, part);
         return XxHash64.HashToUInt64(writer.Written);
     }

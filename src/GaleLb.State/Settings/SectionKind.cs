@@ -57,5 +57,7 @@ internal sealed class SectionKind<T>(
         }
     }
 
-    private Dictionary<string, T> ByName(ClusterSettings settings) => sectionsIn(settings).ToDictionary(nameOf, StringComparer.Ordinal);
+    /// <summary>No rule checks a member's own file, so a name can be there twice.</summary>
+    private Dictionary<string, T> ByName(ClusterSettings settings) =>
+        sectionsIn(settings).DistinctBy(nameOf).ToDictionary(nameOf, StringComparer.Ordinal);
 }

@@ -138,6 +138,40 @@ public sealed class EditsOnceTests : IAsyncLifetime
         One.Findings.Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData("unstage")]
+    [InlineData("stage")]
+    [InlineData("apply")]
+    public async Task Start_StagedFileThatWasWithdrawn_WaitsForTheReload(string way)
+    {
+        State.Settings.ClusterSettings other = ReplicaFile.SettingsOf(Web + Db);
+        _cluster.Apply(new StageSettings(ReplicaFile.SettingsOf(Limited)));
+        if (way == "stage")
+            _cluster.Apply(new StageSettings(other));
+        ApplySettings apply = new(other, [new(One.Replica.Self, "")], Prune: false, Overrides.Unstage);
+        _cluster.Apply(way == "apply" ? apply : new UnstageSettings());
+
+        await RestartAsync(One, Limited);
+
+        Service.Allow.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Start_OtherAddressesOfAService_WaitForTheReload()
+    {
+        await RestartAsync(One, Web + "addresses = ['10.98.1.1']\n");
+
+        Service.Addresses.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Start_NewServiceWithAnAddress_IsAdded()
+    {
+        await RestartAsync(One, Web + Db + "addresses = ['203.0.113.1']\n");
+
+        _cluster.State.Services.Keys.Should().Equal("db", "web");
+    }
+
     [Fact]
     public async Task Start_FileChangesBeforeThereIsALeader_WaitsForTheReload()
     {

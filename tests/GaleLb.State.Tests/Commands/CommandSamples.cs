@@ -46,6 +46,7 @@ internal static class CommandSamples
             Settings, [new MemberDigest(new MemberId(0x11), "ab"), new MemberDigest(new MemberId(0x12), "")], true, Overrides.None),
         new ReloadSettings(Settings, [], new MemberId(0x11), Settings with { Services = [] }, Settings with { Services = [Cluster.Web] }),
         new ReloadSettings(Settings, [], new MemberId(0x11), Settings, Settings with { Services = [] }) { IsWithdrawal = true },
+        new ConfirmFile([new MemberDigest(new MemberId(0x11), "ab")], new MemberId(0x11)),
         new StageSettings(Settings) { IgnoresGuards = true },
         new SwitchSettings(Seen),
         new RecordMemberCommand("0000000000000011", "leadership to it"),

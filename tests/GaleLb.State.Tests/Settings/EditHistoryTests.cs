@@ -43,8 +43,8 @@ public sealed class EditHistoryTests
     [Fact]
     public void Apply_MoreEditsThanFit_ForgetsTheOldest()
     {
-        Apply(Noted("a"), One);
-        Apply(Noted("b"), One);
+        Apply(Noted("a"), One, Two);
+        _cluster.Apply(new ReloadSettings(Noted("b"), [new(One, ""), new(Two, "")], Two, Noted("b"), Noted("b")));
         FindNew(Noted("a")).Should().Be(0);
         IEnumerable<NodeDefinition> nodes = Enumerable.Range(1, EditHistory.EditsMax / 3 + 1)
             .Select(n => new NodeDefinition($"n-{n}", new([10, 0, (byte)(n >> 7), (byte)(1 + (n & 127))]), 0, 100, []));
@@ -54,6 +54,25 @@ public sealed class EditHistoryTests
         _cluster.State.EditHistory.Edits.Should().HaveCount(EditHistory.EditsMax);
         (FindNew(Noted("a")), FindNew(Noted("b"))).Should().Be((1, 0), "the baseline still has the second");
     }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public void Apply_UndoingAnApply_LetsFilesBringItAgainUnlessOneHasHadIt(bool hasReachedAFile, int newEdits)
+    {
+        Apply(Noted("a"), One, Two);
+        if (hasReachedAFile)
+            _cluster.Apply(new ReloadSettings(Noted("a"), [new(One, ""), new(Two, "")], Two, Noted("a"), First with { Services = [] }));
+
+        Apply(First, One, Two);
+
+        FindNew(Noted("a")).Should().Be(newEdits);
+    }
+
+    [Fact]
+    public void Reload_FileWithANameTwice_HasAnAnswer() => _cluster
+        .Apply(new ReloadSettings(First, [new(One, "")], One, First with { Services = [Cluster.Web, Cluster.Web] }, First))
+        .IsOk.Should().BeTrue();
 
     [Fact]
     public void Apply_WithoutAFormerMember_ForgetsItsFile()
@@ -66,11 +85,10 @@ public sealed class EditHistoryTests
     }
 
     [Fact]
-    public void Reload_OfTheUnchangedBaseline_StoresNoCopyOfIt()
+    public void Confirm_OfOneMember_MakesOnlyItsFileKnown()
     {
-        _cluster.Apply(new ReloadSettings(First, [new(One, "a"), new(Two, "a")], One, First, First with { Services = [] }));
+        _cluster.Apply(new ConfirmFile([new(One, "a"), new(Two, "a")], One));
 
-        _cluster.State.MemberFiles.Should().BeEmpty();
         (_cluster.State.EditHistory.Knows(One), _cluster.State.EditHistory.Knows(Two)).Should().Be((true, false));
     }
 

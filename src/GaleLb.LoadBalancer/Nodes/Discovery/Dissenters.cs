@@ -37,10 +37,11 @@ internal sealed class Dissenters(string group, NodeSource source, HostResolver r
     /// <summary>Refuses to change the nodes while a member that has disagreed does not answer.</summary>
     /// <param name="disagreement">The beginning of the message.</param>
     /// <exception cref="SourceException">The nodes have to stay.</exception>
-    public static void Await(
-        Member[] awaited, IEnumerable<NodeDefinition> agreed, ImmutableArray<NodeDefinition> present, string disagreement)
+    public void Await(Member[] awaited, IEnumerable<NodeDefinition> agreed, ImmutableArray<NodeDefinition> present, string disagreement)
     {
-        if (awaited.Length > 0 && !agreed.Select(node => node.Name).ToHashSet().SetEquals(present.Select(node => node.Name)))
+        if (awaited.Length > 0 && !agreed.Select(Disputed).ToHashSet().SetEquals(present.Select(Disputed)))
             throw new SourceException($"{disagreement}, so its nodes stay until {awaited[0].Address} answers again or is removed");
+
+        (string Name, int Weight) Disputed(NodeDefinition node) => (node.Name, source.IsFile ? node.Weight : 0);
     }
 }

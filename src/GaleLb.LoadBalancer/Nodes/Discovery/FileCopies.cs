@@ -30,7 +30,7 @@ internal sealed class FileCopies(NodeSource source, FileReader own, Dissenters d
             throw new SourceException($"the replicas' copies of {source.Location} differ, so its nodes stay: {Describe(counted)}");
         }
 
-        Dissenters.Await(awaited, nodes.Where(node => node.Weight > 0), present, $"the copies of {source.Location} have differed");
+        dissenters.Await(awaited, nodes.Where(node => node.Weight > 0), present, $"the copies of {source.Location} have differed");
         dissenters.Set([]);
         return new SourceAnswer(nodes, TimeSpan.Zero);
     }

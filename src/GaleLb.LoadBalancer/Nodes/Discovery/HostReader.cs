@@ -31,7 +31,7 @@ internal sealed class HostReader(NodeSource source, Dissenters dissenters) : ISo
 
         IPAddress[] agreed = Agree(counted, awaited);
         ImmutableArray<NodeDefinition> nodes = [.. agreed.Select(at => source.Define(at, source.Port, source.Weight))];
-        Dissenters.Await(awaited, nodes, present, $"the replicas have resolved {source.Location} differently");
+        dissenters.Await(awaited, nodes, present, $"the replicas have resolved {source.Location} differently");
         // Alone, the replica that finds more would turn all addresses of its machine into nodes.
         bool findsMore = counted.Any(one => one.Addresses.Length > agreed.Length);
         dissenters.Set(findsMore ? counted.Where(one => !one.IsOwnName).Select(one => one.Replica) : []);

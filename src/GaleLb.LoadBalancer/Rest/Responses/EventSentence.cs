@@ -43,6 +43,7 @@ internal static class EventSentence
     {
         "baseline" => "The settings",
         "staged" => "The staged file",
+        "file" => "A replica's file",
         "security" => "The security settings",
         _ => $"The {subject}",
     };

@@ -85,6 +85,16 @@ public sealed class FileCopiesTests : IAsyncLifetime
         _side.Sources.Findings.Texts().Should().ContainMatch($"*have differed*until {_peer.Address} answers again*");
     }
 
+    [Fact]
+    public async Task Round_ReplicaWithOtherWeightsIsDown_KeepsTheWeights()
+    {
+        await ReadAsync($"{Old} 5", Old);
+
+        await ReadAsync($"{Old} 5", Down);
+
+        _side.Node($"db-{Old}").Weight.Should().Be(100);
+    }
+
     [Theory]
     [InlineData(New)]
     [InlineData("a typo")]

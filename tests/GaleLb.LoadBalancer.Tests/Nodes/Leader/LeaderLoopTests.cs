@@ -282,7 +282,7 @@ public sealed class LeaderLoopTests
         side.Told.Lines.Should().ContainSingle(line => line.Contains("cannot take effect") && line.Contains("'late'"));
 
         side.Replica.Apply(new RemoveService("late")).IsOk.Should().BeTrue();
-        await side.RoundAsync();
+        await side.RunAsync(1.1);
 
         side.State.Staged.Should().BeNull();
         side.State.FindService(service.Name)!.Definition.Should().Be(service);
