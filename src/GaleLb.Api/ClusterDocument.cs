@@ -65,6 +65,7 @@ public sealed record MemberDocument
 /// <summary>A replica that is not a member: it waits to be added, or it is refused.</summary>
 public sealed record NonMemberDocument
 {
+    /// <summary>Empty for a caller whose address this replica does not know.</summary>
     public string Id { get; set; } = "";
     public string Address { get; set; } = "";
     public string Reason { get; set; } = "";

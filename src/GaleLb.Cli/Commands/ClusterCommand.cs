@@ -108,7 +108,8 @@ internal static class ClusterCommand
     {
         foreach (NonMemberDocument s in replicas.ByAddress(replica => replica.Address))
         {
-            output.WriteWrapped($"{what}: {s.Address} ({s.Id}): {prepare(s.Reason)}", Tone.Attention);
+            string id = s.Id.Length > 0 ? $" ({s.Id})" : "";
+            output.WriteWrapped($"{what}: {s.Address}{id}: {prepare(s.Reason)}", Tone.Attention);
             WriteDifferences(output, null, s.Differences);
         }
     }

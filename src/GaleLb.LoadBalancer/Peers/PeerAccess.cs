@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.State.Log;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Peers;
@@ -13,7 +14,7 @@ namespace GaleLb.LoadBalancer.Peers;
 /// </summary>
 /// <param name="guests">See <see cref="PeerNetwork.Guests"/>.</param>
 /// <param name="callers">Null without TLS.</param>
-/// <param name="claimed">Called for each refused caller that claims to be a member at its own address.</param>
+/// <param name="claimed">Called for each caller at an unknown address, with what it claims for that address, or with no member.</param>
 internal sealed class PeerAccess(
     ReplicaIdentity identity, IStatusSource replica, Func<IEnumerable<string>> guests, bool mutualTls, Refusals refusals,
     OpenCallers? callers, Action<MemberClaim> claimed)
@@ -37,6 +38,7 @@ internal sealed class PeerAccess(
         }
         // Replicas usually have the same port. The caller has its own advice, with the exact one.
         IPEndPoint caller = new(CallerAddress.Normalize(context.Connection.RemoteIpAddress)!, identity.Endpoint.Port);
+        claimed(new MemberClaim(Called: MemberId.None, caller.ToString(), End: default));
         return Refuse(context, reason, $"; if it is a new replica, run: galectl cluster add {caller}").Status;
     }
 

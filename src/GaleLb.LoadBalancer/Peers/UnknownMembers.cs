@@ -34,8 +34,8 @@ internal sealed record MemberClaim(MemberId Called, string Address, LogEnd End)
 }
 
 /// <summary>
-/// Callers that the replica port has refused lately, and that claim to be members. Nothing proves that, so it only changes advice, and
-/// never gives access. Thread-safe.
+/// Callers that the replica port has refused lately, and what they claim. Nothing proves that, so it only changes advice, and never gives
+/// access. Thread-safe.
 /// </summary>
 internal sealed class UnknownMembers(TimeProvider time)
 {
@@ -56,6 +56,9 @@ internal sealed class UnknownMembers(TimeProvider time)
                 _calls.Add((claim, time.GetTimestamp()));
         }
     }
+
+    /// <summary>The addresses of those that claim nothing, as a new replica does.</summary>
+    public IEnumerable<string> Newcomers => ClaimsTo(MemberId.None).Select(claim => claim.Address);
 
     /// <summary>The addresses of those that know this replica as a member, and have a newer log.</summary>
     public string[] Ahead(ReplicaStatus own) =>

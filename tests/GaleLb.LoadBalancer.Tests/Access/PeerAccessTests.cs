@@ -42,7 +42,7 @@ public sealed class PeerAccessTests
 
         (status.StatusCode, status.Detail).Should()
             .Be((StatusCode.PermissionDenied, $"{Unknown} is neither listed in load_balancer_quorum.addresses nor a member"));
-        _claims.Should().Equal(isReported ? [claim] : []);
+        _claims.Should().Equal(isReported ? claim : new(MemberId.None, $"{Unknown}:9090", default));
         _log.Lines.Single().Should().EndWith(isReported ? "nor a member" : $"run: galectl cluster add {Unknown}:9090");
         _refusals.Count(ListenerKind.Peer, RefusalReason.Address).Should().Be(1);
     }

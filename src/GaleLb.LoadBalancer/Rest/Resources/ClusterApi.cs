@@ -51,7 +51,7 @@ internal sealed class ClusterApi(
             Leader = status.Leader.IsNone ? null : status.Leader.ToString(),
             Term = status.Term.Value,
             Members = members,
-            Waiting = [.. nonMembers[false].Select(p => NonMember(p, WhyWaiting(p)))],
+            Waiting = [.. nonMembers[false].Select(p => NonMember(p, WhyWaiting(p))).UnionBy(Newcomers(status), one => one.Address)],
             Refused = [.. parts.Network.Directory.All.Where(p => p.Refusal is not null).Select(p => NonMember(p, p.Refusal!))],
             Founding = WaitingReason.Of(parts) is { Waiting: true, Reason: var reason } ? reason : null,
             NoQuorum = advice is { LacksQuorum: true } ? advice.Text : null,
@@ -117,6 +117,14 @@ internal sealed class ClusterApi(
     private string WhyWaiting(PeerRecord peer) => parts.Replica.Status.DirectoryEmpty
         ? "this replica has not joined a cluster, so it knows no members"
         : "not a member; to add it: POST /api/v1/cluster/members";
+
+    private IEnumerable<NonMemberDocument> Newcomers(ReplicaStatus status) =>
+        parts.Network.UnknownMembers.Newcomers.Where(address => status.Membership.Find(address) is null).Select(
+            address => new NonMemberDocument
+            {
+                Address = address,
+                Reason = $"it calls, but is neither listed nor a member; if it is your new replica: galectl cluster add {address}",
+            });
 
     private static NonMemberDocument NonMember(PeerRecord peer, string reason) =>
         new()

@@ -54,6 +54,18 @@ public sealed class ClusterApiTests : IAsyncLifetime
         (await _api.GetAsync("cluster")).Column("waiting", "reason").Should().ContainSingle().Which.Should().StartWith(reason);
     }
 
+    [Fact]
+    public async Task Get_UnknownCallers_WaitWhileTheyCallWithoutAClaim()
+    {
+        _api.Network.UnknownMembers.Add(new(MemberId.None, "10.98.2.4:9090", default));
+        _api.Network.UnknownMembers.Add(new(MemberId.None, SoleReplica.Address, default));
+        _api.Network.UnknownMembers.Add(new(SoleReplica.Id, "10.98.2.5:9090", default));
+
+        (await _api.GetAsync("cluster")).Column("waiting", "address").Should().Equal("10.98.2.4:9090");
+        _api.Time.Advance(TimeSpan.FromSeconds(6));
+        (await _api.GetAsync("cluster"))["waiting"].Should().Be("[]");
+    }
+
     [Theory]
     [InlineData(0, "false")]
     [InlineData(1, "true")]
