@@ -20,7 +20,7 @@ public static class ReplicaNames
         throw refuse($"the id or the address of a replica expected; \"{name}\" names several: {choices}");
     }
 
-    private static bool IsNameOf((string Id, string Address) member, string name)
+    public static bool IsNameOf((string Id, string Address) member, string name)
     {
         // An id comes first, because .NET also reads a number as an IPv4 address.
         if (ReadId(name) is { } id)

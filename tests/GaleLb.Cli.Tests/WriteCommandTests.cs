@@ -61,10 +61,6 @@ public sealed class WriteCommandTests
     [InlineData("services remove web", "DELETE", "/api/v1/services/web", "")]
     [InlineData("block 203.0.113.7 --for 1h", "POST", "/api/v1/blocks", """{"cidr":"203.0.113.7/32","duration":"1h"}""")]
     [InlineData("block 2001:db8::/32", "POST", "/api/v1/blocks", """{"cidr":"2001:db8::/32"}""")]
-    [InlineData("addresses move 203.0.113.10 10.0.0.2", "PUT", "/api/v1/addresses/203.0.113.10/holder", """{"replica":"10.0.0.2"}""")]
-    [InlineData(
-        "addresses move 2001:db8::10 0000000000000012", "PUT", "/api/v1/addresses/2001:db8::10/holder",
-        """{"replica":"0000000000000012"}""")]
     [InlineData("unblock 203.0.113.0/24", "DELETE", "/api/v1/blocks/203.0.113.0%2F24", "")]
     [InlineData("block 2001:db8::7", "POST", "/api/v1/blocks", """{"cidr":"2001:db8::7/128"}""")]
     [InlineData("groups bind shop u:a/b", "PUT", "/api/v1/groups/shop/binding", """{"controller":"u:a/b"}""")]

@@ -84,7 +84,7 @@ public sealed class FloatingTests(FloatingFixture fixture) : ClusterTests(fixtur
         Set(2, "works");
         await PauseHolderAsync(await ShouldBeAtAsync(2));
 
-        (await GalectlAsync("addresses", "move", "fd98:1::60", "10.98.2.1")).ExitCode.Should().Be(0);
+        (await GalectlAsync("addresses", "move", "fd98:1::60", "10.98.2.1")).Output.Should().Contain("committed at index");
         // If the leader has not heard the target lately, as on a busy machine, the address goes to another replica instead of waiting.
         await Cluster.MoveAsync(Addresses[1], to: 1);
         await ShouldBeAtAsync(1);

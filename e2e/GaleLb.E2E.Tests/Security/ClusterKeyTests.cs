@@ -43,11 +43,14 @@ public sealed class ClusterKeyTests(UnsecuredClusterFixture fixture) : ClusterTe
         Daemon.KillTogether([.. Cluster.AllReplicas.Select(Cluster.Replica)]);
         Cluster.StartReplica(1);
         await Eventually.HoldsAsync("root passes the access rules without a quorum", async () =>
-            (await TryAsync("cluster", "hold")).Errors.Contains("no known leader", StringComparison.Ordinal));
+            (await TryWithinAsync("10s", "cluster", "hold")).Errors.Contains("no known leader", StringComparison.Ordinal));
     });
 
-    private static Task<CommandResult> TryAsync(params string[] words) =>
-        Command.InAsync(Topology.Replica(1), Repository.Binary("galectl"), ["--timeout", "1m", .. words]);
+    private static Task<CommandResult> TryAsync(params string[] words) => TryWithinAsync("1m", words);
+
+    /// <summary>Without a leader, galectl repeats a write for the whole timeout.</summary>
+    private static Task<CommandResult> TryWithinAsync(string timeout, params string[] words) =>
+        Command.InAsync(Topology.Replica(1), Repository.Binary("galectl"), ["--timeout", timeout, .. words]);
 
     private static async Task<string> GalectlAsync(params string[] words)
     {

@@ -25,6 +25,13 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// <summary>Set for write requests. It makes retrying on another replica safe if the first one does not respond.</summary>
     public string? IdempotencyKey { get; init; }
 
+    /// <summary>Whether the request is repeated while the replicas have no leader. A read needs that if a write depends on it.</summary>
+    public bool AwaitsLeader
+    {
+        get => field || IdempotencyKey is not null;
+        init;
+    }
+
     public bool IsDryRun { get; init; }
 
     /// <summary>Set if only this replica can answer the request.</summary>
@@ -42,6 +49,8 @@ internal sealed class ApiClient : IDisposable
 {
     /// <summary>A replica sends a comment at least every 5 s. A stream that is silent for this long is broken.</summary>
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan RepeatPause = TimeSpan.FromMilliseconds(250);
 
     private readonly IReadOnlyList<Uri> _addresses;
     private readonly TimeSpan _timeout;
@@ -76,6 +85,13 @@ internal sealed class ApiClient : IDisposable
 
     public ProblemText Problems { get; init; } = new([]);
 
+    /// <summary>Waits before a request is repeated.</summary>
+    public Func<TimeSpan, CancellationToken, Task> Delay
+    {
+        get => field ?? ((pause, cancellation) => Task.Delay(pause, _time, cancellation));
+        init;
+    }
+
     /// <summary>The replica that gave the last successful answer; null before the first one.</summary>
     public Uri? LastAnswered { get; private set; }
 
@@ -84,11 +100,37 @@ internal sealed class ApiClient : IDisposable
     public Task<byte[]> GetAsync(string path, CancellationToken cancellation) =>
         SendAsync(new ApiRequest(HttpMethod.Get, path), cancellation);
 
+    /// <summary>Sends a request. With <see cref="ApiRequest.AwaitsLeader"/>, further attempts begin until the timeout.</summary>
     /// <exception cref="ApiException">The request was rejected, or no replica answered.</exception>
     public async Task<byte[]> SendAsync(ApiRequest request, CancellationToken cancellation)
     {
+        long started = _time.GetTimestamp();
+        Round round = await AskAllAsync(request, cancellation);
+        bool mayHaveArrived = round.MayHaveArrived;
+        while (round.IsUnavailable && request.AwaitsLeader && _time.GetElapsedTime(started) < _timeout)
+        {
+            await Delay(RepeatPause, cancellation);
+            round = await AskAllAsync(request, cancellation);
+            mayHaveArrived |= round.MayHaveArrived;
+        }
+
+        if (round.Answer is { } answer)
+        {
+            return answer;
+        }
+
+        string hint = _addresses.Count == 1 ? $"\nTo try other replicas, repeat --api URL or list them in {ApiAddresses.Variable}." : "";
+        string doubt = mayHaveArrived && request is { IsDryRun: false, IdempotencyKey: { } key }
+            ? $"\nThe request may have been carried out anyway. To repeat it without carrying it out twice, add: --idempotency-key {key}"
+            : "";
+        throw new ApiException($"no replica could answer{round.Failures}{hint}{doubt}");
+    }
+
+    /// <summary>Asks each replica once, until one of them answers.</summary>
+    private async Task<Round> AskAllAsync(ApiRequest request, CancellationToken cancellation)
+    {
         StringBuilder failures = new();
-        bool mayHaveArrived = false;
+        bool mayHaveArrived = false, isUnavailable = false;
         foreach (Uri address in request.Address is { } only ? [only] : _addresses)
         {
             string? failure;
@@ -101,7 +143,7 @@ internal sealed class ApiClient : IDisposable
                 if (response.IsSuccessStatusCode)
                 {
                     LastAnswered = address;
-                    return body;
+                    return new Round(body);
                 }
 
                 if (response.StatusCode is not (HttpStatusCode.ServiceUnavailable or HttpStatusCode.BadGateway
@@ -115,6 +157,7 @@ internal sealed class ApiClient : IDisposable
 
                 failure = Refusal(response, body);
                 mayHaveArrived = true;
+                isUnavailable |= response.StatusCode == HttpStatusCode.ServiceUnavailable;
             }
             catch (HttpRequestException e)
             {
@@ -140,11 +183,7 @@ internal sealed class ApiClient : IDisposable
             failures.Append("\n  ").Append(Name(address)).Append(": ").Append(failure);
         }
 
-        string hint = _addresses.Count == 1 ? $"\nTo try other replicas, repeat --api URL or list them in {ApiAddresses.Variable}." : "";
-        string doubt = mayHaveArrived && request is { IsDryRun: false, IdempotencyKey: { } key }
-            ? $"\nThe request may have been carried out anyway. To repeat it without carrying it out twice, add: --idempotency-key {key}"
-            : "";
-        throw new ApiException($"no replica could answer{failures}{hint}{doubt}");
+        return new Round(Answer: null, failures.ToString(), mayHaveArrived, isUnavailable);
     }
 
     /// <summary>The addresses of the replicas in the configured order.</summary>
@@ -293,4 +332,8 @@ internal sealed class ApiClient : IDisposable
         string text = Encoding.UTF8.GetString(body, 0, Math.Min(body.Length, shownMax)).ReplaceLineEndings(" ").Trim();
         return body.Length > shownMax ? text + "…" : text;
     }
+
+    /// <param name="Answer">Null if no replica has answered.</param>
+    /// <param name="IsUnavailable">Whether a replica runs but cannot answer now, as during an election.</param>
+    private sealed record Round(byte[]? Answer, string Failures = "", bool MayHaveArrived = false, bool IsUnavailable = false);
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Net;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
@@ -9,7 +8,7 @@ using GaleLb.State.Addresses;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary><c>galectl addresses</c> and <c>addresses move ADDRESS REPLICA</c>: service addresses that move between replicas.</summary>
+/// <summary><c>galectl addresses</c>: shows the service addresses that move between replicas.</summary>
 internal static class AddressesCommand
 {
     private static readonly TimeSpan ConfirmationTimeMax = TimeSpan.FromSeconds(2);
@@ -31,7 +30,7 @@ internal static class AddressesCommand
                 : call.ShowWithDetailsAsync(
                     $"addresses{LocalRead.Query(parsed.GetValue(local))}", CliJson.Default.AddressesDocument,
                     document => WriteAsync(document, call, cancellation), cancellation));
-        command.Subcommands.Add(Move(globals));
+        command.Subcommands.Add(AddressMoveCommand.Create(globals));
         return command;
     }
 
@@ -90,21 +89,6 @@ internal static class AddressesCommand
                 call.Error.Flush();
             }
         }
-    }
-
-    private static Command Move(GlobalOptions globals)
-    {
-        Argument<string> address = new("ADDRESS") { Description = "The service address, or any address of a floating section" };
-        Argument<string> replica = new("REPLICA") { Description = MemberCommands.ReplicaHelp };
-        return globals.HandleWrite(new Command("move", "Move an address to another replica") { address, replica }, parsed =>
-        {
-            string text = parsed.GetRequiredValue(address);
-            return AddressText.TryParse(text, out IPAddress? moved)
-                ? ApiRequest.Of(
-                    HttpMethod.Put, $"addresses/{Uri.EscapeDataString(moved.ToString())}/holder",
-                    new HolderRequest(parsed.GetRequiredValue(replica)), CliJson.Default.HolderRequest)
-                : throw new UsageException($"ADDRESS: \"{text}\" is not an IP address; expected a value like 203.0.113.10");
-        });
     }
 
     private static void WriteChecks(AddressDocument[] sections, ApiCall call)

@@ -40,7 +40,7 @@ internal sealed class GlobalOptions
 
     private readonly Option<string?> _timeout = new("--timeout")
     {
-        Description = $"Timeout for each replica. Default: {TimeoutVariable}, otherwise {DefaultTimeout}",
+        Description = $"Timeout for each replica, and for repeating a write. Default: {TimeoutVariable}, otherwise {DefaultTimeout}",
         HelpName = "DURATION",
         Recursive = true,
     };
@@ -165,6 +165,7 @@ internal sealed class GlobalOptions
             RequiresTls = authority is not null,
             ServerName = serverName,
             LocalTokens = localTokens,
+            Delay = Environment.Delay,
             Problems = new ProblemText([.. parsed.CommandResult.Command.Options.Select(option => option.Name)]),
         };
     }

@@ -85,7 +85,8 @@ internal static class MemberCommands
             // Members ignore replicas at addresses that are not configured. So let the leader check whether a replica waits there.
             if (wanted != member.Address && !write.IsForced(parsed))
             {
-                await call.Api.SendAsync(Admission(wanted) with { Path = "cluster/members?dry_run=true" }, cancellation);
+                ApiRequest trial = Admission(wanted) with { Path = "cluster/members?dry_run=true", AwaitsLeader = true };
+                await call.Api.SendAsync(trial, cancellation);
             }
 
             // Use a separate key for each request. With the same key, the second one would be rejected.

@@ -48,7 +48,8 @@ internal sealed class ServiceWriteCommands
         globals.Handle(command, async (call, parsed, cancellation) =>
         {
             string service = parsed.GetRequiredValue(name);
-            ServicesDocument all = ApiClient.Parse(await call.Api.GetAsync("services", cancellation), CliJson.Default.ServicesDocument);
+            byte[] listed = await call.Api.SendAsync(new ApiRequest(HttpMethod.Get, "services") { AwaitsLeader = true }, cancellation);
+            ServicesDocument all = ApiClient.Parse(listed, CliJson.Default.ServicesDocument);
             ServiceDocument present = all.Services.FirstOrDefault(s => s.Name == service)
                 ?? throw new ApiException(
                     $"no service has the name \"{service}\"; expected one of: {string.Join(", ", all.Services.Select(s => s.Name))}");
