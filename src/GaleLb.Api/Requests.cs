@@ -13,6 +13,8 @@ public sealed record BanRequest(string? Node, string? Duration, [property: Lengt
 
 public sealed record BlockRequest(string? Cidr, string? Duration, [property: LengthMax(1024)] string? Reason);
 
+/// <param name="Address">The waiting replica's IP:PORT, or its IP if the port is 9090.</param>
+/// <param name="Role">voter, which is the default, or observer.</param>
 public sealed record MemberRequest(string? Address, string? Role);
 
 /// <param name="To">The id of the new leader, its address as IP:PORT, or its IP. Without it, the leader chooses.</param>

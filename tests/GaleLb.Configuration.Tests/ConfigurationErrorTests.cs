@@ -93,7 +93,7 @@ public sealed class ConfigurationErrorTests
         { "load_balancer_quorum", "addresses", "[]", "[] is empty; expected a list such as [{ ip = " },
         { "load_balancer_quorum", "addresses", "['10.0.0.1:9090']", "[0]: \"10.0.0.1:9090\" is a string; expected a table such as { ip = "
         + "" },
-        { "load_balancer_quorum", "addresses", "[{ ip = '10.0.0.1' }]", "[0].port: is missing; expected a port from 1 to 65535" },
+        { "load_balancer_quorum", "addresses", "[{ port = 9090 }]", "[0].ip: is missing; expected an IP address" },
         { "load_balancer_quorum", "addresses", "[{ port = 1 }]", "[0].ip: is missing; expected an IP address" },
         { "load_balancer_quorum", "addresses", "[{ ip = '10.0.0.1', port = 0 }]", $"[0].port: 0 is out of range; {Port}" },
         { "load_balancer_quorum", "addresses", "[{ ip = 'lb-0.local', port = 9090 }]", "[0].ip: \"lb-0.local\" is not an IP address" },

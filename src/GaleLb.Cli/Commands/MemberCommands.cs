@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
+using GaleLb.Configuration;
 
 namespace GaleLb.Cli.Commands;
 
@@ -31,7 +32,10 @@ internal static class MemberCommands
 
     private static Command Add(GlobalOptions globals)
     {
-        Argument<string> address = new("ADDRESS") { Description = "The waiting replica's IP:PORT, as `galectl cluster` shows it" };
+        Argument<string> address = new("ADDRESS")
+        {
+            Description = $"The waiting replica's IP, or IP:PORT if its port is not {AddressText.ReplicaPort}",
+        };
         return globals.HandleWrite(
             new Command("add", "Add a waiting replica; it votes once it has received the log") { address },
             parsed => Admission(ReplicaAddress(parsed.GetRequiredValue(address))), isAboutMembers: true);
@@ -55,7 +59,7 @@ internal static class MemberCommands
         Argument<string> id = new("REPLICA") { Description = "IP, IP:PORT or id of the member that has failed permanently" };
         Argument<string?> address = new("ADDRESS")
         {
-            Description = "Address of the empty replica that waits (default: the failed member's address)",
+            Description = "IP or IP:PORT of the empty replica that waits (default: the failed member's address)",
             Arity = ArgumentArity.ZeroOrOne,
         };
         WriteOptions write = new(globals.Environment, isAboutMembers: true);
@@ -140,10 +144,10 @@ internal static class MemberCommands
     private static ApiRequest Admission(string address) =>
         ApiRequest.Of(HttpMethod.Post, "cluster/members", new MemberRequest(address, null), CliJson.Default.MemberRequest);
 
-    private static string ReplicaAddress(string text) => IPEndPoint.TryParse(text, out IPEndPoint? endPoint) && endPoint.Port > 0
-        ? text
+    private static string ReplicaAddress(string text) => AddressText.TryParseReplica(text, out IPEndPoint? endPoint)
+        ? endPoint.ToString()
         : throw new UsageException(
-            $"ADDRESS: \"{text}\" is not the address of a replica; expected a value like 10.0.0.4:9090 or [fd00::4]:9090");
+            $"ADDRESS: \"{text}\" is not the address of a replica; expected a value like 10.0.0.4, 10.0.0.4:9091 or [fd00::4]:9091");
 
     private static Command Transfer(GlobalOptions globals)
     {

@@ -17,7 +17,8 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<ushort> ApiPort = Section.Key("api_port", ValueKinds.Port, "5555",
             "Port of the REST API, the dashboard and the metrics.");
 
-        public static readonly ConfigurationKey<ushort> LoadBalancerPort = Section.Key("load_balancer_port", ValueKinds.Port, "9090",
+        public static readonly ConfigurationKey<ushort> LoadBalancerPort = Section.Key("load_balancer_port", ValueKinds.Port,
+            $"{AddressText.ReplicaPort}",
             "Port for connections of other replicas.");
 
         public static readonly ConfigurationKey<string> InterfaceName = Section.Key("net_interface_private",

@@ -61,7 +61,7 @@ internal static class NetworkKinds
     public static readonly ValueKind<IPEndPoint> NameServer =
         ValueKinds.Text<IPEndPoint>("an address such as \"10.0.0.53\" or \"127.0.0.1:8600\"", TryParseNameServer);
 
-    /// <summary><c>{ ip = "192.168.1.2", port = 9090 }</c></summary>
+    /// <summary><c>{ ip = "192.168.1.2" }</c> or <c>{ ip = "192.168.1.2", port = 9091 }</c></summary>
     public static readonly ValueKind<ReplicaAddress> Replica =
         new("a table such as { ip = \"192.168.1.2\", port = 9090 }", ReadReplica) { Shape = ReplicaTable };
 
@@ -207,7 +207,12 @@ internal static class NetworkKinds
 
         bool complete = UnknownKey.Report(table, [.. Replica.Shape.InnerKeys], path, report);
         complete &= TryReadMember(table, "ip", path, Address, report, out IPAddress? ip);
-        complete &= TryReadMember(table, "port", path, ValueKinds.Port, report, out ushort port);
+        ushort port = AddressText.ReplicaPort;
+        if (table.TryGet("port", out _))
+        {
+            complete &= TryReadMember(table, "port", path, ValueKinds.Port, report, out port);
+        }
+
         ImmutableArray<IPAddress> sources = [];
         if (table.TryGet("source_addresses", out _))
         {

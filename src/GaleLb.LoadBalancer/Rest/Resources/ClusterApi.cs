@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Api;
+using GaleLb.Configuration;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Findings;
@@ -147,7 +148,7 @@ internal sealed class ClusterApi(
     private async Task<IResult> AdmitAsync(HttpRequest request)
     {
         MemberRequest body = await RequestBody.ReadAsync(request, RestJson.Default.MemberRequest);
-        if (!IPEndPoint.TryParse(body.Address ?? "", out IPEndPoint? address) || address.Port == 0)
+        if (!AddressText.TryParseReplica(body.Address ?? "", out IPEndPoint? address))
         {
             return Problem.Invalid(
                 "address", $"the address of the waiting replica, such as \"10.0.0.4:9090\", expected; not \"{body.Address}\"");

@@ -34,6 +34,17 @@ public sealed class MemberApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Post_AnAddressWithoutAPort_MeansTheDefaultPort()
+    {
+        string own = _api.Replica.Membership.Members[0].Address;
+        own.Should().EndWith(":9090");
+
+        ApiAnswer answer = await _api.SendAsync("POST", "cluster/members", $$"""{"address":"{{own.Split(':')[0]}}"}""");
+
+        answer.Being(200)["detail"].Should().Contain("already a member");
+    }
+
+    [Fact]
     public async Task Post_DryRun_AdmitsNobody()
     {
         await using WaitingReplica waiting = await new WaitingReplica(new Introduction { MemberId = 0x99, Empty = true }).StartAsync();
@@ -69,7 +80,8 @@ public sealed class MemberApiTests : IAsyncLifetime
 
     [Theory]
     [InlineData("""{"address":"lb-4"}""", "address")]
-    [InlineData("""{"address":"10.0.0.4"}""", "address")]
+    [InlineData("""{"address":"10.0.4"}""", "address")]
+    [InlineData("""{"address":"10.0.0.4:0"}""", "address")]
     [InlineData("{}", "address")]
     [InlineData("""{"address":"10.0.0.4:9090","role":"king"}""", "role")]
     public async Task Post_ABadMember_IsRefusedByField(string body, string field) =>
