@@ -47,6 +47,22 @@ public sealed record ChangesDocument
 
     /// <summary>Of a dry run: the open connections that would end, by their present names. With L4, those of this replica.</summary>
     public IReadOnlyList<EndingDocument> Ending { get; set; } = [];
+
+    /// <summary>Of a dry run of a file or group: the weights, drains and bans of commands that would stay although it has none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<OverrideDocument>? Overrides { get; set; }
+}
+
+/// <summary>What a command has set for a node in place of its definition.</summary>
+public sealed record OverrideDocument
+{
+    public string Node { get; set; } = "";
+
+    [OneOf("weight", "drain", "ban")]
+    public string Kind { get; set; } = "";
+
+    /// <summary>The difference as a line of text.</summary>
+    public string Summary { get; set; } = "";
 }
 
 public sealed record RejectionDocument

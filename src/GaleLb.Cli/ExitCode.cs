@@ -10,4 +10,7 @@ internal static class ExitCode
 
     /// <summary>The command line is wrong. No request was sent.</summary>
     public const int BadUsage = 2;
+
+    /// <summary>With apply --dry-run --exit-code: the cluster differs from the file.</summary>
+    public const int Differs = 3;
 }

@@ -14,6 +14,38 @@ public sealed class ApplyCommandTests : IDisposable
 
     public void Dispose() => File.Delete(_file);
 
+    [Theory]
+    [InlineData("""{"changes":[],"overrides":[]}""", "", 0)]
+    [InlineData("""{"changes":[],"overrides":[{"summary":"node a stays drained"}]}""", "node a stays drained", 3)]
+    [InlineData("""{"changes":[{"summary":"added node a"}],"overrides":[]}""", "added node a", 3)]
+    [InlineData("""{"changes":[{"summary":"added node a"}],"overrides":[],"rejected":[{"field":"nodes.b"}]}""", "nodes.b", 1)]
+    [InlineData("""{"changes":[]}""", "does not compare weights, drains and bans", 1)]
+    public async Task Apply_DryRunWithExitCode_TellsWhetherTheClusterDiffers(string report, string line, int code)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("PUT /api/v1/config?dry_run=true", $$"""{"dry_run":true,"report":{{report}}}""");
+        string[] compare = ["--api", replica.Url, "apply", _file, "--dry-run", "--exit-code"];
+
+        GalectlRun run = await GalectlRun.OfAsync(compare);
+
+        run.ExitCode.Should().Be(code);
+        (run.Output + run.Error).Should().Match($"*{line}*");
+        (await GalectlRun.OfAsync([.. compare, "-o", "json"])).ExitCode.Should().Be(code);
+        (await GalectlRun.OfAsync(compare[..^1])).ExitCode.Should().NotBe(3);
+    }
+
+    [Fact]
+    public async Task Apply_ExitCodeWithoutADryRun_SendsNothing()
+    {
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "apply", _file, "--exit-code");
+
+        run.ExitCode.Should().Be(2);
+        run.Error.Should().Contain("expected --dry-run");
+        replica.Received.Should().BeEmpty();
+    }
+
     [Fact]
     public async Task Apply_DryRunWithNotesAndL3_PrintsBoth()
     {

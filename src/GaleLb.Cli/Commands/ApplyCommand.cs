@@ -37,20 +37,26 @@ internal static class ApplyCommand
         Option<string?> group = new("--group") { Description = "Replace the services and nodes of this group instead", HelpName = "NAME" };
         Option<bool> require =
             new("--require-checks") { Description = "Fail and withdraw a changed check, port or list that no node passes" };
+        Option<bool> exitCode = new("--exit-code")
+        {
+            Description = $"With --dry-run: exit with {ExitCode.Differs} if definitions, weights, drains or bans differ from the file",
+        };
         Option<bool>[] parts = [.. PartsOfForce.Select(one => new Option<bool>(one.Part.Option()) { Description = one.Help })];
         Option<bool>[] flags = [prune, require, .. parts];
         Command command = new("apply", "Make the cluster's services, nodes, pools and health settings those of a file")
         {
-            file, named, group,
+            file, named, group, exitCode,
         };
         Array.ForEach(flags, command.Options.Add);
-        WriteOptions write = new(globals.Environment);
+        WriteOptions write = new(globals.Environment) { ExitsOnDifference = exitCode };
         write.AddTo(command);
         WriteOptions.DescribeForce(command, $"All of {string.Join(", ", parts.Select(part => part.Name))}");
         return globals.Handle(command, async (call, parsed, cancellation) =>
         {
             if (parsed.GetValue(require) && parsed.GetValue<bool>(Overrides.SkipChecks.Option()))
                 throw new UsageException("--require-checks contradicts --skip-checks; expected only one of the two");
+            if (parsed.GetValue(exitCode) && !write.IsDryRun(parsed))
+                throw new UsageException("--exit-code only compares the cluster with the file; expected --dry-run with it");
             string resource = parsed.GetValue(group) switch
             {
                 null => "config",

@@ -61,6 +61,9 @@ internal sealed class WriteOptions
         });
     }
 
+    /// <summary>The option with which a dry run tells by its exit code whether anything differs; null if the command has none.</summary>
+    public Option<bool>? ExitsOnDifference { get; init; }
+
     /// <summary>Adds these options to a command.</summary>
     public void AddTo(Command command)
     {
@@ -122,7 +125,9 @@ internal sealed class WriteOptions
 
         if (isDryRun)
         {
-            return ShowDryRun(call, request, body, answer);
+            ChangesDocument? report = ShowDryRun(call, request, body, answer);
+            bool compares = ExitsOnDifference is { } flag && parsed.GetValue(flag);
+            return compares && ExitCodeOf(report) == ExitCode.Fine ? Compare(report) : ExitCodeOf(report);
         }
 
         if (call.IsJson)
@@ -149,6 +154,13 @@ internal sealed class WriteOptions
 
     private static int ExitCodeOf(ChangesDocument? report) => report is { Rejected.Count: > 0 } ? ExitCode.Failed : ExitCode.Fine;
 
+    private static int Compare(ChangesDocument? report) => report switch
+    {
+        { Changes.Count: > 0 } or { Overrides.Count: > 0 } => ExitCode.Differs,
+        { Overrides: not null } => ExitCode.Fine,
+        _ => throw new ApiException("this gale-lb does not compare weights, drains and bans, so differences may remain; upgrade it"),
+    };
+
     private static void Write(ChangesDocument? report, ApiRequest request, ApiCall call)
     {
         foreach (string warning in report?.Warnings ?? [])
@@ -166,6 +178,11 @@ internal sealed class WriteOptions
             call.Output.WriteLine(note, Tone.Attention);
         }
 
+        foreach (OverrideDocument kept in report?.Overrides ?? [])
+        {
+            call.Output.WriteLine(kept.Summary, Tone.Attention);
+        }
+
         if (report is { NeedsRestart.Count: > 0 })
         {
             call.Output.WriteLine($"needs a restart: {string.Join(", ", report.NeedsRestart)}", Tone.Attention);
@@ -180,7 +197,7 @@ internal sealed class WriteOptions
         }
     }
 
-    private static int ShowDryRun(ApiCall call, ApiRequest request, byte[] body, WriteDocument answer)
+    private static ChangesDocument? ShowDryRun(ApiCall call, ApiRequest request, byte[] body, WriteDocument answer)
     {
         DryRunDocument preview = ApiClient.Parse(body, CliJson.Default.DryRunDocument);
         if (!preview.DryRun)
@@ -191,7 +208,7 @@ internal sealed class WriteOptions
         if (call.IsJson)
         {
             call.WriteJson(body);
-            return ExitCodeOf(preview.Report);
+            return preview.Report;
         }
 
         Write(preview.Report, request, call);
@@ -207,7 +224,7 @@ internal sealed class WriteOptions
             call.Output.WriteLine($"connections of service {ending.Service} to node {ending.Node} would end: {count}", Tone.Attention);
         }
 
-        return ExitCodeOf(preview.Report);
+        return preview.Report;
     }
 
     private static string DetailOf(WriteDocument answer) => answer switch

@@ -119,6 +119,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
     private ChangeReport Report(string group, GroupContent? content = null) =>
         new(parts, state => SettingsInEffect.Of(state, group))
         {
+            Group = group,
             Warnings = content?.Warnings ?? [],
             Rejected = content?.Rejected ?? [],
         };

@@ -27,6 +27,9 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
 
     public bool IsOfRestore { get; init; }
 
+    /// <summary>The group that the request is about; empty for the cluster's own settings.</summary>
+    public string Group { get; init; } = "";
+
     /// <summary>What this replica has left out of the command.</summary>
     public IReadOnlyList<RejectionDocument> Rejected { get; init; } = [];
 
@@ -45,7 +48,12 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
         EndingConnections ending = new(before, after) { Timeouts = parts.Options.Timeouts };
         ChangesDocument report = Of(answer, before, after, isDryRun: true);
         IEnumerable<string> orders = IsOfRestore ? ChangeOutcome.DescribeOrders(before, after) : [];
-        return report with { Ending = Count(ending), Notes = [.. report.Notes, .. orders, .. DescribeTimeouts(ending)] };
+        return report with
+        {
+            Ending = Count(ending),
+            Notes = [.. report.Notes, .. orders, .. DescribeTimeouts(ending)],
+            Overrides = IsOfRestore ? null : [.. NodeOverride.In(after, Group).Select(Describe)],
+        };
     }
 
     /// <summary>Returns only what clients would lose, and the nodes of a new service; null if there is neither.</summary>
@@ -98,6 +106,8 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
         Keys = [.. change.Keys.Select(key => new KeyChangeDocument { Key = key.Key, From = key.Ours, To = key.Theirs })],
         Summary = change.ToString(),
     };
+
+    private static OverrideDocument Describe(NodeOverride kept) => new() { Node = kept.Node, Kind = kept.Kind, Summary = kept.Summary };
 
     private static string[] DescribeStaged(ClusterState before, ClusterState after) =>
         before.Staged is { } staged && after.Staged is null && !staged.Settings.IsSameAs(after.Baseline)
