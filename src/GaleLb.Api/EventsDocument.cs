@@ -29,6 +29,13 @@ public sealed record EventDocument
     /// <summary>Who caused the event, such as the caller of a write request.</summary>
     public string Origin { get; set; } = "";
 
+    /// <summary>
+    /// The machine of the origin: the IP of a remote caller, or else the IP:PORT of the replica that has taken the request, read the file
+    /// or made the decision. Absent for elections and other events of the log itself, and for decisions of releases up to 0.5.0.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Machine { get; set; }
+
     /// <summary>The name of the caller's token, if galectl tokens has created it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Token { get; set; }

@@ -106,6 +106,7 @@ internal static class EventsCommand
         }
 
         output.Write($"{kind}{e.Subject,-20} {(hasSentence ? e.Text : e.Cause)}");
-        output.WriteLine(call.IsWide && e.Origin.Length > 0 ? $"  [{e.Origin}]" : "", Tone.Faint);
+        string machine = e.Machine is null ? "" : $" on {e.Machine}";
+        output.WriteLine(call.IsWide && e.Origin.Length > 0 ? $"  [{e.Origin}{machine}]" : "", Tone.Faint);
     }
 }

@@ -38,7 +38,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
     /// <summary>Submits a command and waits until it is committed.</summary>
     public Task<CommandResult> SubmitAsync(CommandEnvelope envelope, CancellationToken cancellation)
     {
-        byte[] command = Encode(envelope);
+        byte[] command = Encode(Sign(envelope));
         return SubmitAsync(
             () => ProposeHereAsync(command, cancellation),
             (leader, options) => leader.ProposeAsync(new ProposeRequest { Command = UnsafeByteOperations.UnsafeWrap(command) }, options),
@@ -91,7 +91,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
         CommandEnvelope decision, DecisionTexts texts, ILogger log, CancellationToken cancellation)
     {
         using TimeLimit timeout = new(DecisionTimeout, time, cancellation);
-        ProposalResult result = await ProposeHereAsync(Encode(decision), timeout.Token);
+        ProposalResult result = await ProposeHereAsync(Encode(Sign(decision)), timeout.Token);
         if (result.Outcome != ProposalOutcome.Committed)
         {
             log.LogWarning("{NotCommitted} ({Outcome}); retrying", texts.NotCommitted, result.Outcome);
@@ -123,6 +123,8 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
             return new ProposalResult(ProposalOutcome.Unknown, LogIndex.Zero, MemberId.None, default);
         }
     }
+
+    private CommandEnvelope Sign(CommandEnvelope envelope) => envelope with { Origin = EventOrigin.Sign(envelope.Origin, replica.Self) };
 
     private static bool KeepsAddressesUp(Command command) => command is Batch batch
         ? batch.Commands.All(KeepsAddressesUp)

@@ -1,6 +1,7 @@
+using System.Net;
 using GaleLb.Api;
+using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Documents;
-using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
 
@@ -15,7 +16,8 @@ internal sealed class EventDocuments(EventList history, Membership members)
 
     public EventDocument Of(StateEvent source)
     {
-        (string origin, string? token) = RequestOrigin.Split(source.Origin);
+        EventOrigin origin = EventOrigin.Read(source.Origin);
+        string? machine = MachineOf(origin);
         string text = IsEmptyEntry(source) ? $"The leader wrote an empty entry in {source.Cause}" : EventSentence.Of(source, AddressOf);
         return new()
         {
@@ -24,12 +26,29 @@ internal sealed class EventDocuments(EventList history, Membership members)
             Time = source.WallTimeMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(source.WallTimeMs),
             Kind = StateDocuments.Word(source.Kind),
             Subject = source.Subject,
-            Origin = origin,
-            Token = token,
+            Origin = origin.Source,
+            Machine = machine,
+            Token = origin.Token,
             Cause = source.Cause,
-            Text = token is null ? text : $"{text} (by token {token})",
+            Text = text + Describe(origin, machine),
             Routine = source.Kind == EventKind.PlaceReleased || IsEmptyEntry(source),
         };
+    }
+
+    /// <summary>Names who has asked for a change. The many decisions of the cluster have their machine only in its field.</summary>
+    private static string Describe(EventOrigin origin, string? machine) => origin switch
+    {
+        { Token: { } token } => $" (from {machine}, by token {token})",
+        { Caller: not null } => $" (from {machine})",
+        { IsOfFile: true } => $" (from the file of {machine})",
+        _ => "",
+    };
+
+    /// <summary>A caller on loopback is on the machine of the replica that has taken its request.</summary>
+    private string? MachineOf(EventOrigin origin)
+    {
+        bool isOnReplica = origin.Caller is not { } caller || IPAddress.IsLoopback(caller);
+        return isOnReplica && origin.Replica is { } replica ? AddressOf(replica) : origin.Caller?.ToString();
     }
 
     /// <summary>The state records each empty entry as an election, but only the first one of a term follows one.</summary>

@@ -27,7 +27,9 @@ public sealed class RequestOriginTests
         drains.Json.GetProperty("events").EnumerateArray().Select(one => one.TryGetProperty("token", out var name) ? $"{name}" : null)
             .Should().Equal("deploy", longest, null);
         drains.Column("events", "origin").Should().AllBe("rest 127.0.0.1");
-        drains.Column("events", "text")[0].Should().EndWith(" (by token deploy)");
-        drains.Column("events", "text")[2].Should().NotContain("token");
+        string machine = api.Replica.Membership.Find(api.Replica.Self)!.Address;
+        drains.Column("events", "machine").Should().AllBe(machine);
+        drains.Column("events", "text")[0].Should().EndWith($" (from {machine}, by token deploy)");
+        drains.Column("events", "text")[2].Should().EndWith($" (from {machine})");
     }
 }

@@ -128,9 +128,27 @@ public sealed class EventDocumentsTests
             Add(kind, "a", "why").Text.Should().NotContain(kind.ToString());
     }
 
-    private EventDocument Add(EventKind kind, string subject, StateText text)
+    [Theory]
+    [InlineData($"rest 10.0.0.9 token deploy at {Present}", "rest 10.0.0.9", "10.0.0.9", " (from 10.0.0.9, by token deploy)")]
+    [InlineData($"rest 10.0.0.9 token at at {Present}", "rest 10.0.0.9", "10.0.0.9", " (from 10.0.0.9, by token at)")]
+    [InlineData($"rest ::1 at {Present}", "rest ::1", "10.0.0.1:9090", " (from 10.0.0.1:9090)")]
+    [InlineData($"reload {Present}", $"reload {Present}", "10.0.0.1:9090", " (from the file of 10.0.0.1:9090)")]
+    [InlineData($"replica {Former}", $"replica {Former}", Former, $" (from the file of {Former})")]
+    [InlineData($"leader at {Present}", "leader", "10.0.0.1:9090", "")]
+    [InlineData($"source at at {Present}", "source at", "10.0.0.1:9090", "")]
+    [InlineData("rest 127.0.0.1 token deploy", "rest 127.0.0.1", "127.0.0.1", " (from 127.0.0.1, by token deploy)")]
+    [InlineData("leader", "leader", null, "")]
+    [InlineData("", "", null, "")]
+    public void Of_AnOriginOfAnyRelease_NamesItsMachineAndToken(string stored, string origin, string? machine, string end)
     {
-        StateEvent added = new(new LogIndex((ulong)_history.Count + 1), default, 0, kind, subject, "test", text);
+        EventDocument shown = Add(EventKind.NodeDrained, "a", TextCode.Ordered, stored);
+
+        (shown.Origin, shown.Machine, shown.Text).Should().Be((origin, machine, $"Node a is drained{end}"));
+    }
+
+    private EventDocument Add(EventKind kind, string subject, StateText text, string origin = "test")
+    {
+        StateEvent added = new(new LogIndex((ulong)_history.Count + 1), default, 0, kind, subject, origin, text);
         _history = _history.Add(added);
         Membership members = new([new Member(new MemberId(0x11), "10.0.0.1:9090", MemberRole.Voter)]);
         return new EventDocuments(_history, members).Of(added);
