@@ -47,7 +47,8 @@ public sealed partial record ServiceRequest
 
     /// <summary>
     /// Port on which nodes serve. It takes precedence over the nodes' service_port. For a range of ports, this is the first port on the
-    /// nodes. Without it, a range has the same ports on the nodes. From 1 to 65535. Default: the service's own port.
+    /// nodes. All ports of a list lead to it. Without it, a range or list has the same ports on the nodes. From 1 to 65535. Default: the
+    /// service's own port.
     /// </summary>
     [KeyField("target_port"), JsonPropertyOrder(-5)]
     public int? TargetPort { get; set; }

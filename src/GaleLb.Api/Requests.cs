@@ -29,9 +29,15 @@ public sealed record HolderRequest(string? Replica);
 /// </summary>
 public sealed partial record ServiceRequest
 {
-    /// <summary>A port, or a range of ports such as "10000-10999".</summary>
+    /// <summary>
+    /// A port, a range such as "10000-10999", or a list such as [80, 443]. If If-Match names a version of the service with a list that
+    /// begins at this number, the list stays; write [80] for that port alone.
+    /// </summary>
     [JsonPropertyOrder(-10)]
     public PortRequest? Port { get; set; }
+
+    /// <summary>The list of ports as GET returns it. It must agree with port.</summary>
+    public PortRequest? Ports { get; set; }
 
     /// <summary>
     /// The last port of a range that begins with port. If omitted, the service has only port. Exception: if If-Match names a version of the

@@ -51,8 +51,12 @@ public sealed partial record ServiceStateDocument
     [KeyField("addresses")] public IReadOnlyList<string> Addresses { get; set; } = [];
     public int Port { get; set; }
 
-    /// <summary>The last port of a range that begins with port; equal to port if the service has only one.</summary>
+    /// <summary>The last port of a range that begins with port; equal to port if the service has no range.</summary>
     public int LastPort { get; set; }
+
+    /// <summary>All ports of a list, which begins with port. Absent if the service has one port or a range.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<int>? Ports { get; set; }
     [KeyField("protocol")] public string Protocol { get; set; } = "";
     [KeyField("forwarding")] public string Forwarding { get; set; } = "";
     [KeyField("scheduler")] public string Scheduler { get; set; } = "";

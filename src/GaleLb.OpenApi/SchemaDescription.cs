@@ -34,12 +34,18 @@ internal static class SchemaDescription
         if (context.JsonTypeInfo.Kind == JsonTypeInfoKind.Object)
             CompleteObject(schema, context.JsonTypeInfo);
         else if (type == typeof(PortRequest))
-            schema.Type = JsonSchemaType.Integer | JsonSchemaType.String | JsonSchemaType.Null;
+            CompletePorts(schema);
         else if (type == typeof(ulong) || type == typeof(uint))
             (schema.Format, schema.Minimum) = ("int64", "0");
         if (context.JsonPropertyInfo is { } property)
             CompleteProperty(schema, property);
         return Task.CompletedTask;
+    }
+
+    private static void CompletePorts(OpenApiSchema schema)
+    {
+        schema.Type = JsonSchemaType.Integer | JsonSchemaType.String | JsonSchemaType.Array | JsonSchemaType.Null;
+        schema.Items = new OpenApiSchema { Type = JsonSchemaType.Integer };
     }
 
     private static void CompleteObject(OpenApiSchema schema, JsonTypeInfo type)

@@ -277,6 +277,7 @@ public static class StateVersions
         (HeldLists, "services that switch to another list of nodes with one edit"),
         (Notes, "note of services"),
         (MovedClusters, "reloads that bring back the addresses which a restore has replaced"),
+        (PortLists, "lists of ports"),
         (SafeDefaults, "the safe defaults that the release notes list"),
     ];
 

@@ -6,6 +6,18 @@ namespace GaleLb.Cli.Tests;
 public sealed class ServicesSetTests
 {
     [Theory]
+    [InlineData("", "--port 443,80", "443,80", null)]
+    [InlineData(""","ports":[80,443]""", "--hash source", "80,443", 80)]
+    [InlineData(""","ports":[80,443]""", "--port 80", "80-80", null)]
+    [InlineData(""","ports":[80,443]""", "--port 80-90", "80-90", null)]
+    public async Task Set_FromOrToAList_SendsAllPortsAsAText(string ports, string options, string sent, int? target)
+    {
+        JsonNode request = await SentAsync($$"""{"port":80,"last_port":80,"target_port":80,"forwarding":"l4"{{ports}}}""", options);
+
+        ((string?)request["port"], (int?)request["target_port"]).Should().Be((sent, target));
+    }
+
+    [Theory]
     [InlineData("""{"port":80,"last_port":80,"target_port":80,"forwarding":"l4"}""", "81", 80)]
     [InlineData("""{"port":80,"last_port":80,"target_port":80,"forwarding":"l4"}""", "81-82", null)]
     [InlineData("""{"port":80,"last_port":80,"target_port":80,"forwarding":"l2"}""", "81", null)]

@@ -37,6 +37,7 @@ public sealed class WriteCommandTests
     [InlineData("cluster transfer", "POST", "/api/v1/cluster/transfer-leadership", "{}")]
     [InlineData("services add web --port 443 --address 203.0.113.10 --address 203.0.113.11 --target-port 8443", "POST", "/api/v1/services",
         """{"name":"web","addresses":["203.0.113.10","203.0.113.11"],"port":443,"target_port":8443}""")]
+    [InlineData("services add web --port 80,443", "POST", "/api/v1/services", """{"name":"web","port":"80,443"}""")]
     [InlineData("services add rtp --port 10000-10999", "POST", "/api/v1/services", """{"name":"rtp","port":10000,"last_port":10999}""")]
     [InlineData(
         "services add web --port 80 --backup-node page --backup-node dr-* --min-nodes 2", "POST", "/api/v1/services",
@@ -406,6 +407,8 @@ public sealed class WriteCommandTests
     [InlineData("node drain node-1 --idempotency-key ", "--idempotency-key: expected printable ASCII")]
     [InlineData("nodes node-1 --service web", "use either them or ID")]
     [InlineData("cluster add 10.0.4", "\"10.0.4\" is not the address of a replica")]
+    [InlineData("services add web --port 80,80", "--port: 80 is listed twice")]
+    [InlineData("services add web --port 80,81-90", "or a list as 80,443")]
     [InlineData("cluster add 4", "\"4\" is not the address of a replica")]
     [InlineData("cluster add 10.0.0.4:0", "\"10.0.0.4:0\" is not the address of a replica")]
     [InlineData("cluster add [fd00::4]:0", "\"[fd00::4]:0\" is not the address of a replica")]

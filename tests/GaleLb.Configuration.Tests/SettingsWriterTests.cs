@@ -112,6 +112,11 @@ public sealed class SettingsWriterTests
         check = { type = "grpc", service = "shop.Orders", tls = true }
 
         [[services]]
+        name = "site"
+        addresses = ["203.0.113.11"]
+        port = [443, 80]
+
+        [[services]]
         name = "media"
         addresses = ["203.0.113.11"]
         port = "10000-10999"

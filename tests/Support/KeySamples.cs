@@ -26,7 +26,7 @@ internal static class KeySamples
         ChoiceKind choice => choice.Choices.Select(one => (object)one.Value),
         TextKind => ["sample"],
         KeyKind<IPAddress> => [Address],
-        KeyKind<ServicePorts> => [new ServicePorts(80, 90)],
+        KeyKind<ServicePorts> => [new ServicePorts(80, 90), ServicePorts.Of(80, 443)],
         KeyKind<StatusRange> => [new StatusRange(201, 204)],
         KeyKind<TargetLimits> => [new TargetLimits(true, false, Networks)],
         ListKind<string> => [ImmutableArray.Create("a", "b")],

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using System.Globalization;
 using System.Text.Json;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
@@ -107,10 +106,14 @@ internal sealed class ServiceWriteCommands
         bool knowsRanges = present is { LastPort: > 0 };
         bool getsRange = ports is { } given && given.Last != given.First;
         bool follows = ports is { } after && present is { LastPort: > 0, TargetPortSet: false }
-            && ServicePorts.MovesTargetPort(new((ushort)present.Port, (ushort)present.LastPort), after, present.Forwarding == "l4");
+            && ServicePorts.MovesTargetPort(ShownPorts.Of(present), after, present.Forwarding == "l4");
+        ServicePorts wanted = ports ?? ShownPorts.Of(present!);
+        // A number would keep a list that begins with it, so one port is then sent as a range.
+        bool needsText = wanted.IsList || present?.Ports is not null;
+        string text = wanted.IsSingle ? $"{wanted}-{wanted}" : $"{wanted}";
         return request with
         {
-            Port = (ports?.First ?? present?.Port) is { } port ? new PortRequest(port, null) : null,
+            Port = needsText ? new PortRequest(0, text) : new PortRequest(wanted.First, null),
             LastPort = knowsRanges || getsRange ? ports?.Last ?? present?.LastPort : null,
             TargetPort = request.TargetPort ?? (follows ? null : present?.TargetPort),
             TargetPortSet = knowsRanges ? request.TargetPort is not null || present!.TargetPortSet : null,
@@ -120,14 +123,13 @@ internal sealed class ServiceWriteCommands
     private static ServicePorts? ReadPorts(ArgumentResult argument)
     {
         string text = argument.Tokens[0].Value;
-        if (ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) && port > 0)
-        {
-            return new ServicePorts(port, port);
-        }
-
         if (!ServicePorts.TryParse(text, out ServicePorts ports))
         {
-            argument.AddError($"--port: \"{text}\" is not a port; expected 1 to 65535, or {ServicePorts.Expected}");
+            argument.AddError($"--port: \"{text}\" is not a port; expected 1 to 65535, a range as 10000-10999, or a list as 80,443");
+        }
+        else if (ports.FindListFault() is { } fault)
+        {
+            argument.AddError($"--port: {fault}");
         }
 
         return ports;

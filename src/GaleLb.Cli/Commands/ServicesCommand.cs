@@ -30,7 +30,7 @@ internal static class ServicesCommand
             Cell nodes = new($"{s.Nodes}", s.Nodes > 0 ? Tone.Good : Tone.Bad);
             string addresses = s.Addresses.Count == 0 ? "self" : string.Join(",", s.Addresses);
             Cell[] cells =
-                [s.Name, addresses, PortText.Of((ushort)s.Port, (ushort)Math.Max(s.Port, s.LastPort)), s.Protocol, s.Forwarding, nodes];
+                [s.Name, addresses, ShownPorts.Of(s).ToString(), s.Protocol, s.Forwarding, nodes];
             table.Add(call.IsWide ? [.. cells, .. WideCells(s)] : cells);
         }
 

@@ -69,8 +69,7 @@ internal static class ServiceValidation
         const ushort quic = 443;
         INamedKey hash = ServiceKeys.Hash;
         foreach (ServiceSection service in services.Where(s =>
-            s.Options is { Protocol: Protocol.Udp, Port: <= quic, LastPort: >= quic } && !s.Section.IsGiven(hash)
-            && !s.Section.IsWrong(hash)))
+            s.Options.Protocol == Protocol.Udp && s.Options.Ports.Has(quic) && !s.Section.IsWritten(hash)))
         {
             service.Section.Warn(service.PortKey,
                 $"UDP port {quic} is usually QUIC (HTTP/3), where a client that changes its port can lose its node; expected a service in "
@@ -117,11 +116,11 @@ internal static class ServiceValidation
         foreach (ServiceSection service in services.Where(s => s.Options.Addresses.IsEmpty || s.Options.Addresses.Intersect(replicas).Any())
             .DistinctBy(s => (s.Section, s.Options.Port)))
         {
-            foreach (ushort port in taken.Keys.Where(p => p >= service.Options.Port && p <= service.Options.LastPort).Order().Take(1))
+            foreach (ushort port in taken.Keys.Where(p => service.Options.Ports.Has(p)).Order().Take(1))
             {
                 service.Section.Error(service.PortKey,
                     $"{port} cannot be a service's port, because {taken[port]}; expected "
-                    + $"{(service.Options.Port == service.Options.LastPort ? "another port" : "a range without it")}, or service addresses "
+                    + $"{(service.Options.IsRange ? "a range without it" : "another port")}, or service addresses "
                     + "that are no replica's own");
             }
         }
@@ -141,11 +140,11 @@ internal static class ServiceValidation
                     taken.Add((where, options.Protocol), others = []);
                 }
 
-                if (others.Find(o => o.Port <= options.LastPort && o.LastPort >= options.Port) is { } other)
+                if (others.Find(o => o.Ports.FindShared(options.Ports) is not null) is { } other)
                 {
                     service.Section.Error(service.PortKey,
-                        $"{Math.Max(options.Port, other.Port)} on {where} is already balanced by the service \"{other.Name}\"; expected "
-                        + "another port or address");
+                        $"{options.Ports.FindShared(other.Ports)} on {where} is already balanced by the service \"{other.Name}\"; "
+                        + "expected another port or address");
                     break;
                 }
 

@@ -57,17 +57,16 @@ public sealed record LocalNodeLimits(bool UsesBgp, bool SourceNat)
     /// <summary>Says that a service at the node's address would take the packets or checks that another one sends to the node.</summary>
     private static string? FindOverlap(NodeDefinition node, ServiceDefinition sender, ServiceDefinition taker)
     {
-        int first = sender.PortOn(node.Port), last = first + sender.LastPort - sender.Port;
-        bool overlaps = first <= taker.LastPort && taker.Port <= last;
-        if (overlaps && sender.Forwarding == ForwardingMode.L4 && sender.Protocol == taker.Protocol)
+        ushort? shared = sender.PortsOn(node.Port).FindShared(taker.Ports);
+        if (shared is not null && sender.Forwarding == ForwardingMode.L4 && sender.Protocol == taker.Protocol)
         {
             string effect = sender.Name == taker.Name ? "be its own node" : $"take the clients of service '{sender.Name}'";
-            return $"where service '{taker.Name}' has the same address and port {Math.Max(taker.Port, first)}, so the service would "
+            return $"where service '{taker.Name}' has the same address and port {shared}, so the service would "
                 + $"{effect}; expected another port for the server (target_port), or a service address that no machine has";
         }
 
         int[] checkPorts = sender.HealthCheck is { } check ? [check.Port, check.FallbackPort] : [];
-        return Array.Find(checkPorts, port => taker.Port <= port && port <= taker.LastPort) is > 0 and int checkPort
+        return Array.Find(checkPorts, taker.Ports.Has) is > 0 and int checkPort
             ? $"where service '{taker.Name}' has the same address and port {checkPort}, so it could take the checks of service "
             + $"'{sender.Name}'; expected another port, or a service address that no machine has"
             : null;

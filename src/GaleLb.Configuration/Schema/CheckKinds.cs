@@ -14,7 +14,7 @@ internal static class CheckKinds
     /// <summary>A port or an endpoint: <c>8080</c>, <c>"127.0.0.1:8080"</c> or <c>"[::1]:8080"</c>.</summary>
     public static readonly ValueKind<TcpCheckTarget?> Tcp = new(
         "a port such as 8080, or an address and port such as \"127.0.0.1:8080\"", ReadTcp)
-    { Shape = ValueKinds.Ports.Shape };
+    { Shape = new ValueShape.AnyOf(ValueKinds.Port.Shape, new ValueShape.Text()) };
 
     /// <summary><c>200</c> or <c>"200-399"</c></summary>
     public static readonly ValueKind<StatusRange> Status =

@@ -24,10 +24,10 @@ internal static class ValueKinds
     public static readonly ValueKind<ushort> Port =
         WholeNumber<ushort>("a port from 1 to 65535", new ValueShape.Number(1, ushort.MaxValue));
 
-    /// <summary>A port or a range of ports: <c>443</c> or <c>"10000-10999"</c>.</summary>
+    /// <summary>A port, a range or a list of ports: <c>443</c>, <c>"10000-10999"</c> or <c>[80, 443]</c>.</summary>
     public static readonly ValueKind<ServicePorts> Ports = new($"{Port.Name}, or {ServicePorts.Expected}", ReadPorts)
     {
-        Shape = new ValueShape.AnyOf(Port.Shape, new ValueShape.Text()),
+        Shape = new ValueShape.AnyOf(Port.Shape, new ValueShape.Text(), new ValueShape.List(Port.Shape, MayBeEmpty: false)),
     };
 
     /// <summary>A share from 0 to 1 with at most three decimals, stored in thousandths.</summary>
@@ -205,7 +205,19 @@ internal static class ValueKinds
         result = default;
         if (value is TomlString text)
         {
-            return ServicePorts.TryParse(text.Value, out result) || Fail(value, path, report, Ports.Name, "is no range of ports");
+            return ServicePorts.TryParseRange(text.Value, out result) || Fail(value, path, report, Ports.Name, "is no range of ports");
+        }
+
+        if (value is TomlArray)
+        {
+            if (!ListOf(Port, Ports.Name, mayBeEmpty: false).TryRead(value, path, report, out ImmutableArray<ushort> listed))
+            {
+                return false;
+            }
+
+            result = ServicePorts.Of(listed);
+            return listed.Length <= ServicePorts.ListMax
+                || Fail(value, path, report, $"at most {ServicePorts.ListMax}, or a range", $"has {listed.Length} ports");
         }
 
         if (value is not TomlInteger)

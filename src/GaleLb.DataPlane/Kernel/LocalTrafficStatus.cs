@@ -47,7 +47,7 @@ internal sealed class LocalTrafficStatus(KernelSetup setup, LinkWriter linkWrite
             IPAddress lastResort = FixedSources.Of(address.AddressFamily);
             if (leased.Moving?.IsLocalSource(address) != true || linkWriter.IsOnLoopback(address))
                 return [lastResort];
-            return row.IsRange ? [address, lastResort] : [address];
+            return row.Definition.MapsEachPort ? [address, lastResort] : [address];
         }
     }
 }

@@ -31,7 +31,7 @@ internal sealed class StrayClients : IDisposable
             .. from pair in _sockets
                from syn in Read(pair.Value)
                from row in rows
-               where pair.Key.Equals(row.Address) && row.Port <= syn.Port && syn.Port <= row.LastPort
+               where pair.Key.Equals(row.Address) && row.Has(syn.Port)
                select syn.Ifindex,
         ];
     }

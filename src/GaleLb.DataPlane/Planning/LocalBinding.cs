@@ -31,5 +31,5 @@ public sealed record LocalBinding(ImmutableArray<IPAddress> SelfAddresses)
 
     /// <summary>Whether a service may get packets that belong to connections of this machine.</summary>
     public bool SharesPorts(ServiceRow service, IPAddress address) =>
-        service.Port <= HostPorts.Last && HostPorts.First <= service.LastPort && SelfAddresses.Contains(address);
+        SelfAddresses.Contains(address) && service.Ports.Spans.Any(span => span.First <= HostPorts.Last && HostPorts.First <= span.Last);
 }

@@ -281,7 +281,7 @@ public static class Planner
         {
             Ring = RingSlotOf(row, seconds.Of(row, family), slots),
             ServiceId = row.Id.Value,
-            TargetPort = new Be16(row.IsRange ? (ushort)(row.Definition.TargetPort - row.Port) : row.Definition.TargetPort),
+            TargetPort = new Be16(row.Definition.MapsEachPort ? (ushort)(row.Definition.TargetPort - row.Port) : row.Definition.TargetPort),
             Forwarding = row.Forwarding,
             Hash = row.Definition.Hash,
             Flags = FlagsOf(row),
@@ -304,7 +304,7 @@ public static class Planner
     private static GaleServiceFlag FlagsOf(ServiceRow row)
     {
         GaleServiceFlag flags = ServicePolicies.FlagsOf(row);
-        if (row.IsRange)
+        if (row.Definition.MapsEachPort)
             flags |= GaleServiceFlag.Range;
         else if (row.Definition.TargetPortSet)
             flags |= GaleServiceFlag.TargetPort;

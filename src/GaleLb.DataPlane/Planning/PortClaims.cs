@@ -70,10 +70,10 @@ internal sealed class PortClaims
         GaleAddress mapped = GaleAddress.From(address);
         if (!_taken.TryGetValue((mapped, (byte)row.Protocol), out TakenPorts? taken))
             _taken.Add((mapped, (byte)row.Protocol), taken = new TakenPorts());
-        List<PortSpan> free = [new PortSpan(row.Port, row.LastPort, row.Name)];
-        foreach (PortSpan other in taken.Within(row.Port, row.LastPort))
+        List<PortSpan> free = [.. row.Ports.Spans.Select(span => new PortSpan(span.First, span.Last, row.Name))];
+        foreach (PortSpan other in row.Ports.Spans.SelectMany(span => taken.Within(span.First, span.Last)))
         {
-            string ports = PortText.Of(Math.Max(other.First, row.Port), Math.Min(other.Last, row.LastPort));
+            string ports = PortText.Of(other.First, other.Last);
             _warnings.Add($"service {row.Name} gets nothing at {address} port {ports} {row.Protocol}: that is service {other.Service}'s");
             free = [.. free.SelectMany(span => span.Without(other))];
         }
@@ -82,14 +82,16 @@ internal sealed class PortClaims
             return;
         // Use the first free port as the key, because another range may begin with the same port as this one.
         ushort first = free[0].First;
+        // A list has one entry and blocks like a range, so that its ports need no further room in the map of services.
+        bool hasBlocks = !row.Ports.IsSingle;
         GaleServiceKey key = new()
         {
             Address = mapped,
             Port = new Be16(first),
             Protocol = (byte)row.Protocol,
-            Range = row.IsRange ? (byte)1 : (byte)0,
+            Range = hasBlocks ? (byte)1 : (byte)0,
         };
-        GaleRangeKey[] blocks = row.IsRange
+        GaleRangeKey[] blocks = hasBlocks
             ? [.. free.SelectMany(span => GaleRangeKey.Cover(mapped, (byte)row.Protocol, span.First, span.Last))]
             : [];
         if (Services.Count >= GaleLimit.ServicesMax || Ranges.Count + blocks.Length > GaleLimit.RangesMax)
@@ -134,12 +136,15 @@ internal sealed class PortClaims
                 _ranges.Add(span);
         }
 
+        /// <summary>Returns the taken parts of a range, in order.</summary>
         public IEnumerable<PortSpan> Within(ushort first, ushort last)
         {
             IEnumerable<PortSpan> single = _single.Values.Where(span => span.First >= first && span.First <= last);
             if (first == last)
                 single = _single.TryGetValue(first, out PortSpan one) ? new[] { one } : Array.Empty<PortSpan>();
-            return single.Concat(_ranges.Where(span => span.First <= last && span.Last >= first)).OrderBy(span => span.First);
+            IEnumerable<PortSpan> parts = _ranges.Where(span => span.First <= last && span.Last >= first)
+                .Select(span => span with { First = Math.Max(span.First, first), Last = Math.Min(span.Last, last) });
+            return single.Concat(parts).OrderBy(span => span.First);
         }
     }
 

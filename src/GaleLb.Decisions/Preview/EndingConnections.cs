@@ -56,7 +56,8 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
     public IEnumerable<(string Service, TimeSpan From, TimeSpan To)> FindShorterTimeouts() => (
         from old in _before.Services
         from next in _later[0].At(old.Protocol, old.Address)
-        where (old.Forwarding, next.Forwarding) is (ForwardingMode.L4, ForwardingMode.L4) && (next.Has(old.Port) || old.Has(next.Port))
+        where (old.Forwarding, next.Forwarding) is (ForwardingMode.L4, ForwardingMode.L4)
+        where next.Ports.FindShared(old.Ports) is not null
         where IdleTimeoutOf(next) < IdleTimeoutOf(old)
         select (next.Name, IdleTimeoutOf(old), IdleTimeoutOf(next))).Distinct();
 
@@ -74,8 +75,10 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
     private static List<ServiceRow>? FindSuccessors(Rows rows, ServiceRow service)
     {
         List<ServiceRow> successors = [];
-        for (int port = service.Port; port <= service.LastPort; port = successors[^1].LastPort + 1)
+        foreach (int port in service.Ports.Spans.SelectMany(span => Enumerable.Range(span.First, span.Last - span.First + 1)))
         {
+            if (successors is [.., var last] && last.Has(port))
+                continue;
             if (rows.Find(service.Protocol, service.Address, port) is not { } next || !AdmitsAllOf(next.Definition, service.Definition))
                 return null;
             // Replicas remember the node of a flow by its hash.

@@ -50,8 +50,8 @@ internal sealed class ForeignServers(ClusterState state, string groupName)
     /// <summary>The ports to which a service sends the data of clients, or those of its check.</summary>
     private static IEnumerable<Ports> TargetsOf(ServiceDefinition service, ushort nodePort)
     {
-        if (service.Forwarding == ForwardingMode.L4)
-            yield return Ports.Of(service, service.PortOn(nodePort));
+        foreach (Ports ports in service.Forwarding == ForwardingMode.L4 ? Ports.Of(service, service.PortsOn(nodePort)) : [])
+            yield return ports;
         // A check that only connects learns nothing about a server.
         if (service.HealthCheck is { } check && check is not { Type: CheckType.Tcp, Send: "", Expect: "", Steps.IsEmpty: true })
         {
@@ -85,16 +85,18 @@ internal sealed class ForeignServers(ClusterState state, string groupName)
             where node.Group != groupName
             from service in Services
             where service.Group != groupName && service.Includes(node)
-            select new Server(Ports.Of(service, service.PortOn(node.Port)), service);
+            from ports in Ports.Of(service, service.PortsOn(node.Port))
+            select new Server(ports, service);
         IEnumerable<ServiceDefinition> listening =
             ByAddress[key].Concat(IsOfMember(address) ? Services.Where(s => s.Group != groupName && s.Addresses.IsEmpty) : []);
-        return _servers[key] = [.. ofNodes, .. listening.Select(service => new Server(Ports.Of(service, service.Port), service))];
+        return _servers[key] =
+            [.. ofNodes, .. listening.SelectMany(owner => Ports.Of(owner, owner.Ports), (owner, ports) => new Server(ports, owner))];
     }
 
     private readonly record struct Ports(Protocol Protocol, int First, int Last)
     {
-        public static Ports Of(ServiceDefinition service, int first) =>
-            new(service.Protocol, first, first + service.LastPort - service.Port);
+        public static IEnumerable<Ports> Of(ServiceDefinition service, ServicePorts ports) =>
+            ports.Spans.Select(span => new Ports(service.Protocol, span.First, span.Last));
 
         public bool Overlaps(Ports other) => Protocol == other.Protocol && First <= other.Last && other.First <= Last;
 

@@ -55,6 +55,7 @@ internal static class StateDocuments
         {
             Port = defined.Port,
             LastPort = defined.LastPort,
+            Ports = defined.Ports.Listed,
             TargetPort = defined.TargetPort,
             TargetPortSet = defined.TargetPortSet,
             SlowStartMs = defined.SlowStartMs,

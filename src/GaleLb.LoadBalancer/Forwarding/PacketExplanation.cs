@@ -135,7 +135,7 @@ internal sealed record PacketExplanation(
         }
         why.Add(
             $"{Name(protocol)} {destination} is service {found.Name}, "
-            + $"{Name(found.Forwarding)}{(found.IsRange ? $", ports {PortText.Of(found.Port, found.LastPort)}" : "")}.");
+            + $"{Name(found.Forwarding)}{(found.Ports.IsSingle ? "" : $", ports {found.Ports}")}.");
         if (table.Blocks.FirstOrDefault(block => new IPNetwork(block.Address, block.Length).Contains(source.Address)) is { } range)
         {
             why.Add($"{source.Address} is blocked by {range}.");

@@ -46,7 +46,7 @@ internal static class ServiceWarnings
             : null;
 
     private static string? IgnoredPorts(ServiceDefinition service, NodeRecord[] withPort) =>
-        withPort.Where(node => (node.Port < service.Port || node.Port > service.LastPort) && service.Includes(node))
+        withPort.Where(node => !service.Ports.Has(node.Port) && service.Includes(node))
             .Select(node => $"{node.Name} ({node.Port})").ToArray() is [_, ..] nodes
             ? $"only L4 changes ports, so clients arrive at port {service.Port}, and not at that of {Finding.Some(nodes)}"
             : null;

@@ -57,9 +57,9 @@ internal sealed class OwnPorts(
     {
         foreach (ServiceDefinition service in IsOfMember(node.Address) ? services.Where(service => service.Includes(node)) : [])
         {
-            int first = service.PortOn(node.Port), last = first + service.LastPort - service.Port;
+            ServicePorts targets = service.PortsOn(node.Port);
             int[] checkedPorts = service.HealthCheck is { } check ? [check.Port, check.FallbackPort] : [];
-            int port = _ports.FirstOrDefault(port => checkedPorts.Contains(port) || (port >= first && port <= last));
+            int port = _ports.FirstOrDefault(port => checkedPorts.Contains(port) || targets.Has(port));
             if (port != 0)
             {
                 return $"service '{service.Name}' of group '{service.Group}' sends to node '{node.Name}', and "

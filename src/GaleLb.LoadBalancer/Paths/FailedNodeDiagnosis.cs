@@ -75,12 +75,12 @@ internal sealed class FailedNodeDiagnosis(ITableSource tables, IStateSource stor
 
     private async Task<ProbedPort?> TryPortAsync(ServiceRow service, NodeRecord node, CancellationToken stop)
     {
-        // Other ports of a range may be open, and with L2 and L3 the server may listen only at the address of the service.
+        // Other ports of a range or list may be open, and with L2 and L3 the server may listen only at the address of the service.
         bool? isOpen = await ProbeAsync(service, node, stop) switch
         {
             PortState.Open or PortState.Quiet => true,
             PortState.Absent => false,
-            PortState.Closed when service is { Forwarding: ForwardingMode.L4, IsRange: false } => false,
+            PortState.Closed when service is { Forwarding: ForwardingMode.L4, Definition.MapsEachPort: false } => false,
             // The machine runs, and no healthy node could take its clients.
             PortState.Closed when node.IsSpared => true,
             _ => null,

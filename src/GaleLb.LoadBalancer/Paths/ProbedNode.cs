@@ -22,7 +22,7 @@ internal sealed record ProbedNode(NodeRecord Record, ServiceRow[] Services, bool
             return null;
         Func<ServiceRecord, bool> isProbed = node.IsSuspect ? service => service.Definition.Probes : ProbedServices.AllowsConnections;
         ServiceRow[] probed = [.. all.Where(isProbed).Take(LifeDiagnosis.EndpointsMax).Select(service => rows[service.Name].First())];
-        return new ProbedNode(node, probed, probed.Length < all.Length || probed.Any(service => service.IsRange));
+        return new ProbedNode(node, probed, probed.Length < all.Length || probed.Any(service => service.Definition.MapsEachPort));
     }
 
     /// <summary>Whether the node works. A refusal brings an unanswered node back only where no server need listen.</summary>

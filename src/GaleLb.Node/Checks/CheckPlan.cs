@@ -118,7 +118,8 @@ internal static class CheckPlan
     private static IEnumerable<PortRange> PortsOf(NodeIdentityOptions node, IEnumerable<ServiceConfig> services)
     {
         IEnumerable<(int First, int More)> valid = services
-            .Select(service => (First: PortOf(node, service), More: IsRange(service) ? (int)(service.LastPort - service.Port) : 0))
+            .SelectMany(service => service.FurtherPorts.Select(port => (First: (int)port, More: 0))
+                .Prepend((First: PortOf(node, service), More: IsRange(service) ? (int)(service.LastPort - service.Port) : 0)))
             .Where(ports => ports.First > 0 && ports.First + ports.More <= ushort.MaxValue);
         return valid.Select(ports => new PortRange((ushort)ports.First, (ushort)(ports.First + ports.More))).Distinct();
     }

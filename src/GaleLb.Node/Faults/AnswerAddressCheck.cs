@@ -46,7 +46,7 @@ internal sealed class AnswerAddressCheck(NodeOptions options, Func<IPAddress, bo
             return null;
         bool asks = check.Type == CheckType.Dns || check.Expect.Length > 0 || check.Steps.Any(step => !step.Sends);
         bool isOfClients = check.Port == 0 || (check.Port >= service.Port && check.Port <= Math.Max(service.Port, service.LastPort));
-        return asks && isOfClients ? check : null;
+        return asks && (isOfClients || service.FurtherPorts.Contains(check.Port)) ? check : null;
     }
 
     private static IPAddress SourceFor(IPAddress service, IPAddress own)

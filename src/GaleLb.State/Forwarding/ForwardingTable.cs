@@ -131,7 +131,7 @@ public static class NodeRows
 }
 
 /// <summary>
-/// One address of a service, with its protocol and its port or range of ports. If <paramref name="Address"/> is null (<em>self</em>), each
+/// One address of a service, with its protocol and its ports. If <paramref name="Address"/> is null (<em>self</em>), each
 /// replica uses its own public address, which is therefore not part of the table.
 /// </summary>
 /// <param name="Definition">
@@ -156,8 +156,7 @@ public sealed record ServiceRow(ServiceId Id, IPAddress? Address, ServiceDefinit
 
     public ushort Port => Definition.Port;
 
-    /// <inheritdoc cref="ServiceDefinition.LastPort"/>
-    public ushort LastPort => Definition.LastPort;
+    public ServicePorts Ports => Definition.Ports;
 
     public bool IsRange => Definition.IsRange;
 
@@ -176,17 +175,17 @@ public sealed record ServiceRow(ServiceId Id, IPAddress? Address, ServiceDefinit
     /// <summary>The group that may read the records of connections; null for none. It is not a part of the digest.</summary>
     public string? LogGroup => Definition is { LogConnections: true, Group.Length: > 0 } ? Definition.Group : null;
 
-    public bool Has(int port) => port >= Port && port <= LastPort;
+    public bool Has(int port) => Ports.Has(port);
 
     /// <summary>
-    /// Returns the port on which a node receives packets that clients send to <paramref name="port"/>. The ports of a range keep their
-    /// order, and the port that a node reports does not apply to them.
+    /// Returns the port on which a node receives packets that clients send to <paramref name="port"/>. With
+    /// <see cref="ServiceDefinition.MapsEachPort"/>, the ports keep their distances.
     /// </summary>
     public ushort PortAt(NodeRow node, ushort port)
     {
         if (Forwarding != ForwardingMode.L4)
             return port;
-        return IsRange ? (ushort)(Definition.TargetPort + (port - Port)) : Definition.PortOn(node.Port);
+        return Definition.MapsEachPort ? (ushort)(Definition.TargetPort + (port - Port)) : Definition.PortOn(node.Port);
     }
 }
 

@@ -73,9 +73,10 @@ internal static class ForwardingTableDigest
         return ImmutableCollectionsMarshal.AsImmutableArray(SHA256.HashData(MemoryMarshal.AsBytes(values)));
     }
 
-    /// <summary>Whether the key, one of its choices or one of its own keys is too new for the fixed places.</summary>
+    /// <summary>Whether the key, one of its values or one of its own keys is too new for the fixed places.</summary>
     private static bool HasLaterValues(Key<ServiceDefinition> key) => key.Since > FixedLayoutVersion || key.Kind switch
     {
+        KeyKind<ServicePorts> => true,
         ChoiceKind kind => kind.Choices.Any(choice => choice.Since > FixedLayoutVersion),
         TableKind<ClientLimits> kind => kind.Table.Stored.Any(limit => limit.Since > FixedLayoutVersion),
         _ => false,
@@ -143,7 +144,7 @@ internal static class ForwardingTableDigest
         writer.Bool(service.Ring is not null);
         writer.U32(service.Ring?.Value ?? 0);
         if (service.IsRange)
-            writer.U16(service.LastPort);
+            writer.U16(defined.LastPort);
         Write(writer, defined.Allow);
         if (!hasPolicy)
             return;

@@ -24,8 +24,7 @@ public static class KeyKinds
     internal static readonly KeyKind<IPEndPoint> Endpoint =
         new(static (scoped ref c, server) => new(c.Address(server?.Address), c.U16((ushort?)server?.Port)));
 
-    internal static readonly KeyKind<ServicePorts> Ports =
-        new(static (scoped ref c, ports) => new(c.U16(ports.First), c.U16(ports.Last))) { Placeholder = "PORT[-PORT]" };
+    internal static readonly KeyKind<ServicePorts> Ports = new(ServicePorts.Fields) { Placeholder = "PORT[-PORT|,PORT...]" };
 
     internal static readonly KeyKind<StatusRange> Statuses =
         new(static (scoped ref c, range) => new(c.U16(range.First), c.U16(range.Last)));

@@ -36,13 +36,19 @@ public static class ServiceKeys
 
     /// <summary>It also sets the target port, so it precedes <see cref="TargetPort"/>.</summary>
     public static readonly Key<ServiceDefinition> Port = All.Add<ServicePorts>(new(
-        tag: 3, "port", KeyKinds.Ports, s => new(s.Port, s.LastPort),
-        (s, v) => s with { Port = v.First, LastPort = v.Last, TargetPort = v.First, TargetPortSet = false })
+        tag: 3, "port", KeyKinds.Ports, s => s.Ports,
+        (s, v) => s with { Port = v.First, LastPort = v.Last, FurtherPorts = v.Further, TargetPort = v.First, TargetPortSet = false })
     {
-        Help = "Port or range of ports to which clients connect. Services with the same address and protocol cannot share a port.",
+        Help = "Port, range or list of ports to which clients connect. The check of a list uses its first port. Services with the same "
+            + "address and protocol cannot share a port.",
         IsRequired = true,
         InDigest = InDigest.Always,
-        ValueSince = s => s.IsRange ? StateVersions.PortRanges : 1,
+        ValueSince = s => s switch
+        {
+            { IsList: true } => StateVersions.PortLists,
+            { IsRange: true } => StateVersions.PortRanges,
+            _ => 1,
+        },
         ReachesPackets = true,
     });
 
@@ -119,7 +125,7 @@ public static class ServiceKeys
         (s, v) => s with { TargetPort = (ushort)v, TargetPortSet = true })
     {
         Help = "Port on which nodes serve. It takes precedence over the nodes' service_port. For a range of ports, this is the first "
-            + "port on the nodes. Without it, a range has the same ports on the nodes.",
+            + "port on the nodes. All ports of a list lead to it. Without it, a range or list has the same ports on the nodes.",
         WhenOmitted = "the service's own port",
         DigestText = s => $"{s.TargetPort}",
         ReachesPackets = true,

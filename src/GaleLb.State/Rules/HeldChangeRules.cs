@@ -15,11 +15,12 @@ internal static class HeldChangeRules
     public static bool AreInForce(Transition t) => t.State.StateVersion >= StateVersions.HeldChanges && t.Overrides != Overrides.Force;
 
     /// <summary>Adds the check that the service has used so far, if that is known and fits its new definition.</summary>
-    public static PendingCheck WithFormerCheck(Transition t, PendingCheck pending, ServiceRecord before, ServiceDefinition after)
+    public static PendingCheck WithFormerCheck(
+        Transition t, PendingCheck pending, ServiceRecord before, ServiceCheck? check, ServiceDefinition after)
     {
         if (!AreInForce(t) || before.Pending is { Former: null })
             return pending;
-        PendingCheck whole = pending with { Former = new FormerCheck(before.Forwarded.HealthCheck, ChangeStage.Checking) };
+        PendingCheck whole = pending with { Former = new FormerCheck(check, ChangeStage.Checking) };
         return whole.ApplyTo(after).Check() is null ? whole : pending;
     }
 

@@ -56,13 +56,13 @@ internal static class ServiceCheckRules
 
     private static PendingCheck ChoosePending(Transition t, ServiceRecord before, ServiceDefinition after)
     {
-        ServiceDefinition former = before.Forwarded;
+        ServiceDefinition former = PortListRules.Translate(t, before.Forwarded, after);
         if (before.Pending is { IsNew: true } || former.Protocol != after.Protocol)
             return PendingCheck.New;
         PendingCheck kept = new(IsNew: false, former.TargetPort, former.TargetPortSet, former.ProxyProtocol);
         bool keepsModeOrPort = former.Forwarding == after.Forwarding || former.TargetPort == after.TargetPort;
         if (keepsModeOrPort && kept.ApplyTo(after).Check() is null)
-            return HeldChangeRules.WithFormerCheck(t, kept, before, after);
+            return HeldChangeRules.WithFormerCheck(t, kept, before, former.HealthCheck, after);
         // The former target does not fit. If clients only take another path, the nodes stay and get the new target at once. With the
         // scheduler first, a standby may listen there.
         bool isOtherPath = former.Forwarding != after.Forwarding && former.Port == after.Port;

@@ -68,7 +68,6 @@ internal static class ServiceIdRules
     {
         public (string, IPAddress?) Key => (Service.Name, Endpoint.Address);
 
-        public bool SharesPortsWith(Row other) =>
-            Service.Protocol == other.Service.Protocol && Service.Port <= other.Service.LastPort && other.Service.Port <= Service.LastPort;
+        public bool SharesPortsWith(Row other) => ServiceCollision.FindPort(Service, other.Service) is not null;
     }
 }

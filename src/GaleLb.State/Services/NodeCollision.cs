@@ -23,6 +23,7 @@ public sealed record NodeCollision(ServiceDefinition Service, NodeDefinition Nod
     {
         { Forwarding: not ForwardingMode.L4 } => $"with forwarding {Service.Forwarding}, every node needs an address of its own",
         { IsRange: true } => "with a range of ports, every node needs an address of its own",
+        { IsList: true } => "with a list of ports, every node needs an address of its own",
         { TargetPortSet: true } => "without target_port, each of them can have its own port",
         _ => "expected another port or address",
     };

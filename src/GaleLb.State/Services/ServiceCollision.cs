@@ -12,9 +12,8 @@ public static class ServiceCollision
     /// </summary>
     public static string? Find(ServiceDefinition a, ServiceDefinition b)
     {
-        if (!SharePort(a, b))
+        if (FindPort(a, b) is not { } port)
             return null;
-        ushort port = Math.Max(a.Port, b.Port);
         string protocol = a.Protocol == Forwarding.Protocol.Tcp ? "tcp" : "udp";
         if (a.Addresses.IsEmpty || b.Addresses.IsEmpty)
             return a.Addresses.IsEmpty && b.Addresses.IsEmpty ? $"self:{port}/{protocol}" : null;
@@ -27,7 +26,7 @@ public static class ServiceCollision
         return null;
     }
 
-    /// <summary>Whether two services have a port and its protocol in common, at whatever addresses.</summary>
-    public static bool SharePort(ServiceDefinition a, ServiceDefinition b) =>
-        a.Protocol == b.Protocol && a.Port <= b.LastPort && b.Port <= a.LastPort;
+    /// <summary>Returns the lowest port that two services have for one protocol, at whatever addresses; null if there is none.</summary>
+    public static ushort? FindPort(ServiceDefinition a, ServiceDefinition b) =>
+        a.Protocol == b.Protocol ? a.Ports.FindShared(b.Ports) : null;
 }

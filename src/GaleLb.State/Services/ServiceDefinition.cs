@@ -23,7 +23,7 @@ public sealed partial record ServiceDefinition(
     private readonly bool? _targetPortSet;
     private readonly ushort? _lastPort;
 
-    /// <summary>The last port; equal to <see cref="Port"/> if there is only one.</summary>
+    /// <summary>The last port of a range; otherwise equal to <see cref="Port"/>.</summary>
     public ushort LastPort
     {
         get => _lastPort ?? Port;
@@ -31,6 +31,19 @@ public sealed partial record ServiceDefinition(
     }
 
     public bool IsRange => LastPort != Port;
+
+    /// <summary>The ports of a list after <see cref="Port"/>. Checks and probes use only that first one.</summary>
+    public ImmutableArray<ushort> FurtherPorts { get; init; } = [];
+
+    public bool IsList => !FurtherPorts.IsEmpty;
+
+    public ServicePorts Ports => new(Port, LastPort) { Further = FurtherPorts };
+
+    /// <summary>
+    /// Whether each port leads to a port of its own on the nodes, whatever port a node has. That holds for a range, and for a list
+    /// without a target port.
+    /// </summary>
+    public bool MapsEachPort => IsRange || (IsList && !TargetPortSet && TargetPort == Port);
 
     /// <summary>The number of rows in the forwarding table: one for each address, and one for <em>self</em>.</summary>
     public int Rows => Math.Max(1, Addresses.Length);
@@ -79,30 +92,40 @@ public sealed partial record ServiceDefinition(
         stateVersion >= StateVersions.SafeDefaults && this is { HealthCheck: null, Protocol: Protocol.Udp, IsRange: false };
 
     /// <summary>Why the check needs a port; null if it has one, or can use that of the service.</summary>
-    public string? CheckPortFault => HealthCheck is { Port: 0 } check && !HasPortFor(check)
-        ? "a port is expected, because the service has no single TCP port"
-        : null;
+    public string? CheckPortFault => (HealthCheck, Port) switch
+    {
+        ({ Port: 0 } check, _) when !HasPortFor(check) => "a port is expected, because the service has no single TCP port",
+        ({ Port: 0, Type: CheckType.Https or CheckType.Tls }, 80) or ({ Port: 0, Type: CheckType.Http }, 443) when MapsEachPort =>
+            $"a port is expected, because the first one of the list, {Port}, is unusual for this type of check",
+        _ => null,
+    };
 
     private bool IsCheckable => Protocol == Protocol.Tcp && !IsRange;
 
     private bool HasPortFor(ServiceCheck check) => !IsRange && (Protocol == Protocol.Tcp || check.SpeaksUdp);
 
-    /// <summary>The port on which a node receives the service's packets; the first one of a range.</summary>
+    /// <summary>The port on which a node receives the service's packets; the first one of a range or list.</summary>
     /// <param name="nodePort">The port that the node has for all services; 0 for none.</param>
     public ushort PortOn(ushort nodePort)
     {
         if (Forwarding != ForwardingMode.L4)
             return Port;
-        return IsRange || TargetPortSet || nodePort == 0 ? TargetPort : nodePort;
+        return MapsEachPort || TargetPortSet || nodePort == 0 ? TargetPort : nodePort;
+    }
+
+    /// <summary>All ports on which a node receives the service's packets.</summary>
+    /// <param name="nodePort">As in <see cref="PortOn"/>.</param>
+    public ServicePorts PortsOn(ushort nodePort)
+    {
+        if (IsList && (MapsEachPort || Forwarding != ForwardingMode.L4))
+            return Ports;
+        ushort first = PortOn(nodePort);
+        return new(first, (ushort)Math.Min(first + (LastPort - Port), ushort.MaxValue));
     }
 
     /// <summary>Whether the server at a port of a node expects a PROXY protocol header.</summary>
     /// <param name="nodePort">As in <see cref="PortOn"/>.</param>
-    public bool ExpectsHeaderAt(int port, ushort nodePort)
-    {
-        int offset = port - PortOn(nodePort);
-        return ProxyProtocol && offset >= 0 && offset <= LastPort - Port;
-    }
+    public bool ExpectsHeaderAt(int port, ushort nodePort) => ProxyProtocol && PortsOn(nodePort).Has(port);
 
     /// <summary>Whether another definition has the same check, target port and PROXY header.</summary>
     public bool HasTargetOf(ServiceDefinition other) =>
@@ -134,6 +157,8 @@ public sealed partial record ServiceDefinition(
             return ("port", "a port is from 1 to 65535, not 0");
         if (LastPort < Port)
             return ("last_port", $"the last port of a range must not be below the first; {LastPort} is below {Port}");
+        if (Ports.FindListFault() is { } list)
+            return ("port", list);
         if (TargetPort == 0)
             return ("target_port", "a port is from 1 to 65535, not 0");
         if (TargetPort + (LastPort - Port) > ushort.MaxValue)
@@ -225,7 +250,7 @@ public sealed partial record ServiceDefinition(
         options.AddRange(Policy.Select(setting => (StateText)$"{setting.Key} {setting.Value}"));
         return new StateText(
             TextCode.Service, Name, Protocol == Protocol.Udp ? TextCode.Udp : TextCode.Tcp, string.Join(',', Addresses),
-            PortText.Of(Port, LastPort), TargetPort,
+            Ports.ToString(), IsList ? PortsOn(nodePort: 0).ToString() : (StateText)TargetPort,
             Forwarding switch { ForwardingMode.L4 => TextCode.L4, ForwardingMode.L3 => TextCode.L3, _ => TextCode.L2 },
             new StateText(TextCode.List, [.. options]));
     }

@@ -118,7 +118,7 @@ public static class SettingsDigest
         ];
 
         static bool HaveSamePorts(ServiceDefinition one, ServiceDefinition other) =>
-            one.Port == other.Port && one.LastPort == other.LastPort && one.TargetPort == other.TargetPort;
+            one.Ports == other.Ports && one.TargetPort == other.TargetPort;
 
         static string? TargetPort(bool isSet, ServiceDefinition service) =>
             isSet ? service.TargetPort.ToString(CultureInfo.InvariantCulture) : null;

@@ -100,7 +100,8 @@ public sealed class RangePlanTests
 
             // Testing every port would take too long. This tests both ends, where errors are most likely, and the ports around them.
             foreach (int port in rows.SelectMany(
-                r => new[] { r.Port - 1, r.Port, (r.Port + r.LastPort) / 2, r.LastPort, r.LastPort + 1 }).Where(p => p is > 0 and < 65_536))
+                r => new[] { r.Port - 1, r.Port, (r.Port + r.Ports.Last) / 2, r.Ports.Last, r.Ports.Last + 1 })
+                .Where(p => p is > 0 and < 65_536))
             {
                 Holder((ushort)port).Should().Be(rows.Find(r => r.Has(port))?.Id.Value, $"port {port}, seed {seed}");
             }
@@ -120,6 +121,62 @@ public sealed class RangePlanTests
             $"{(9 * 512) - GaleLimit.ServicesMax} addresses of services get nothing here: the kernel's maps hold {GaleLimit.ServicesMax} "
             + "addresses with their ports");
     }
+
+    [Fact]
+    public void Plan_List_HasOneEntryForItsPortsAndLeavesThoseBetween()
+    {
+        Apply(Of(1, [List(1, null, 443, 80, 8443), Service(2, null, 100, null)], [], []));
+
+        (Holder(79), Holder(80), Holder(81), Holder(100), Holder(443), Holder(444), Holder(8443))
+            .Should().Be((null, 1, null, 2, 1, null, 1));
+        _image.Services.Should().HaveCount(2);
+    }
+
+    [Theory]
+    [InlineData(80, false, 0, GaleServiceFlag.Range)]
+    [InlineData(80, true, 80, GaleServiceFlag.TargetPort)]
+    [InlineData(8080, true, 8080, GaleServiceFlag.TargetPort)]
+    [InlineData(8080, false, 8080, GaleServiceFlag.None)]
+    public void Plan_List_KeepsThePortsUnlessItHasATargetPort(ushort target, bool isSet, ushort stored, GaleServiceFlag flag)
+    {
+        Apply(Of(1, [List(1, null, 80, 443).With(d => d with { TargetPort = target, TargetPortSet = isSet })], [], []));
+
+        GaleService entry = _image.Services.Values.Single();
+        (entry.TargetPort.Host, entry.Flags & (GaleServiceFlag.Range | GaleServiceFlag.TargetPort)).Should().Be((stored, flag));
+    }
+
+    [Fact]
+    public void Plan_ListOfSelfBesideARangeOfAnOwnAddress_KeepsItsOtherPorts()
+    {
+        ForwardingTable table = Of(1, [List(1, null, 150, 80), Range(2, Self, 100, 200)], [], []);
+
+        Apply(table);
+
+        (Holder(80), Holder(150)).Should().Be((1, 2));
+        Planner.Overlaps(table, Binding).Should()
+            .Equal("service service-1 gets nothing at 192.0.2.1 port 150 Tcp: that is service service-2's");
+    }
+
+    [Fact]
+    public void Plan_FromOnePortToListsAndBack_NeverLosesThatPort()
+    {
+        Apply(Of(1, [Service(1, null, 80, null)], [], []));
+        ushort[][] steps = [[80, 443], [443, 80], [80]];
+
+        foreach (ushort[] ports in steps)
+        {
+            foreach (MapOperation operation in Planner.Plan(_image, Of(2, [List(1, null, ports)], [], []), Binding, 0, 0))
+            {
+                _image.Record(operation, 0);
+                Holder(80).Should().Be(1, $"after {operation}");
+            }
+        }
+
+        Holder(443).Should().BeNull();
+    }
+
+    private static ServiceRow List(int id, IPAddress? address, params ushort[] ports) =>
+        Service(id, address, ports[0], null, ports[0]).With(d => d with { FurtherPorts = [.. ports[1..]], TargetPortSet = false });
 
     private static ServiceRow Range(int id, IPAddress? address, ushort first, ushort last, uint? ring = null) =>
         Service(id, address, first, ring, first).With(d => d with { LastPort = last });

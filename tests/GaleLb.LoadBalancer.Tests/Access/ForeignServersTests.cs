@@ -11,6 +11,20 @@ public sealed class ForeignServersTests
     private const string Server = "10.98.5.1", Own = "addresses = ['10.98.9.2']\n";
 
     [Theory]
+    [InlineData(Server, "[81, 9000]", 1)]
+    [InlineData(Server, "[81, 9001]", 0)]
+    [InlineData("10.98.9.1", "[81, 80]", 1)]
+    [InlineData(Second, "[81, 5555]", 1)]
+    public async Task Node_OfAListOfPorts_IsRejectedForAnyOfThem(string address, string ports, int rejections)
+    {
+        await using TenantCluster cluster = await StartWithBlogAsync();
+
+        string shop = $"[[services]]\nname = 'shop'\nport = {ports}\n{Own}";
+
+        (await cluster.PutAsync("local", shop + Node("shop-1", address))).Should().HaveCount(rejections);
+    }
+
+    [Theory]
     [InlineData(Server, "target_port = 9000", "", true)]
     [InlineData(Server, "", "port = 9000", true)]
     [InlineData(Server, "check = { type = 'http', port = 9000 }", "", true)]

@@ -32,6 +32,7 @@ public sealed class FailedNodeDiagnosisTests
     [InlineData("l2", "Closed", "Open", "Unreachable")]
     [InlineData("range", "Absent", "Closed", "Unreachable")]
     [InlineData("range", "Closed", "Open", "Unknown")]
+    [InlineData("list", "Closed", "Open", "Unknown")]
     [InlineData("unprobed", "Absent", "Open", "Unknown")]
     [InlineData("tcp l2", "Closed Closed", "Open Closed", "Unknown")]
     [InlineData("tcp l2", "Absent Absent", "Open Absent", "Unreachable")]
@@ -146,6 +147,7 @@ public sealed class FailedNodeDiagnosisTests
     [InlineData("l2", "Closed", null)]
     [InlineData("l2", "Absent", false)]
     [InlineData("range", "Closed", null)]
+    [InlineData("list", "Closed", null)]
     [InlineData("unprobed", "Absent", null)]
     public async Task TryPorts_Suspect_IsClosedOnlyIfNoClientCouldConnect(string service, string found, bool? isOpen)
     {
@@ -216,6 +218,7 @@ public sealed class FailedNodeDiagnosisTests
             "udp" => tcp with { Protocol = Protocol.Udp },
             "l2" => tcp with { Forwarding = ForwardingMode.L2, Addresses = [IPAddress.Parse("192.0.2.2")] },
             "range" => tcp with { LastPort = (ushort)(port + 9) },
+            "list" => tcp with { FurtherPorts = [(ushort)(port + 9)] },
             "backup" => tcp with { BackupNodes = ["down", "suspect"] },
             "unprobed" => tcp with { Probes = false },
             _ => tcp,

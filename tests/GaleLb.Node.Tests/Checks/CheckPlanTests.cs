@@ -74,6 +74,17 @@ public sealed class CheckPlanTests
     }
 
     [Fact]
+    public void LoadPortsAndProxyPorts_OfAList_HaveAllItsPorts()
+    {
+        ServiceConfig web = new() { Name = "web", Protocol = "tcp", Port = 80, TargetPort = 80, TargetPortSet = true, Forwarding = "l4" };
+        ServiceConfig[] services = [new(web) { FurtherPorts = { 443 }, UsesLoad = true, ProxyProtocol = true }];
+        NodeOptions node = TestOptions.Create(servicePort: 9000);
+
+        CheckPlan.LoadPorts(node, services).Select(range => range.ToString()).Should().Equal("80-80", "443-443");
+        CheckPlan.ProxyPorts(node, services).Should().Equal(CheckPlan.LoadPorts(node, services));
+    }
+
+    [Fact]
     public void LoadPorts_OfServicesThatUseIt_AreWhereClientsAreSent()
     {
         ServiceConfig[] services =

@@ -67,8 +67,9 @@ internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNe
         {
             ServiceConfig defined = Describe(service, service.Definition, state);
             (uint, bool) port = (defined.TargetPort, defined.TargetPortSet);
-            if (service.Pending is { Former: not null } change && (change.TargetPort, change.TargetPortSet) != port)
-                (defined.FormerTargetPort, defined.FormerTargetPortSet) = (change.TargetPort, change.TargetPortSet);
+            (uint, bool) former = (service.Forwarded.TargetPort, service.Forwarded.TargetPortSet || service.Forwarded.MapsEachPort);
+            if (service.Pending is { Former: not null } && former != port)
+                (defined.FormerTargetPort, defined.FormerTargetPortSet) = former;
             else if (service.Pending is { IsNew: false, Former: null })
                 (defined.FormerTargetPort, defined.FormerTargetPortSet) = port;
             response.Services.Add(service.IsHeld ? Describe(service, service.Checked, state) : defined);
@@ -92,7 +93,7 @@ internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNe
             Forwarding = definition.Forwarding.ToString().ToLowerInvariant(),
             UsesLoad = definition.Scheduler.Implementation().UsesLoad,
             ProxyProtocol = definition.ProxyProtocol,
-            TargetPortSet = (definition.TargetPortSet || definition.IsRange) && state.StateVersion >= StateVersions.TargetPortSet,
+            TargetPortSet = (definition.TargetPortSet || definition.MapsEachPort) && state.StateVersion >= StateVersions.TargetPortSet,
             RequiresCheck = definition.HealthCheck is not null && state.StateVersion >= StateVersions.SafeDefaults,
             HasDefaultUdpCheck = definition.HasDefaultUdpCheckIn(state.StateVersion),
             HasAddedCheck = service.HasAddedCheck(definition),
@@ -105,6 +106,7 @@ internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNe
         // Nodes that do not know the default run it as a named check. They would fail where it cannot reach a server that works.
         if (config is { HasDefaultUdpCheck: true, HasAddedCheck: false } && definition.Forwarding == ForwardingMode.L4)
             CheckMessages.AddTo(config, ServiceCheck.DefaultUdp);
+        config.FurtherPorts.AddRange(definition.PortsOn(nodePort: 0).Further.Select(port => (uint)port));
         config.Addresses.AddRange(definition.Addresses.Select(a => a.ToString()));
         return config;
     }

@@ -121,9 +121,12 @@ internal sealed class GroupGuard(
                 : state.Services.Values.Where(other => !Stays(other) && ServiceCollision.Find(other.Definition, service) is not null);
             foreach (ServiceDefinition former in formers.Select(record => record.Forwarded).Where(former => former.Group == group))
             {
-                // Only another list, name or range brings further targets. Otherwise a forbidden port could not be corrected.
+                // Only other nodes, another name or other ports bring further targets. Otherwise a forbidden port could not be corrected.
                 bool hasSameLists = former.Nodes.Equals(service.Nodes) && former.BackupNodes.SequenceEqual(service.BackupNodes);
-                if (hasSameLists && (former.Name, former.LastPort - former.Port) == (service.Name, service.LastPort - service.Port))
+                bool hasSameTargets = former.IsList || service.IsList
+                    ? former.Ports == service.Ports
+                    : former.LastPort - former.Port == service.LastPort - service.Port;
+                if (hasSameLists && hasSameTargets && former.Name == service.Name)
                     continue;
                 ServiceDefinition held = service with { TargetPort = former.TargetPort, TargetPortSet = former.TargetPortSet };
                 yield return held with { HealthCheck = former.HealthCheck };

@@ -30,7 +30,7 @@ internal sealed class ReservedPorts(
             ? null
             : $"{taken}; a service can have it from state version {StateVersions.ControlPortsAtServices} on";
 
-        bool Has(ushort port) => port >= service.Port && port <= service.LastPort;
+        bool Has(ushort port) => service.Ports.Has(port);
 
         bool IsOfMember(IPAddress address) =>
             membership.Members.Any(member => IPEndPoint.TryParse(member.Address, out IPEndPoint? at) && at.Address.Equals(address));

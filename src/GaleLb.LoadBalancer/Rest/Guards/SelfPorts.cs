@@ -22,7 +22,7 @@ internal sealed class SelfPorts(MachineAddresses machines, Func<IEnumerable<IPAd
         HashSet<IpKey>? own = null;
         foreach (ServiceDefinition other in state.Services.Values.Select(record => record.Definition).Where(other => other.Group != owner))
         {
-            if (other.Addresses.IsEmpty == service.Addresses.IsEmpty || !ServiceCollision.SharePort(service, other))
+            if (other.Addresses.IsEmpty == service.Addresses.IsEmpty || ServiceCollision.FindPort(service, other) is not { } port)
                 continue;
             // A replica that has just given up a service address can still report it as its own.
             own ??= [.. machines.OfReplicas().Except(state.Addresses.Keys), .. selfAddresses().Select(IpKey.Of)];
@@ -30,7 +30,7 @@ internal sealed class SelfPorts(MachineAddresses machines, Func<IEnumerable<IPAd
             {
                 return new Problem(
                     StatusCodes.Status409Conflict, "Refused",
-                    $"service '{other.Name}' of another owner is already at {new IPEndPoint(shared, Math.Max(service.Port, other.Port))}, "
+                    $"service '{other.Name}' of another owner is already at {new IPEndPoint(shared, port)}, "
                     + "because a service without addresses is at each replica's own ones; expected another port or address", "port");
             }
         }
@@ -39,5 +39,5 @@ internal sealed class SelfPorts(MachineAddresses machines, Func<IEnumerable<IPAd
     }
 
     private static bool HaveSameEndpoints(ServiceDefinition a, ServiceDefinition b) =>
-        (a.Port, a.LastPort, a.Protocol) == (b.Port, b.LastPort, b.Protocol) && a.Addresses.SequenceEqual(b.Addresses);
+        (a.Ports, a.Protocol) == (b.Ports, b.Protocol) && a.Addresses.SequenceEqual(b.Addresses);
 }

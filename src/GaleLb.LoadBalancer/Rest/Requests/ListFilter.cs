@@ -59,7 +59,7 @@ internal static class ListFilter
         Func<string, bool> hasState = OfWords(request, "state", ServiceStates);
         Func<ServiceRecord, bool> isFound = Search<ServiceRecord>(
             request,
-            service => [service.Name, PortText.Of(service.Definition.Port, service.Definition.LastPort),
+            service => [service.Name, service.Definition.Ports.ToString(),
                 .. service.Definition.Addresses.Select(address => address.ToString())]);
         return service => isFound(service) && MatchesState(service);
 

@@ -185,10 +185,10 @@ internal static class RequestFields
         {
             if (WholeNumber(value) is { } port and >= 0 and <= ushort.MaxValue)
                 writer.WriteNumberValue((int)port);
-            else if (Text(value) is { } range)
-                writer.WriteStringValue(range);
+            else if ((Text(value) ?? ListOfPorts(value)) is { } ports)
+                writer.WriteStringValue(ports);
             else
-                return "1 to 65535, or a range such as \"10000-10999\",";
+                return "1 to 65535, a range such as \"10000-10999\", or a list such as [80, 443],";
             return null;
         }
         if (type == typeof(bool?))
@@ -246,6 +246,13 @@ internal static class RequestFields
         && number == decimal.Truncate(number)
             ? number
             : null;
+
+    /// <summary>Returns an array of whole numbers as <see cref="PortRequest.Text"/>; null for other values.</summary>
+    private static string? ListOfPorts(JsonElement value)
+    {
+        decimal?[] items = value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray().Select(WholeNumber)] : [];
+        return items.Length == 0 || items.Contains(null) ? null : string.Join(',', items.Select(item => $"{item:0}"));
+    }
 
     /// <summary>Accepts numbers as text, since many templates write names of digits as numbers.</summary>
     private static string? Text(JsonElement value) => value.ValueKind switch

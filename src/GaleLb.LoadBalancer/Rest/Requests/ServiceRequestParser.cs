@@ -34,8 +34,8 @@ internal sealed class ServiceRequestParser(
         ServiceRecord? present = store.State.FindService(name);
         ServiceDefinition? read = present?.LastChange == ifMatch ? present?.Definition : null;
         if (request.IsWrittenBack)
-            RefuseAccidentalRange(body, present?.Definition);
-        ServiceDefinition service = ServiceKeys.Port.With(ServiceKeys.All.Blank with { Name = name }, Ports(body, read));
+            PortFields.RefuseAccidentalRange(body, present?.Definition);
+        ServiceDefinition service = ServiceKeys.Port.With(ServiceKeys.All.Blank with { Name = name }, PortFields.Read(body, read));
         service = KeyRequests.Read(body, ServiceKeys.All, service, read);
 
         // A request with an outdated If-Match gets 412, or its first answer if it is repeated.
@@ -91,42 +91,8 @@ internal sealed class ServiceRequestParser(
             return service;
         if (service.TargetPort != present.TargetPort)
             return service with { TargetPortSet = service.TargetPort != service.Port };
-        bool follows = ServicePorts.MovesTargetPort(
-            new(present.Port, present.LastPort), new(service.Port, service.LastPort), usesNat: service.Forwarding == ForwardingMode.L4);
+        bool follows = ServicePorts.MovesTargetPort(present.Ports, service.Ports, usesNat: service.Forwarding == ForwardingMode.L4);
         return follows && service.Port != present.Port ? service with { TargetPort = service.Port } : service;
-    }
-
-    /// <summary>An answer has a single port twice. Changing only the first one from 8080 to 80 would open 8,001 ports.</summary>
-    private static void RefuseAccidentalRange(ServiceRequest body, ServiceDefinition? present)
-    {
-        if (body is not { Port: { Range: null } port, LastPort: { } last } || port.Number >= last)
-            return;
-        bool mayBeSlip = present is null || (!present.IsRange && present.Port == last);
-        if (mayBeSlip)
-            throw Problem.Invalid("last_port", $"{port} expected, as in port; not {last}. For a range, write port as \"{port}-{last}\"");
-    }
-
-    /// <param name="read">The definition that the request is based on; null if unknown. A client that repeats its port without last_port
-    /// does not support port ranges, so an existing range is kept.</param>
-    private static ServicePorts Ports(ServiceRequest body, ServiceDefinition? read)
-    {
-        if (body.Port is not { } port)
-            throw Problem.Invalid("port", "the port that clients connect to, 1 to 65535, expected");
-        if (port.Range is { } range)
-        {
-            if (!ServicePorts.TryParse(range, out ServicePorts ports))
-                throw Problem.Invalid("port", $"1 to 65535, or {ServicePorts.Expected}, expected; not {port}");
-            return body.LastPort is null || body.LastPort == ports.Last
-                ? ports : throw Problem.Invalid(
-                    "last_port", $"{ports.Last} or nothing expected, because port contains the range; not {body.LastPort}");
-        }
-
-        if (port.Number is < 1 or > 65535)
-            throw Problem.Invalid("port", $"1 to 65535 expected, not {port}");
-        int last = body.LastPort ?? (read?.Port == port.Number ? read.LastPort : port.Number);
-        if (last < port.Number || last > 65535)
-            throw Problem.Invalid("last_port", $"{port} to 65535, or nothing for a single port, expected; not {last}");
-        return new ServicePorts((ushort)port.Number, (ushort)last);
     }
 
     /// <summary>Refuses services at ports of replicas or at addresses of machines, since clients could not reach them.</summary>

@@ -68,6 +68,7 @@ internal sealed class ServiceApi(
         {
             Port = definition.Port,
             LastPort = definition.LastPort,
+            Ports = definition.Ports.Listed,
             TargetPort = definition.TargetPort,
             TargetPortSet = definition.TargetPortSet,
             ChangeHeld = service.HasFailedChange,

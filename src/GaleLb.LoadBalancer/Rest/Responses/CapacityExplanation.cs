@@ -28,7 +28,8 @@ internal static class CapacityExplanation
         }
 
         ILookup<NodeIndex, PortUse> uses = capacity.Ports
-            .Where(use => use.Protocol == service.Protocol && use.Port == (service.IsRange ? found.NodePort : service.PortAt(use.Node, 0)))
+            .Where(use => use.Protocol == service.Protocol)
+            .Where(use => use.Port == (service.Definition.MapsEachPort ? found.NodePort : service.PortAt(use.Node, 0)))
             .Where(use => use.Node.Address.AddressFamily == node.Address.AddressFamily)
             .ToLookup(use => use.Node.SecondOf ?? use.Node.Index);
         if (uses[node.SecondOf ?? node.Index].FirstOrDefault() is not { Share: >= Capacity.WarningShare } own)

@@ -13,6 +13,19 @@ namespace GaleLb.LoadBalancer.Tests.Nodes.Heartbeats;
 public sealed class NodeConfigTests
 {
     [Fact]
+    public async Task Current_AListOfPorts_IsCheckedAtItsFirstPortWhateverPortANodeHas()
+    {
+        await using NodeSide side = new();
+        side.Apply(new RaiseStateVersion(StateVersions.PortLists));
+
+        side.Apply(new AddService(new("site", [], 443, Protocol.Tcp, ForwardingMode.L4, default, 443) { FurtherPorts = [80] }));
+
+        ServiceConfig site = new NodeConfig(side.Store, () => null).Current.Services.Single(service => service.Name == "site");
+        (site.Port, site.LastPort, site.TargetPort, site.TargetPortSet).Should().Be((443u, 0u, 443u, true));
+        site.FurtherPorts.Should().Equal(80);
+    }
+
+    [Fact]
     public async Task Current_AfterOtherEntries_HasTheIndexOfItsLastChange()
     {
         await using NodeSide side = new();

@@ -375,7 +375,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
         """{"name":"web","port":80,"scheduler":"rr"}""", 422, "scheduler",
         "maglev or least_load or first or least_connections or round_robin ")]
     [InlineData("""{"name":"web","port":80,"forwarding":"l3"}""", 422, "addresses", "needs addresses")]
-    [InlineData("""{"name":"web","port":"80-"}""", 422, "port", "a range of ports as \"10000-10999\", expected; not \"80-\"")]
+    [InlineData("""{"name":"web","port":"80-"}""", 422, "port", "\"10000-10999\", or a list as [80, 443], expected; not \"80-\"")]
     [InlineData(
         """{"name":"web","port":80,"last_port":79}""", 422, "last_port", "80 to 65535, or nothing for a single port, expected; not 79")]
     [InlineData("""{"name":"web","port":"80-90","last_port":91}""", 422, "last_port", "90 or nothing expected")]

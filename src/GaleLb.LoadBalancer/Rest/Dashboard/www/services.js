@@ -78,7 +78,7 @@ export function serviceRow(service) {
   const now = traffic?.services.find(({ name }) => name === service.name);
   const facts = [
     service.addresses.map(withHolder).join(", ") || "each replica's address",
-    `port ${service.port === service.last_port ? service.port : `${service.port}-${service.last_port}`}`,
+    `port ${service.ports?.join(", ") ?? (service.port === service.last_port ? service.port : `${service.port}-${service.last_port}`)}`,
     service.protocol,
     service.forwarding,
     service.proxy_protocol && "PROXY protocol",

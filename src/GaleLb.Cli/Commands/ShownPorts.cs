@@ -1,0 +1,12 @@
+using GaleLb.Api;
+using GaleLb.State.Services;
+
+namespace GaleLb.Cli.Commands;
+
+/// <summary>Reads the ports of a service from an answer of any release.</summary>
+internal static class ShownPorts
+{
+    public static ServicePorts Of(ServiceDocument service) => service.Ports is [_, ..] listed
+        ? ServicePorts.Of([.. listed.Select(port => (ushort)port)])
+        : new((ushort)service.Port, (ushort)Math.Max(service.Port, service.LastPort));
+}
