@@ -70,6 +70,9 @@ public sealed record ClusterState
 
     public AccessState Access { get; init; } = AccessState.Empty;
 
+    /// <summary>Whether the files of all replicas have machine_only, so that none has a copy of <see cref="Baseline"/>.</summary>
+    public bool IsMachineOnly { get; init; }
+
     public PoolState Pools { get; init; } = PoolState.Empty;
 
     /// <summary>The sections of floating addresses that are in effect, in the order of their names.</summary>

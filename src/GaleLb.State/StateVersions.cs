@@ -278,6 +278,7 @@ public static class StateVersions
         (Notes, "note of services"),
         (MovedClusters, "reloads that bring back the addresses which a restore has replaced"),
         (PortLists, "lists of ports"),
+        (JoinTokens, "galectl invite and galectl join"),
         (SafeDefaults, "the safe defaults that the release notes list"),
     ];
 

@@ -112,6 +112,7 @@ public sealed class ConfigurationErrorTests
         { "load_balancer_quorum", "failover_time", "1", "1 is an integer" },
         { "load_balancer_quorum", "auto_join", "true", "needs a proof of who joins; expected cluster_key or ca in [security]" },
         { "load_balancer_quorum", "auto_reload", "1", "1 is an integer; expected true or false" },
+        { "load_balancer_quorum", "machine_only", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "join_only", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "lease_reads", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "consensus", "\"paxos\"", "\"paxos\" is not known; expected \"builtin\" or \"dotnext\"" },

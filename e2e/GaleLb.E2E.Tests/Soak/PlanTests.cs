@@ -18,6 +18,7 @@ public sealed class PlanTests
             + "security.api_token_file security.node_token_file security.cluster_key security.former_cluster_key security.accept_plain "
             + "load_balancer_quorum.join_only",
         ["it does what the events do by commands; the cases of the Helm chart have it under load"] = "load_balancer_quorum.auto_reload",
+        ["the events edit and reload files with services; JoinTests has a cluster without them"] = "load_balancer_quorum.machine_only",
         ["clients cannot notice them"] = "private_interface.node_port private_interface.api_port private_interface.load_balancer_port "
             + "data_plane.protected_ports connection_log.format connection_log.recent_records node_health.forget_after "
             + "connection_log.output=auto connection_log.output=journal connection_log.output=stdout services.note",

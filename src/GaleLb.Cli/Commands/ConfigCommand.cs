@@ -119,7 +119,10 @@ internal static class ConfigCommand
             }
         }
 
-        replicas.Write(call.Output);
+        if (config.Replicas.Count == 0 && config.Settings.Count > 0)
+            call.Output.WriteLine("no replica's file has these settings; galectl apply changes them");
+        else
+            replicas.Write(call.Output);
         if (config.Staged is { Index: var index })
         {
             call.Output.WriteLine($"staged at index {index}; takes effect once the files of all voters match");

@@ -114,6 +114,8 @@ internal sealed class FloatingSections(IReadOnlyList<SectionValues> sections, Se
     /// <summary>Only warns, because a running cluster can have members that its files do not list.</summary>
     private void CheckPreferred(SectionValues section, FloatingDefinition floating)
     {
+        if (quorum.Get(LoadBalancerSchema.Quorum.MachineOnly))
+            return;
         ImmutableArray<ReplicaAddress> replicas = quorum.Get(LoadBalancerSchema.Quorum.Addresses);
         foreach ((int item, IPAddress address) in floating.Prefer.Index())
         {

@@ -45,7 +45,8 @@ internal static class LoadBalancerRules
             return;
         }
 
-        if (addresses.Length == 1 && quorum.Get(LoadBalancerSchema.Quorum.IsWitness))
+        bool isAlone = addresses.Length == 1 && !quorum.Get(LoadBalancerSchema.Quorum.MachineOnly);
+        if (isAlone && quorum.Get(LoadBalancerSchema.Quorum.IsWitness))
         {
             quorum.Error(LoadBalancerSchema.Quorum.IsWitness,
                 $"\"witness\" is for a replica beside balancers, but {quorum.PathOf(key)} names no other replica; expected their "

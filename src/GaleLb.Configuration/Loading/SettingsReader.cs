@@ -24,7 +24,12 @@ internal static class SettingsReader
         }
         else if (own.Length > 0)
         {
-            return LoadBalancerReader.Read(root, report);
+            LoadBalancerOptions? whole = LoadBalancerReader.Read(root, report);
+            if (whole is not { Quorum.IsMachineOnly: true })
+                return whole;
+            report.Error(
+                null, FileEntry.Services, "is missing, because this is the file of a machine; expected a file with [[services]]");
+            return null;
         }
 
         // An empty file is more likely a mistake than the wish to remove everything.
@@ -41,6 +46,6 @@ internal static class SettingsReader
             }
         }
 
-        return LoadBalancerReader.Read(root, report);
+        return LoadBalancerReader.Read(root, report, isCompleted: true);
     }
 }

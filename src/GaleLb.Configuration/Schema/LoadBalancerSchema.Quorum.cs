@@ -40,6 +40,12 @@ internal static partial class LoadBalancerSchema
             "Whether an empty replica that the leader's file lists becomes a voter by itself, also in place of a lost member. It needs "
             + "cluster_key or certificates (docs/operations/maintenance.md).");
 
+        public static readonly ConfigurationKey<bool> MachineOnly = Section.Key("machine_only", ValueKinds.Boolean, "false",
+            (o, v) => v ? o with { IsMachineOnly = true, JoinsOnly = true, AutoJoin = true } : o,
+            "Whether this file has only the keys of this machine, as `galectl init` and `galectl join` write it. addresses then lists "
+            + "only this replica, and services, nodes, pools and health settings come from `galectl apply`. It implies join_only and "
+            + "auto_join, and needs cluster_key (docs/operations/joining.md).");
+
         public static readonly ConfigurationKey<bool> AutoReload = Section.Key("auto_reload", ValueKinds.Boolean, "false",
             (o, v) => o with { AutoReload = v },
             "Whether this replica reloads its file when the file changes, and at its start unless the file is an earlier one. Replace the "

@@ -9,9 +9,9 @@ namespace GaleLb.Configuration.Writing;
 /// <summary>Writes health settings, services, nodes, sources and pools as lb.toml has them.</summary>
 public static class SettingsWriter
 {
-    /// <summary>Returns a whole file: the replica's own sections, and the settings.</summary>
+    /// <summary>Returns a whole file: the replica's own sections unless it has machine_only, and the settings.</summary>
     public static string Write(ClusterSettings settings, LoadBalancerOptions replica, Func<string, string?>? commentOnNode = null) =>
-        Write([.. replica.OwnEntries, .. SettingsEntries.Of(settings)], commentOnNode);
+        Write([.. replica.Quorum.IsMachineOnly ? [] : replica.OwnEntries, .. SettingsEntries.Of(settings)], commentOnNode);
 
     /// <summary>Returns the services, nodes and sources alone, as the file of a group has them.</summary>
     public static string WriteDefinitions(ClusterSettings settings, Func<string, string?>? commentOnNode = null) =>

@@ -30,8 +30,10 @@ internal sealed class AutoJoin(
     {
         if (tls?.Change?.AcceptsPlain == true)
             return;
-        network.Listed = [.. file.Options.Quorum.Addresses.Select(entry => entry.ToString())];
         ReplicaStatus status = replica.Status;
+        network.Listed = file.Options.Quorum.IsMachineOnly
+            ? [.. status.Membership.Members.Select(member => member.Address)]
+            : [.. file.Options.Quorum.Addresses.Select(entry => entry.ToString())];
         // A leader answers only those that it lists or has as members.
         PeerRecord[] answering = [.. network.Directory.All.Where(peer => network.IsReachable(peer) && !peer.HasCallFailed)];
         IEnumerable<Introduction> heard = answering.Select(peer => peer.Introduction).OfType<Introduction>();

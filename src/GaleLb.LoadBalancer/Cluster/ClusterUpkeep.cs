@@ -65,6 +65,8 @@ internal sealed class ClusterUpkeep(
             await CompleteBootstrapAsync(stop);
         }
 
+        if (DueMachineOnly(status.Membership) is { } isOn)
+            await proposer.ProposeDecisionAsync(new CommandEnvelope(new SetMachineOnly(isOn)), DecisionTexts.General, log, stop);
         if (store.State.Staged is { } staged && IsStagedEverywhere(status.Membership))
             await SwitchAsync(staged.Index, stop);
     }
@@ -94,6 +96,21 @@ internal sealed class ClusterUpkeep(
     private uint? DueVersion(ReplicaStatus status) => versions.Current.IsHeld ? null : SupportedVersions.Due(
         store.State, store.VersionMax, status.Membership, status.Self, network.Directory,
         network.Directory.All.Where(peer => identity.Peers.Contains(peer.Address) && network.IsReachable(peer)));
+
+    /// <summary>Returns whether all members have machine_only, if that is known and the log says otherwise; otherwise null.</summary>
+    private bool? DueMachineOnly(Membership membership)
+    {
+        ClusterState state = store.State;
+        if (state.StateVersion < StateVersions.JoinTokens || !(identity.IsMachineOnly || state.IsMachineOnly))
+            return null;
+        bool?[] members = [.. membership.Members.Where(member => !member.Vacant).Select(HasMachineOnly)];
+        if (state.IsMachineOnly)
+            return members.Contains(false) ? false : null;
+        return members.All(has => has == true) ? true : null;
+
+        bool? HasMachineOnly(Member member) =>
+            member.Id == network.Self ? identity.IsMachineOnly : network.Directory.Find(member.Id)?.Introduction?.MachineOnly;
+    }
 
     /// <summary>Whether every voter's configuration file equals the staged settings.</summary>
     private bool IsStagedEverywhere(Membership membership)

@@ -28,7 +28,7 @@ internal sealed class ConfigurationDriftMonitor(
     /// <summary>The differences between this replica's file and the cluster's settings, also if they are allowed.</summary>
     public ImmutableArray<SettingDifference> OwnDifferences => introductions.OwnDifferences;
 
-    /// <summary>Reachable replicas, grouped by the digest of their files.</summary>
+    /// <summary>Reachable replicas, grouped by the digest of their files. Those with machine_only have nothing to compare.</summary>
     public ImmutableArray<ConfigurationGroup> Groups =>
     [
         .. Digests.GroupBy(r => r.ConfigDigest, r => r.Address, StringComparer.Ordinal)
@@ -37,7 +37,8 @@ internal sealed class ConfigurationDriftMonitor(
     ];
 
     private IEnumerable<(string ConfigDigest, string Address)> Digests =>
-        Heard.Select(p => (p.Introduction!.ConfigDigest, p.Address)).Append((ConfigDigest: file.Digest, identity.Address));
+        Heard.Where(p => !p.Introduction!.MachineOnly).Select(p => (p.Introduction!.ConfigDigest, p.Address))
+            .Concat(identity.IsMachineOnly ? [] : [(ConfigDigest: file.Digest, identity.Address)]);
 
     /// <summary>Only replicas of this cluster count, since log indexes of different clusters cannot be compared.</summary>
     private IEnumerable<PeerRecord> Heard =>
@@ -104,8 +105,8 @@ internal sealed class ConfigurationDriftMonitor(
     private void LogGroups(bool enforced)
     {
         ImmutableArray<ConfigurationGroup> groups = Groups;
-        bool isMajority = 2 * groups[0].Replicas.Length > identity.Peers.Length;
-        string grouping = !enforced || groups.Length == 1 ? "" : string.Join("; ", groups);
+        bool isMajority = groups is [var largest, ..] && 2 * largest.Replicas.Length > identity.Peers.Length;
+        string grouping = !enforced || groups.Length <= 1 ? "" : string.Join("; ", groups);
         if (grouping == _lastLogged)
             return;
         _lastLogged = grouping;

@@ -147,7 +147,7 @@ internal sealed class FileReloader(
         if (store.State is not { IsBootstrapped: true, IsBootstrapIncomplete: false } state)
             return;
         _isStarting = false;
-        if (running.Started.Quorum.IsWitness || Compare(state) is not { HasNewEdits: true } file)
+        if (!running.Started.Quorum.HasSharedSettings || Compare(state) is not { HasNewEdits: true } file)
             return;
         if (running.Started.Quorum.AutoReload)
         {
@@ -186,6 +186,12 @@ internal sealed class FileReloader(
         if (running.Started.Quorum.IsWitness)
         {
             lines.Add("a witness applies no services, nodes, pools or health settings, because its file need not have them");
+            return null;
+        }
+
+        if (running.Started.Quorum.IsMachineOnly)
+        {
+            lines.Add("a file with machine_only has no services, nodes, pools or health settings; galectl apply FILE changes them");
             return null;
         }
 
@@ -273,7 +279,7 @@ internal sealed class FileReloader(
         // The log may still be on its way to this replica.
         _compared = replica.Status.LeaderContact && !isReplaying ? state : null;
         List<Finding> differences = [];
-        if (state.IsBootstrapped && !state.IsBootstrapIncomplete && !running.Started.Quorum.IsWitness)
+        if (state.IsBootstrapped && !state.IsBootstrapIncomplete && running.Started.Quorum.HasSharedSettings)
         {
             FileComparison file = Compare(state);
             if (file.IsTaken)

@@ -26,11 +26,14 @@ internal static class OfflineRestore
                 backup = backup with { State = backup.State with { Access = backup.State.Access.OnlyOfNodes() } };
             ReplicaIdentity identity = ReplicaIdentity.Find(options, LocalInterface.FindPrivate(options));
             string directory = options.Quorum.DataDirectory;
-            ClusterSettings settings = new FileSettings(options).Cluster;
+            if (keepsAddresses && identity.IsMachineOnly)
+                throw new InvalidDataException("--keep-addresses needs a file with services, and this one has machine_only");
+            ClusterSettings settings = identity.IsMachineOnly ? backup.State.Baseline : new FileSettings(options).Cluster;
             ClusterState state = new Recovery(directory, identity, time).FromBackup(backup, settings, keepsAddresses);
             ReplacedAddresses addresses = new(state, settings);
             string remedy = $"to use the addresses of the file, empty {directory}, and repeat this command with --keep-addresses";
-            foreach (string warning in (keepsAddresses ? addresses.WarnOfOthers() : addresses.Warn(remedy)).Concat(ofTokens))
+            string[] ofAddresses = keepsAddresses ? addresses.WarnOfOthers() : addresses.Warn(remedy);
+            foreach (string warning in identity.IsMachineOnly ? ofTokens : ofAddresses.Concat(ofTokens))
                 errors.WriteLine($"warning: {warning}");
 
             output.WriteLine(

@@ -1,4 +1,5 @@
 using GaleLb.Configuration.Options;
+using GaleLb.Configuration.Writing;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Access;
@@ -42,6 +43,8 @@ internal sealed class ReplicaOpener(TimeProvider time, ILoggerFactory logging) :
 
         _security = await OpenSecurityAsync(site, facts);
         site.RequireFreePorts();
+        if (site.Identity.IsMachineOnly && FoundingMark.Take(site.Options.Quorum.DataDirectory))
+            site = site with { Identity = site.Identity with { JoinsOnly = false } };
         (_engine, site) = OpenEngine(site, store, FormerMember.WasIn(site.Options.Quorum.DataDirectory));
 
         // The kernel takes a quarter of a second to verify the packet programs.

@@ -21,6 +21,9 @@ internal sealed record ReplicaIdentity(IPEndPoint Endpoint, ImmutableArray<strin
     /// <summary>Whether this replica takes part in no bootstrap.</summary>
     public bool JoinsOnly { get; init; }
 
+    /// <summary>Whether the file has no services, and lists no other replica.</summary>
+    public bool IsMachineOnly { get; init; }
+
     /// <summary>The limit for messages of replicas. One holds the largest log entry together with smaller ones.</summary>
     public const int PeerMessageBytesMax = EntrySize.BytesMax + (2 << 20);
 
@@ -55,6 +58,7 @@ internal sealed record ReplicaIdentity(IPEndPoint Endpoint, ImmutableArray<strin
         {
             IsWitness = own[0].IsWitness ?? options.Quorum.IsWitness,
             JoinsOnly = options.Quorum.JoinsOnly,
+            IsMachineOnly = options.Quorum.IsMachineOnly,
         };
     }
 }

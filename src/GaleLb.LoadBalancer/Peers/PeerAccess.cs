@@ -24,7 +24,7 @@ internal sealed class PeerAccess(
         if (callers?.IsOutdated(context, ListenerKind.Peer) == true)
             return Refuse(context, OpenCallers.Outdated).Status;
         IEnumerable<string> expected = identity.Peers.Concat(replica.Status.Membership.Members.Select(m => m.Address)).Concat(guests());
-        if (expected.Any(address => IsOf(address, context)))
+        if (expected.Any(address => IsOf(address, context)) || MayKnowBetter(context))
         {
             callers?.Admit(context, ListenerKind.Peer);
             return Status.DefaultSuccess;
@@ -66,6 +66,21 @@ internal sealed class PeerAccess(
     public string Shown(HttpContext context) => NeedsCertificate(context)
         ? $"the replica that the certificate {context.Connection.ClientCertificate?.Subject} names"
         : $"{CallerAddress.Normalize(context.Connection.RemoteIpAddress)}";
+
+    /// <summary>
+    /// A file with machine_only names no other replica. So a holder of the cluster key may call while this replica is no member by its
+    /// log, or if it has a newer log with this replica. Only such holders have certificates.
+    /// </summary>
+    private bool MayKnowBetter(HttpContext context)
+    {
+        if (!identity.IsMachineOnly || !NeedsCertificate(context) || context.Connection.ClientCertificate is null)
+            return false;
+        ReplicaStatus own = replica.Status;
+        if (own.Membership.Find(own.Self) is null)
+            return true;
+        MemberClaim? claim = MemberClaim.Parse(context.Request.Headers[MemberClaim.Header]);
+        return claim?.Called == own.Self && claim.End.IsNewerThan(own.End);
+    }
 
     private bool NeedsCertificate(HttpContext context) => mutualTls && callers?.IsStillPlain(context) != true;
 }

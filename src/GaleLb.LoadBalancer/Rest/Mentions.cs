@@ -16,7 +16,7 @@ internal static class Mentions
     private static readonly ParameterMentionDocument[] Parameters =
     [
         new() { Name = "consistency", Text = LocalRead },
-        .. OverrideNames.Parts.Append(Overrides.Force).Select(one => one.Parameter())
+        .. OverrideNames.Parts.Append(Overrides.Force).Select(one => one.Parameter()).Append("prune")
             .Select(name => new ParameterMentionDocument { Name = name, Text = $"set {name}" }),
     ];
 

@@ -94,6 +94,8 @@ public static partial class CommandCodec
         CommandKind.RevokeToken when codec.StateVersion >= StateVersions.Tokens => new RevokeToken(codec.Text(((RevokeToken?)value)?.Name)),
         CommandKind.SetSecuredBy when codec.StateVersion >= StateVersions.Tokens =>
             new SetSecuredBy(codec.Text(((SetSecuredBy?)value)?.Credentials)),
+        CommandKind.SetMachineOnly when codec.StateVersion >= StateVersions.JoinTokens =>
+            new SetMachineOnly(codec.Bool(((SetMachineOnly?)value)?.IsOn)),
         _ when codec.IsWriting => throw new ArgumentException($"{kind} has no encoding.", nameof(value)),
         _ => throw codec.Bad(new(TextCode.UnknownCommand, (byte)kind)),
     };

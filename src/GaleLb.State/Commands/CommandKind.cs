@@ -150,6 +150,9 @@ public enum CommandKind : byte
     /// <summary>Requires state version 9.</summary>
     SetSecuredBy = 92,
 
+    /// <summary>Requires state version 12.</summary>
+    SetMachineOnly = 93,
+
     /// <summary>Requires state version 10.</summary>
     NodeUnreachable = 100,
 

@@ -66,7 +66,7 @@ public static class CommandRules
             return ClusterRules.ApplyBootstrap(transition, bootstrap);
         if (!transition.State.IsBootstrapped)
             return transition.Conflict("the cluster has not been bootstrapped");
-        return command switch
+        return MachineOnlyRules.Refuse(transition, command) ?? command switch
         {
             Batch batch => ApplyBatch(transition, batch),
             BaselineChange change => BaselineRules.Apply(transition, change),
@@ -98,6 +98,7 @@ public static class CommandRules
             AddToken add => AccessRules.Add(transition, add.Token),
             RevokeToken revoke => AccessRules.Revoke(transition, revoke.Name),
             SetSecuredBy secured => AccessRules.SetSecuredBy(transition, secured.Credentials),
+            SetMachineOnly files => MachineOnlyRules.Set(transition, files.IsOn),
             _ => ClusterRules.Apply(transition, command),
         };
     }

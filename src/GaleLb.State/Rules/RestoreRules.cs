@@ -79,6 +79,7 @@ internal static class RestoreRules
 
     private static CommandAnswer Restore(Transition t, ClusterState saved, ImmutableArray<MemberDigest>? members)
     {
+        MachineOnlyRules.Restore(t, saved);
         ClusterState present = t.State;
         LogTime now = LogTime.Later(t.Now, saved.LogTime);
         bool isGraceful = present.StateVersion >= StateVersions.GracefulChanges;
@@ -124,13 +125,13 @@ internal static class RestoreRules
         IEnumerable<string> unlikeFloating =
             present.Baseline.Floating.Except(next.Floating).Select(floating => $"floating.{floating.Name}");
         string[] unlike = [.. unlikeServices, .. unlikeNodes, .. unlikePools, .. unlikeFloating];
-        if (unlike.Length > 0)
+        if (unlike.Length > 0 && !present.IsMachineOnly)
             text = new(TextCode.RestoredUnlikeFiles, text, string.Join(", ", unlike));
         string[] leftOut = [.. saved.Access.Tokens.Values.Except(t.State.Access.Tokens.Values).Select(token => token.Name)];
         if (leftOut.Length > 0)
             text = new(TextCode.RestoredWithoutTokens, text, leftOut.Length, leftOut[0]);
         t.Record(EventKind.StateRestored, saved.ClusterId.ToString(), text);
-        if (members is not null)
+        if (members is not null && !present.IsMachineOnly)
             MovedClusterRules.Follow(t, saved, members.Value);
         return t.Ok(text);
     }

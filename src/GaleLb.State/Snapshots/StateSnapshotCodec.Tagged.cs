@@ -58,7 +58,8 @@ public static partial class StateSnapshotCodec
         .Field(tag: 12, ForgottenDrain.List, s => s.ForgottenDrains, (s, v) => s with { ForgottenDrains = v })
         .Field(tag: 13, new KeyKind<LogIndex?>(Entry), s => s.WriterFence, (s, v) => s with { WriterFence = v })
         .Field(tag: 14, new KeyKind<EditHistory>(EditHistory.Fields), s => s.EditHistory, (s, v) => s with { EditHistory = v })
-        .Field(tag: 15, KeyKinds.Flag, s => s.Staged?.IgnoresGuards == true, WithUnguardedStaging);
+        .Field(tag: 15, KeyKinds.Flag, s => s.Staged?.IgnoresGuards == true, WithUnguardedStaging)
+        .Field(tag: 20, KeyKinds.Flag, s => s.IsMachineOnly, (s, v) => s with { IsMachineOnly = v });
 
     private static ClusterState WithUnguardedStaging(ClusterState state, bool ignoresGuards) =>
         state.Staged is { } staged ? state with { Staged = staged with { IgnoresGuards = ignoresGuards } } : state;

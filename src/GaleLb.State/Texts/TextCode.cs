@@ -201,5 +201,9 @@ public enum TextCode : byte
     NoReplicaPasses = 234,
 
     // Files.
-    OutdatedEdits = 250,
+    OutdatedEdits = 247,
+
+    // Clusters that machines join with tokens.
+    MachineOnlyBegan = 250,
+    MachineOnlyEnded = 251,
 }

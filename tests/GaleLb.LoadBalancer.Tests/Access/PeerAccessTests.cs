@@ -70,6 +70,29 @@ public sealed class PeerAccessTests
         _refusals.Count(ListenerKind.Peer, RefusalReason.Certificate).Should().Be(2);
     }
 
+    [Theory]
+    [InlineData(true, true, false, null, true)]
+    [InlineData(false, true, false, null, false)]
+    [InlineData(true, false, false, null, false)]
+    [InlineData(true, true, true, null, false)]
+    [InlineData(true, true, true, 5UL, false)]
+    [InlineData(true, true, true, 6UL, true)]
+    public void Check_UnknownCallerWithMachineOnly_NeedsTheKeyAndMoreKnowledge(
+        bool isMachineOnly, bool hasKey, bool isMember, ulong? claimedIndex, bool isAllowed)
+    {
+        using Certificates certificates = new();
+        DefaultHttpContext call = From(Unknown);
+        call.Connection.ClientCertificate = hasKey ? certificates.Issue("replica", IPAddress.Parse(Unknown)).Certificate : null;
+        ReplicaStatus own = Given.Follower with { LastIndex = new(5), LastTerm = new(2) };
+        own = own with { Membership = isMember ? new([new Member(own.Self, "10.98.2.1:9090", MemberRole.Voter)]) : Membership.Empty };
+        if (claimedIndex is { } index)
+            call.Request.Headers[MemberClaim.Header] = new MemberClaim(own.Self, $"{Unknown}:9090", new(new(index), new(2))).ToString();
+        ReplicaIdentity identity = new(IPEndPoint.Parse("10.98.2.1:9090"), [], "", "1.0") { IsMachineOnly = isMachineOnly };
+        PeerAccess access = new(identity, Given.Status(() => own), () => [], mutualTls: true, _refusals, callers: null, _claims.Add);
+
+        (access.Check(call).StatusCode == StatusCode.OK).Should().Be(isAllowed);
+    }
+
     private PeerAccess Create(bool mutualTls)
     {
         ReplicaIdentity identity = new(IPEndPoint.Parse("10.98.2.1:9090"), ["10.98.2.1:9090", $"{Listed}:9090"], "10.98.2.1:5555", "1.0");

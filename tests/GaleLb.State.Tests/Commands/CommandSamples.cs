@@ -38,6 +38,7 @@ internal static class CommandSamples
         new AddToken(new("web", "node", "key", "digest")),
         new RevokeToken("web"),
         new SetSecuredBy("key"),
+        new SetMachineOnly(IsOn: true),
         new BindGroup("prod", "second:galelb.io/lb", "first:galelb.io/lb"),
         new RemoveGroup("prod", Force: false),
         new ChangeClaims("prod", Seen, 9, [IpKey.Of(IPAddress.Parse("192.0.2.1"))], [new("a/b", IpKey.Of(IPAddress.Parse("2001:db8::1")))]),

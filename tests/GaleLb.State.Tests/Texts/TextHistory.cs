@@ -71,6 +71,8 @@ internal sealed class TextHistory
         Do(new SetSecuredBy("next"));
         Do(new SetSecuredBy(""));
         Do(RestoreState.Of(saved, force: true));
+        Do(new SetMachineOnly(IsOn: true));
+        Do(new SetMachineOnly(IsOn: false));
     }
 
     private void ReleaseFloating()

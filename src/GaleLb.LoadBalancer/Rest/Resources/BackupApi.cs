@@ -72,6 +72,8 @@ internal sealed class BackupApi(
         bool keepsTokens = TableQuery.Flag(request, "all_tokens");
         if (keepsAddresses && parts.Identity.IsWitness)
             return Problem.Invalid(KeepAddresses, "the file of a witness need not have the addresses; expected a request to a balancer");
+        if (keepsAddresses && parts.Identity.IsMachineOnly)
+            return Problem.Invalid(KeepAddresses, "a file with machine_only has no addresses; restore, and then apply the new ones");
         ClusterState saved;
         RestoreState restore;
         try
@@ -98,9 +100,9 @@ internal sealed class BackupApi(
         if (state.StateVersion < StateVersions.Restore)
             return Problem.TooNew("body");
         ClusterSettings baseline = FileAddresses.BaselineAfter(state, saved);
-        if (!baseline.IsSameAs(state.Baseline))
+        if (!baseline.IsSameAs(state.Baseline) && !state.IsMachineOnly)
             restore = restore with { Members = members.List() };
-        ClusterSettings running = parts.Identity.IsWitness ? state.Baseline : file.Cluster;
+        ClusterSettings running = parts.Identity.IsWitness && !state.IsMachineOnly ? state.Baseline : file.Cluster;
         string[] warnings = keepsAddresses
             ? new ReplacedAddresses(saved, file.Cluster).WarnOfOthers()
             : WarnOfAddresses(saved, running, baseline, options.DryRun);
