@@ -436,6 +436,17 @@ public static class ApiEndpoints
     public static ApiEndpoint RevokeToken { get; } = WriteWithoutTag(
         "DELETE", "/api/v1/tokens/{name}", "Revoke a token, and end its connections. One that nodes use needs force.");
 
+    public static ApiEndpoint CreateJoinToken { get; } = WriteWithoutTag(
+        "POST", "/api/v1/cluster/invitations", "Store a token with which one machine joins. Only a holder of the cluster key can make one.",
+        typeof(JoinTokenRequest));
+
+    public static ApiEndpoint Join { get; } = WriteWithoutTag(
+        "POST", "/api/v1/cluster/join", "Spend the caller's token for joining, and return the cluster key. Needs TLS.",
+        typeof(JoinRequest)) with
+    {
+        Answers = [typeof(JoinDocument)],
+    };
+
     public static ApiEndpoint FinishSecurity { get; } = WriteWithoutTag(
         "POST", "/api/v1/security/finish", "Refuse calls without TLS, or with a former key. While there are some, this needs force.");
 

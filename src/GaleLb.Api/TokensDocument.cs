@@ -10,7 +10,7 @@ public sealed record TokenDocument
 {
     public string Name { get; set; } = "";
 
-    /// <summary>"node", "reader", "operator", or "group:NAME" with its options.</summary>
+    /// <summary>"node", "reader", "operator", "join", or "group:NAME" with its options.</summary>
     public string Role { get; set; } = "";
 
     /// <summary>The id of the cluster key with which the token works.</summary>

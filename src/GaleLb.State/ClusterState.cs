@@ -73,6 +73,11 @@ public sealed record ClusterState
     /// <summary>Whether the files of all replicas have machine_only, so that none has a copy of <see cref="Baseline"/>.</summary>
     public bool IsMachineOnly { get; init; }
 
+    /// <summary>Has one item for each token for joining.</summary>
+    public ImmutableArray<TokenExpiry> TokenExpiries { get; init; } = [];
+
+    public ImmutableArray<Invitation> Invitations { get; init; } = [];
+
     public PoolState Pools { get; init; } = PoolState.Empty;
 
     /// <summary>The sections of floating addresses that are in effect, in the order of their names.</summary>

@@ -13,6 +13,8 @@ internal sealed class ClusterTokens(ClusterKey key, Func<ClusterKey?> former, IS
     /// <summary>Until then, the log may not have reached the entry that creates or revokes a token.</summary>
     public bool HasCaughtUp => catchUp.IsDone;
 
+    public ClusterKey Key => key;
+
     public (string Token, TokenRecord Record) Create(string name, string role)
     {
         string token = ClusterToken.Create(name, key.Authority);
@@ -32,6 +34,10 @@ internal sealed class ClusterTokens(ClusterKey key, Func<ClusterKey?> former, IS
         ClusterKey? signer = record.Key == key.Id ? key : former();
         return signer is not null && AreEqual(signer.DigestOf(record.Role, token), record.Digest) ? record : null;
     }
+
+    /// <summary>Returns null unless that is a token for joining. One of a former key must not fetch the key that replaces it.</summary>
+    public TokenRecord? FindJoin(string? token) =>
+        Find(token) is { Role: TokenRecord.JoinRole } record && record.Key == key.Id ? record : null;
 
     private static bool AreEqual(string one, string other) =>
         CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(one), Encoding.UTF8.GetBytes(other));

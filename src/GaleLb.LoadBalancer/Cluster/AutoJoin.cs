@@ -9,9 +9,10 @@ using GaleLb.State.Commands;
 namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>Makes the requests that <see cref="JoinPolicy"/> asks for, as an operator would, and notices its own removal.</summary>
+/// <param name="invited">Null if the file lists the replicas.</param>
 internal sealed class AutoJoin(
-    IReplica replica, PeerNetwork network, MembershipService members, FileOnDisk file, TlsIdentity? tls, TimeProvider time,
-    ILogger<AutoJoin> log) : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
+    IReplica replica, PeerNetwork network, MembershipService members, FileOnDisk file, InvitedReplicas? invited, TlsIdentity? tls,
+    TimeProvider time, ILogger<AutoJoin> log) : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
     /// <summary>So many rounds in a row must see the same. That outlasts an introduction, which counts for two seconds.</summary>
     private const int JoinRounds = 4, RemovalRounds = 10;
@@ -31,9 +32,7 @@ internal sealed class AutoJoin(
         if (tls?.Change?.AcceptsPlain == true)
             return;
         ReplicaStatus status = replica.Status;
-        network.Listed = file.Options.Quorum.IsMachineOnly
-            ? [.. status.Membership.Members.Select(member => member.Address)]
-            : [.. file.Options.Quorum.Addresses.Select(entry => entry.ToString())];
+        network.Listed = invited?.List(status.Membership) ?? [.. file.Options.Quorum.Addresses.Select(entry => entry.ToString())];
         // A leader answers only those that it lists or has as members.
         PeerRecord[] answering = [.. network.Directory.All.Where(peer => network.IsReachable(peer) && !peer.HasCallFailed)];
         IEnumerable<Introduction> heard = answering.Select(peer => peer.Introduction).OfType<Introduction>();
@@ -41,11 +40,21 @@ internal sealed class AutoJoin(
         if (_removalRounds >= RemovalRounds)
             _removed.TrySetResult();
 
-        Join? next = JoinPolicy.Next(status, network.Listed, answering);
+        IReadOnlyList<string> listed = network.Listed;
+        if (invited is not null)
+        {
+            await invited.EndAsync(status, answering, stop);
+            // A silent invitation is no free place, which a replica would take instead of that of the member that it replaces.
+            listed = [.. listed.Where(at => status.Membership.Find(at) is not null || answering.Any(peer => peer.Address == at))];
+        }
+
+        Join? next = JoinPolicy.Next(status, listed, answering, isListComplete: invited is null);
         _seen = (next, next == _seen.Join ? _seen.Rounds + 1 : 1);
         if (next is null || _seen.Rounds < JoinRounds)
             return;
         _seen = default;
+        if (invited is not null && next.Replaced is not null && !await invited.KeepListedAsync(next, stop))
+            return;
         if (next.Replaced is null || await RequestAsync(next, new() { Expel = new() { MemberId = next.Replaced.Id.Value } }, stop))
             await RequestAsync(next, new() { Admit = new() { Address = next.Address } }, stop);
     }

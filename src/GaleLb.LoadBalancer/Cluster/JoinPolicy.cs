@@ -15,7 +15,9 @@ internal static class JoinPolicy
     /// <summary>Returns the next change of a leader; null if there is none.</summary>
     /// <param name="listed">The addresses in its file.</param>
     /// <param name="answering">The replicas that answer its calls, with a certificate for their address.</param>
-    public static Join? Next(ReplicaStatus status, IReadOnlyList<string> listed, IEnumerable<PeerRecord> answering)
+    /// <param name="isListComplete">False if the list grows by one invitation at a time, so that two addresses may become three.</param>
+    public static Join? Next(
+        ReplicaStatus status, IReadOnlyList<string> listed, IEnumerable<PeerRecord> answering, bool isListComplete = true)
     {
         Membership members = status.Membership;
         if (status.Role != RaftRole.Leader || members.Find(status.Self) is not { } own || !listed.Contains(own.Address))
@@ -23,7 +25,8 @@ internal static class JoinPolicy
         PeerRecord[] newcomers =
             [.. answering.Where(p => p.Introduction is { Empty: true } && listed.Contains(p.Address) && members.Find(p.Id) is null)];
         // Two voters fail sooner than one, so a single one waits for both others.
-        if (members.Members.Length == 1 && newcomers.Count(peer => peer.Refusal is null) < Math.Min(2, listed.Count - 1))
+        int awaited = isListComplete ? Math.Min(2, listed.Count - 1) : 2;
+        if (members.Members.Length == 1 && newcomers.Count(peer => peer.Refusal is null) < awaited)
             return null;
         List<Join> possible = [];
         foreach (PeerRecord newcomer in newcomers)

@@ -29,8 +29,11 @@ internal sealed class ReloadModule : IAsyncDisposable
         _checkedRequests = new ReloadRequests(context.OnDisk.Path, _reloader.ReloadIfChecksPassAsync, PeerUser.Of, log);
         if (context.File.Started.Quorum.AutoJoin)
         {
+            InvitedReplicas? invited =
+                context.Identity.IsMachineOnly ? new(context.Store, cluster.Proposer, context.Log<InvitedReplicas>()) : null;
             _autoJoin = new AutoJoin(
-                context.Replica, context.Network, cluster.Members, context.OnDisk, security.Tls, context.Time, context.Log<AutoJoin>());
+                context.Replica, context.Network, cluster.Members, context.OnDisk, invited, security.Tls, context.Time,
+                context.Log<AutoJoin>());
         }
 
         Removed = _autoJoin?.Removed ?? new TaskCompletionSource().Task;

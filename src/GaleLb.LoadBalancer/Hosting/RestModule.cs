@@ -71,6 +71,7 @@ internal sealed class RestModule : IAsyncDisposable
             new MemberDrainApi(parts, Runner, facts.Fitness, time).Map,
             new StateVersionApi(Runner).Map,
             new AccessApi(parts, options.Access.Tokens, callers, states, Runner).Map,
+            new JoinApi(parts, options.Access.Tokens, nodes.Machines, Runner).Map,
             new BackupApi(parts, cluster.Recovery, context.File, cluster.Files, Runner, slow, time).Map,
             new RecoveryApi(parts, cluster.Recovery, slow, time).Map,
             new TrafficApi(cluster.Traffic).Map,

@@ -100,6 +100,9 @@ public sealed class ClusterKey
         return IssuePublicAuthority(key, Authority.Extensions[NameConstraintsOid]);
     }
 
+    /// <summary>Returns the content of the file, with the private key.</summary>
+    public string Export() => _pem;
+
     /// <summary>Returns what the log keeps of a token.</summary>
     public string DigestOf(string role, string token) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(_tokenKey, Encoding.UTF8.GetBytes($"{token}\n{role}")));

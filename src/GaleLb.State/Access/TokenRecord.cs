@@ -9,6 +9,10 @@ namespace GaleLb.State.Access;
 public sealed record TokenRecord(string Name, string Role, string Key, string Digest)
 {
     public const string NodeRole = "node", ReaderRole = "reader", OperatorRole = "operator";
+
+    /// <summary>Lets one machine fetch the cluster key and join. It opens nothing else.</summary>
+    public const string JoinRole = "join";
+
     public const int CountMax = 1024;
 
     internal static TokenRecord Fields(scoped ref FieldCodec codec, TokenRecord? value) =>

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using GaleLb.State.Rules;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Backups;
@@ -18,7 +19,7 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
 
     public byte[] Encode()
     {
-        byte[] state = StateSnapshotCodec.Encode(State);
+        byte[] state = StateSnapshotCodec.Encode(JoinRules.WithoutJoins(State));
         byte[] file = new byte[HeaderBytes + state.Length + SHA256.HashSizeInBytes];
         Magic.CopyTo(file);
         BinaryPrimitives.WriteUInt32LittleEndian(file.AsSpan(8), FormatVersion);

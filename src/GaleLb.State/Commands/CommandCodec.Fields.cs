@@ -96,9 +96,18 @@ public static partial class CommandCodec
             new SetSecuredBy(codec.Text(((SetSecuredBy?)value)?.Credentials)),
         CommandKind.SetMachineOnly when codec.StateVersion >= StateVersions.JoinTokens =>
             new SetMachineOnly(codec.Bool(((SetMachineOnly?)value)?.IsOn)),
+        CommandKind.AddJoinToken when codec.StateVersion >= StateVersions.JoinTokens => new AddJoinToken(
+            Access.TokenRecord.Fields(ref codec, ((AddJoinToken?)value)?.Token), codec.I64(((AddJoinToken?)value)?.ValidityMs)),
+        CommandKind.InviteReplica when codec.StateVersion >= StateVersions.JoinTokens => Fields(ref codec, (InviteReplica?)value),
+        CommandKind.EndInvitation when codec.StateVersion >= StateVersions.JoinTokens =>
+            new EndInvitation(Access.Invitation.Fields(ref codec, ((EndInvitation?)value)?.Invitation)),
         _ when codec.IsWriting => throw new ArgumentException($"{kind} has no encoding.", nameof(value)),
         _ => throw codec.Bad(new(TextCode.UnknownCommand, (byte)kind)),
     };
+
+    private static InviteReplica Fields(scoped ref FieldCodec codec, InviteReplica? value) => new(
+        Access.Invitation.Fields(ref codec, value?.Invitation),
+        codec.Bool(value?.Token is not null) ? Access.TokenRecord.Fields(ref codec, value?.Token) : null);
 
     /// <summary>All decisions about nodes begin with the name and the index.</summary>
     private static NodeDecision Decision(scoped ref FieldCodec codec, CommandKind kind, NodeDecision? value)

@@ -153,6 +153,15 @@ public enum CommandKind : byte
     /// <summary>Requires state version 12.</summary>
     SetMachineOnly = 93,
 
+    /// <summary>Requires state version 12.</summary>
+    AddJoinToken = 94,
+
+    /// <summary>Requires state version 12.</summary>
+    InviteReplica = 95,
+
+    /// <summary>Requires state version 12.</summary>
+    EndInvitation = 96,
+
     /// <summary>Requires state version 10.</summary>
     NodeUnreachable = 100,
 

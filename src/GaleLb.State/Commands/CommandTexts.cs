@@ -73,12 +73,20 @@ public static class CommandTexts
         RemoveGroup remove => [Service("name", remove.Group)],
         BindGroup bind => [Service("name", bind.Group), Controller(bind.Controller), Controller(bind.Former)],
         ApplySettings apply => apply.Settings.Services.SelectMany(Definition),
-        AddToken { Token: var token } =>
-            [("name", token.Name, NameRules.ShortNameMax), ("role", token.Role, NameRules.TextMax), Key(token.Key), Key(token.Digest)],
+        AddToken add => Token(add.Token),
+        AddJoinToken add => Token(add.Token),
+        InviteReplica invite => [Invited(invite.Invitation), .. invite.Token is null ? [] : Token(invite.Token)],
+        EndInvitation end => [Invited(end.Invitation)],
         SetSecuredBy secured => [Key(secured.Credentials)],
         RevokeToken revoke => [("name", revoke.Name, NameRules.ShortNameMax)],
         _ => [],
     };
+
+    private static IEnumerable<(string Field, string Text, int LengthMax)> Token(Access.TokenRecord token) =>
+        [("name", token.Name, NameRules.ShortNameMax), ("role", token.Role, NameRules.TextMax), Key(token.Key), Key(token.Digest)];
+
+    private static (string Field, string Text, int LengthMax) Invited(Access.Invitation invitation) =>
+        ("address", invitation.Address, NameRules.ShortNameMax);
 
     private static IEnumerable<(string Field, string Text, int LengthMax)> Definition(ServiceDefinition service) =>
     [

@@ -8,7 +8,9 @@ namespace GaleLb.State.Rules;
 /// <summary>Adds and revokes tokens, and finishes changes of security.</summary>
 internal static class AccessRules
 {
-    public static CommandAnswer Add(Transition t, TokenRecord token)
+    public static CommandAnswer Add(Transition t, TokenRecord token) => Add(t, token, new(TextCode.TokenCreated, token.Role));
+
+    public static CommandAnswer Add(Transition t, TokenRecord token, StateText cause)
     {
         AccessState access = t.State.Access;
         if (NameRules.CheckToken(token.Name) is { } wrong)
@@ -18,7 +20,7 @@ internal static class AccessRules
         if (access.Tokens.Count >= TokenRecord.CountMax)
             return t.Conflict($"at most {TokenRecord.CountMax} tokens are possible; nodes can share one");
         t.State = t.State with { Access = access with { Tokens = access.Tokens.Add(token.Name, token) } };
-        t.Record(EventKind.SettingsChanged, $"token {token.Name}", new(TextCode.TokenCreated, token.Role));
+        t.Record(EventKind.SettingsChanged, $"token {token.Name}", cause);
         return t.Ok();
     }
 
@@ -27,7 +29,9 @@ internal static class AccessRules
         AccessState access = t.State.Access;
         if (!access.Tokens.ContainsKey(name))
             return t.NotFound($"no token is named '{name}'");
-        t.State = t.State with { Access = access with { Tokens = access.Tokens.Remove(name), HasRevoked = true } };
+        // No backup has a token for joining, so its revocation does not concern a restore.
+        if (!JoinRules.Remove(t, name))
+            t.State = t.State with { Access = access with { Tokens = access.Tokens.Remove(name), HasRevoked = true } };
         t.Record(EventKind.SettingsChanged, $"token {name}", TextCode.TokenRevoked);
         return t.Ok();
     }

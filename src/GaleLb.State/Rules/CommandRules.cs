@@ -99,6 +99,9 @@ public static class CommandRules
             RevokeToken revoke => AccessRules.Revoke(transition, revoke.Name),
             SetSecuredBy secured => AccessRules.SetSecuredBy(transition, secured.Credentials),
             SetMachineOnly files => MachineOnlyRules.Set(transition, files.IsOn),
+            AddJoinToken add => JoinRules.Add(transition, add),
+            InviteReplica invite => JoinRules.Invite(transition, invite),
+            EndInvitation end => JoinRules.End(transition, end.Invitation),
             _ => ClusterRules.Apply(transition, command),
         };
     }

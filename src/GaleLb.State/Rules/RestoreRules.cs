@@ -66,7 +66,7 @@ internal static class RestoreRules
     {
         if (state.ClusterId == saved.ClusterId)
             return "the backup is of this cluster";
-        if (state.Events.FindLast(e => e.Kind != EventKind.MemberOrdered && e.Origin.StartsWith("rest ", StringComparison.Ordinal))
+        if (state.Events.FindLast(e => !IsAboutMembers(e) && e.Origin.StartsWith("rest ", StringComparison.Ordinal))
             is { } change)
         {
             return $"a request has changed it at index {change.Index}";
@@ -76,6 +76,9 @@ internal static class RestoreRules
             return $"it has the node '{unknown.Name}', which the backup lacks";
         return !state.Nodes.IsEmpty && state.LogTime.Milliseconds > NewForMs ? "it has nodes, and has run for more than an hour" : null;
     }
+
+    private static bool IsAboutMembers(StateEvent e) =>
+        e.Kind == EventKind.MemberOrdered || e.Text.Code is TextCode.JoinTokenCreated or TextCode.JoinTokenSpent;
 
     private static CommandAnswer Restore(Transition t, ClusterState saved, ImmutableArray<MemberDigest>? members)
     {

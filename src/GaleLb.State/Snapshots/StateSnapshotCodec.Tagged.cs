@@ -59,7 +59,9 @@ public static partial class StateSnapshotCodec
         .Field(tag: 13, new KeyKind<LogIndex?>(Entry), s => s.WriterFence, (s, v) => s with { WriterFence = v })
         .Field(tag: 14, new KeyKind<EditHistory>(EditHistory.Fields), s => s.EditHistory, (s, v) => s with { EditHistory = v })
         .Field(tag: 15, KeyKinds.Flag, s => s.Staged?.IgnoresGuards == true, WithUnguardedStaging)
-        .Field(tag: 20, KeyKinds.Flag, s => s.IsMachineOnly, (s, v) => s with { IsMachineOnly = v });
+        .Field(tag: 20, KeyKinds.Flag, s => s.IsMachineOnly, (s, v) => s with { IsMachineOnly = v })
+        .Field(tag: 21, TokenExpiry.List, s => s.TokenExpiries, (s, v) => s with { TokenExpiries = v })
+        .Field(tag: 22, Invitation.List, s => s.Invitations, (s, v) => s with { Invitations = v });
 
     private static ClusterState WithUnguardedStaging(ClusterState state, bool ignoresGuards) =>
         state.Staged is { } staged ? state with { Staged = staged with { IgnoresGuards = ignoresGuards } } : state;

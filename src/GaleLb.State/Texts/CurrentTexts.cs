@@ -92,6 +92,8 @@ internal static class CurrentTexts
         TextCode.SecurityReopened => "accept_plain and former_cluster_key have an effect again",
         TextCode.MachineOnlyBegan => "all replicas have machine_only, so services are in the cluster alone",
         TextCode.MachineOnlyEnded => "a replica no longer has machine_only",
+        TextCode.JoinTokenCreated => "created for a machine that joins",
+        TextCode.JoinTokenSpent => "used by {0}, which gets the cluster key",
         TextCode.NoReplicaPasses => "no replica passes its checks",
         TextCode.OutdatedEdits => "its edits are older than the cluster's settings, and change nothing",
         TextCode.GroupBound => "bound to the controller {0}",

@@ -206,4 +206,6 @@ public enum TextCode : byte
     // Clusters that machines join with tokens.
     MachineOnlyBegan = 250,
     MachineOnlyEnded = 251,
+    JoinTokenCreated = 252,
+    JoinTokenSpent = 253,
 }

@@ -48,6 +48,19 @@ public sealed class JoinPolicyTests
     }
 
     [Theory]
+    [InlineData("b", null)]
+    [InlineData("b c", "b")]
+    public void Next_SingleVoterWithInvitations_WaitsForTwo(string invited, string? expected)
+    {
+        PeerRecord[] peers = Array.ConvertAll(
+            invited.Split(' '), peer => new PeerRecord(peer) { Introduction = new() { MemberId = peer[0], Empty = true } });
+
+        Join? join = JoinPolicy.Next(StatusOf("a"), $"a {invited}".Split(' '), peers, isListComplete: false);
+
+        (join?.Address).Should().Be(expected);
+    }
+
+    [Theory]
     [InlineData('b', "bc", 5, false, true)]
     [InlineData('b', "bc", 5, true, false)]
     [InlineData('b', "bc", 4, false, false)]

@@ -73,6 +73,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             PublicInterface = file.PublicInterface with { Failover = setup.Failover },
             Quorum = file.Quorum with { DataDirectory = setup.DataDirectory ?? UnusableDirectory },
             ConnectionLog = file.ConnectionLog with { Output = RecordOutput.None },
+            Security = file.Security with { SecretsDirectory = setup.SecretsDirectory ?? file.Security.SecretsDirectory },
         };
         Environment = new ScriptedEnvironment(Replica, network, Time) { WhileAsking = () => Time.Advance(TimeSpan.FromSeconds(1)) };
         Context = new ReplicaContext
@@ -314,7 +315,7 @@ internal sealed class ApiHarness : IAsyncDisposable
 internal sealed record ReplicaSetup(
     bool IsBootstrapped = true, bool IsWitness = false, bool RoutesAddresses = false, string? DataDirectory = null,
     AddressFailover Failover = AddressFailover.None, int KeptConnections = 4096,
-    Func<ReplicaFacts, SecurityModule>? Security = null, bool IsOpenedByKey = false);
+    Func<ReplicaFacts, SecurityModule>? Security = null, bool IsOpenedByKey = false, string? SecretsDirectory = null);
 
 /// <summary>An answer of the API. <paramref name="Json"/> is always an object.</summary>
 internal sealed record ApiAnswer(int Status, string? ETag, TimeSpan? RetryAfter, JsonElement Json)

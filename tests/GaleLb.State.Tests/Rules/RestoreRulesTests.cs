@@ -124,7 +124,7 @@ public sealed class RestoreRulesTests
                 "Groups", "Pools", "Size", "Lingering", "Bindings", "Access", "Floating", "ForgottenDrains",
                 "AppliedIndex", "LogTime", "StateVersion", "ClusterId", "NodeHealth", "Baseline", "Staged", "SettingsLastChange",
                 "MemberFiles", "MemberFilesLastChange", "Addresses", "DrainedMembers", "WithdrawnAddresses", "Events",
-                "FailoverTimes", "WriterFence", "EditHistory", "IsMachineOnly",
+                "FailoverTimes", "WriterFence", "EditHistory", "IsMachineOnly", "TokenExpiries", "Invitations",
             ],
             "RestoreRules has to copy a new property, unless it belongs to the replicas of the cluster");
 

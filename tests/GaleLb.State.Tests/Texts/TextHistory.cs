@@ -72,6 +72,8 @@ internal sealed class TextHistory
         Do(new SetSecuredBy(""));
         Do(RestoreState.Of(saved, force: true));
         Do(new SetMachineOnly(IsOn: true));
+        Do(new AddJoinToken(new("join-1", "join", "next", "digest"), ValidityMs: 60_000));
+        Do(new InviteReplica(new("10.0.0.4:9090", default, Source: null), new("join-1", "join", "next", "digest")));
         Do(new SetMachineOnly(IsOn: false));
     }
 

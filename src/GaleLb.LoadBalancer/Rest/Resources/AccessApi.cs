@@ -7,6 +7,7 @@ using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Access;
 using GaleLb.State.Commands;
+using GaleLb.State.Rules;
 using Microsoft.AspNetCore.Http.HttpResults;
 
 namespace GaleLb.LoadBalancer.Rest.Resources;
@@ -62,9 +63,10 @@ internal sealed class AccessApi(
         if (tokens is { HasCaughtUp: false })
             return Problem.NoLeader("This replica does not know the tokens until it has caught up with a leader.");
         ClusterState state = states.State;
+        LogTime now = new(parts.Store.LogTimeMs);
         TokensDocument all = new()
         {
-            Tokens = [.. state.Access.Tokens.Values.Select(
+            Tokens = [.. state.Access.Tokens.Values.Where(token => !JoinRules.HasExpired(state, token.Name, now)).Select(
                 token => new TokenDocument { Name = token.Name, Role = token.Role, Key = token.Key, Nodes = NodesWith(token.Name) })],
         };
         return Results.Json(states.Describe(state, all), RestJson.Answers.TokensDocument);

@@ -37,7 +37,8 @@ internal static class EventSentence
     }
 
     private static bool IsParticiple(TextCode cause) =>
-        cause is TextCode.TokenCreated or TextCode.TokenRevoked or TextCode.GroupBound or TextCode.Withdrawn;
+        cause is TextCode.TokenCreated or TextCode.TokenRevoked or TextCode.GroupBound or TextCode.Withdrawn
+            or TextCode.JoinTokenCreated or TextCode.JoinTokenSpent;
 
     private static string SettingsName(string subject) => subject switch
     {

@@ -34,7 +34,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
 
     private const string TextsRule = "the texts that checks send need a token";
 
-    private static readonly object GroupKey = new(), TokenKey = new();
+    private static readonly object GroupKey = new(), TokenKey = new(), JoinKey = new();
 
     /// <summary>Null without a cluster key.</summary>
     public required ClusterTokens? Tokens { get; init; }
@@ -62,6 +62,9 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     /// <summary>The name of the caller's token; null without one. The local token and those of api_token_file have no names.</summary>
     public static string? TokenNameOf(HttpRequest request) => request.HttpContext.Items[TokenKey] as string;
 
+    /// <summary>The token of a request to join; null for other requests.</summary>
+    public static TokenRecord? JoinTokenOf(HttpRequest request) => request.HttpContext.Items[JoinKey] as TokenRecord;
+
     /// <summary>Returns the response to a reader without a token who asks for something that needs one.</summary>
     public static Problem TokenExpected(string rule) => new(
         StatusCodes.Status403Forbidden, "Token expected",
@@ -88,6 +91,8 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         if (Callers?.IsOutdated(request.HttpContext, ListenerKind.Api) == true)
             return Refuse(caller, RefusalReason.Certificate, StatusCodes.Status403Forbidden, ("Connect again", OpenCallers.Outdated));
         string? token = TokenOf(request);
+        if (Is(request.Path, ApiEndpoints.Join))
+            return RefuseJoin(request, caller, token);
         TokenRecord? record;
         if (Tokens is { HasCaughtUp: false } && HasClusterToken(request))
         {
@@ -131,6 +136,24 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             ApiRole.Read when !reads => RefuseReader(request, caller),
             _ => null,
         };
+    }
+
+    /// <summary>The answer has the cluster key, so no other token and no local account may ask for it.</summary>
+    private Problem? RefuseJoin(HttpRequest request, IPAddress? caller, string? token)
+    {
+        if (Tokens is { HasCaughtUp: false })
+            return Problem.NoLeader("This replica has not caught up with a leader; ask another member, or start a majority of them.");
+        if (request.IsHttps && Tokens?.FindJoin(token) is { } record)
+        {
+            (request.HttpContext.Items[JoinKey], request.HttpContext.Items[TokenKey]) = (record, record.Name);
+            return null;
+        }
+
+        return Refuse(
+            caller, RefusalReason.Token, StatusCodes.Status401Unauthorized,
+            ("Token expected", "Joining needs TLS, and a token that has not expired and was neither used nor revoked. On a member, "
+                + "galectl invite makes a new one."),
+            Challenge(token));
     }
 
     private Problem? RefuseRead(HttpRequest request, IPAddress? caller)

@@ -1,0 +1,59 @@
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Facts;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.State;
+using GaleLb.State.Access;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+
+namespace GaleLb.LoadBalancer.Cluster;
+
+/// <summary>
+/// Gives <see cref="AutoJoin"/> the list that files with machine_only lack: the members and the invitations of the log. Only its rounds
+/// call this class.
+/// </summary>
+internal sealed class InvitedReplicas(IStateSource store, CommandProposer proposer, ILogger<InvitedReplicas> log)
+{
+    /// <summary>About ten minutes. A machine that waits for another one may reboot meanwhile.</summary>
+    internal const int SilentRoundsMax = 600;
+
+    private Dictionary<Invitation, int> _silentRounds = [];
+
+    public string[] List(Membership members)
+    {
+        Invitation[] open = [.. store.State.Invitations.Where(invitation => !IsFulfilled(invitation, members))];
+        IEnumerable<Member> staying = members.Members.Where(member => !open.Any(invitation => invitation.Replaces == member.Id));
+        return [.. staying.Select(member => member.Address).Union(open.Select(invitation => invitation.Address))];
+    }
+
+    /// <summary>Makes sure that an address stays listed once its member has left. Returns false if that is not confirmed.</summary>
+    public async Task<bool> KeepListedAsync(Join join, CancellationToken stop)
+    {
+        ClusterState state = store.State;
+        if (state.StateVersion < StateVersions.JoinTokens || state.Invitations.Any(invitation => invitation.Address == join.Address))
+            return true;
+        return await ProposeAsync(new InviteReplica(new(join.Address, join.Replaced!.Id, Source: null), Token: null), stop);
+    }
+
+    /// <summary>As the leader, ends the invitations of replicas that have joined, and of those that stay silent.</summary>
+    public async Task EndAsync(ReplicaStatus status, IReadOnlyList<PeerRecord> answering, CancellationToken stop)
+    {
+        IEnumerable<Invitation> invitations = status.Role == RaftRole.Leader ? store.State.Invitations : [];
+        _silentRounds = invitations.ToDictionary(one => one, one => Waits(one) ? 0 : _silentRounds.GetValueOrDefault(one) + 1);
+        foreach ((Invitation invitation, int rounds) in _silentRounds)
+        {
+            if (rounds > SilentRoundsMax)
+                log.LogWarning("No empty replica answers at {Address}, so its invitation ends", invitation.Address);
+            if (rounds > SilentRoundsMax || IsFulfilled(invitation, status.Membership))
+                await ProposeAsync(new EndInvitation(invitation), stop);
+        }
+
+        bool Waits(Invitation invitation) => answering.Any(peer => peer.Address == invitation.Address && peer.Introduction?.Empty == true);
+    }
+
+    private static bool IsFulfilled(Invitation invitation, Membership members) =>
+        members.Find(invitation.Address) is not null && members.Find(invitation.Replaces) is null;
+
+    private async Task<bool> ProposeAsync(Command command, CancellationToken stop) =>
+        await proposer.ProposeDecisionAsync(new CommandEnvelope(command), DecisionTexts.General, log, stop) is { IsOk: true };
+}

@@ -1,0 +1,72 @@
+using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace GaleLb.LoadBalancer.Tests.Cluster;
+
+public sealed class InvitedReplicasTests : IAsyncLifetime
+{
+    private const string New = "10.0.0.4:9090";
+
+    private static readonly Member Dead = new(new MemberId(0x33), "10.0.0.3:9090", MemberRole.Voter);
+
+    private ApiHarness _api = null!;
+    private InvitedReplicas _invited = null!;
+
+    private Membership Members
+    {
+        get => _api.Replica.Membership;
+        set => _api.Replica.Membership = value;
+    }
+
+    public async Task InitializeAsync()
+    {
+        _api = await ApiHarness.StartAsync();
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.JoinTokens));
+        Members = Members.With(Dead);
+        _invited = new(_api.Store, _api.Proposer, NullLogger<InvitedReplicas>.Instance);
+    }
+
+    public async Task DisposeAsync() => await _api.DisposeAsync();
+
+    [Theory]
+    [InlineData(New)]
+    [InlineData("10.0.0.3:9090")]
+    public async Task Successor_StaysListedUntilItIsAMember(string address)
+    {
+        (await _invited.KeepListedAsync(new Join(address, new MemberId(0x44), Dead), CancellationToken.None)).Should().BeTrue();
+
+        foreach (Membership step in new[] { Members, Members.Without(Dead.Id) })
+        {
+            Members = step;
+            await EndAsync();
+            _invited.List(Members).Should().Equal(SoleReplica.Address, address);
+        }
+
+        Members = Members.With(new Member(new MemberId(0x44), address, MemberRole.Learner));
+        await EndAsync();
+        _api.State.Invitations.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Invitation_EndsOnlyIfItsReplicaStaysSilent(bool answers)
+    {
+        _api.Replica.Apply(new InviteReplica(new(New, MemberId.None, Source: null), Token: null));
+        PeerRecord[] answering = answers ? [new(New) { Introduction = new() { Empty = true } }] : [];
+        for (int round = 0; round < InvitedReplicas.SilentRoundsMax; round++)
+            await EndAsync(answering);
+        _invited.List(Members).Should().Contain(New);
+
+        await EndAsync(answering);
+
+        _invited.List(Members).Contains(New).Should().Be(answers);
+    }
+
+    private Task EndAsync(params PeerRecord[] answering) => _invited.EndAsync(_api.Replica.Status, answering, CancellationToken.None);
+}
