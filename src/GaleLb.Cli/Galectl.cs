@@ -20,6 +20,11 @@ internal static class Galectl
             Error = environment.Error,
             EnableDefaultExceptionHandler = false,
         };
+        if (Invocation(parsed) is "galectl init" or "galectl join")
+        {
+            configuration.ProcessTerminationTimeout = Setup.SetupSteps.UndoTime;
+        }
+
         // For a monitor, the usual codes would mean a risk and an outage.
         bool isPlugin = Invocation(parsed) == $"galectl {HealthCommand.Name}";
         (int failed, int badUsage) = isPlugin ? (HealthCommand.Unknown, HealthCommand.Unknown) : (ExitCode.Failed, ExitCode.BadUsage);

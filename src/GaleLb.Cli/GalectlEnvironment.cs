@@ -21,6 +21,13 @@ internal sealed record GalectlEnvironment(
     /// <summary>The timeout for completions from the cluster.</summary>
     public TimeSpan CompletionPatience { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>The machine that init and join set up.</summary>
+    public Setup.IMachine Machine
+    {
+        get => field ?? new Setup.ThisMachine(Time);
+        init;
+    }
+
     /// <summary>Waits between two requests.</summary>
     public Func<TimeSpan, CancellationToken, Task> Delay
     {

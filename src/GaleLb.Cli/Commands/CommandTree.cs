@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using GaleLb.Cli.Output;
+using GaleLb.Cli.Setup;
 using GaleLb.Platform;
 
 namespace GaleLb.Cli.Commands;
@@ -28,6 +29,8 @@ internal static class CommandTree
             : $"galectl {ProgramInfo.Of(typeof(CommandTree)).Version}"));
         CommandGroup[] groups =
         [
+            new("Set up a cluster", new InitCommand(environment).Create(globals), new JoinCommand(environment).Create(globals),
+                InviteCommand.Create(globals)),
             new("Watch the cluster", HealthCommand.Create(globals), StatusCommand.Create(globals), TopCommand.Create(globals),
                 EventsCommand.Create(globals, completions)),
             new("Configure services", ApplyCommand.Create(globals), services, ConfigCommand.Create(globals), GroupsCommand.Create(globals),
