@@ -1,4 +1,4 @@
-"""Follows the pages for newcomers as a reader does: README.md, docs/tutorial.md and a guide.
+"""Follows the pages for newcomers as a reader does: README.md, docs/peer-list.md and a guide.
 
 A place is a key of PLACES, such as "each replica", "a client" or "10.0.0.2".
 A block that begins with "# FILE, on PLACE" is that file. Other toml blocks change /etc/gale-lb/lb.toml on the first machine. One that
@@ -20,7 +20,8 @@ from harness.checks import Failed, wait
 from harness.processes import Process
 
 TUTORIAL = "docs/tutorial.md"
-FIRST_STEPS = ("README.md", TUTORIAL)
+PEER_LIST = "docs/peer-list.md"
+FIRST_STEPS = ("README.md", PEER_LIST)
 REPLICAS = (1, 2, 3)
 NODES = (11, 12)
 CLIENT = 0

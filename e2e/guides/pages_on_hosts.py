@@ -1,4 +1,4 @@
-"""Follows docs/tutorial.md and then first_month.py on new hosts of e2e/hosts/systemd.sh, with the packages in .build/packages."""
+"""Follows docs/tutorial.md, and then docs/peer-list.md and first_month.py, on new hosts of e2e/hosts/systemd.sh with .build/packages."""
 
 import pathlib
 import subprocess
@@ -10,7 +10,7 @@ from harness import ROOT  # noqa: E402
 from harness.checks import Failed  # noqa: E402
 from harness.processes import call  # noqa: E402
 from hosts import HOSTS, HostReader  # noqa: E402
-from pages import TUTORIAL  # noqa: E402
+from pages import PEER_LIST, TUTORIAL  # noqa: E402
 
 
 def main() -> int:
@@ -18,11 +18,13 @@ def main() -> int:
     own_values = {**OWN_ADDRESSES, "./build.sh deps --build": "true", "./build.sh package": "true"}
     reader = HostReader(own_values, ROOT / ".build/hosts")
     try:
-        for n in MACHINES:
-            reader.power_on(n)
-            reader.admit_root(n)
-        reader.follow(TUTORIAL)
-        print(f"{TUTORIAL} does what it says", flush=True)
+        for page in (TUTORIAL, PEER_LIST):
+            for n in MACHINES:
+                call(HOSTS, "erase", f"new-{n}")
+                reader.power_on(n)
+                reader.admit_root(n)
+            reader.follow(page)
+            print(f"{page} does what it says", flush=True)
         FirstMonth(reader).run()
         print("the recipes of the first month do what they say", flush=True)
     except (Failed, OSError) as failure:

@@ -16,7 +16,7 @@ from harness.processes import call
 from harness.replicas import Replica
 from harness.rest import Json
 from lab import AUXILIARY, Lab
-from pages import BLOCK, TUTORIAL
+from pages import BLOCK, PEER_LIST, TUTORIAL
 from report import Report
 from shared import ADDRESS
 
@@ -27,7 +27,8 @@ SETTLING_SECONDS = 12  # changed checks and deadlines have had their effect by t
 def released_file(release: pathlib.Path, guide: str) -> str:
     if guide != "tutorial":
         return (release / f"configs/examples/{guide}.toml").read_text()
-    return next(str(block) for _, block in BLOCK.findall((release / TUTORIAL).read_text()) if 'failover = "arp"' in block)
+    page = release / (PEER_LIST if (release / PEER_LIST).exists() else TUTORIAL)  # up to 0.5.0, the tutorial has that file
+    return next(str(block) for _, block in BLOCK.findall(page.read_text()) if 'failover = "arp"' in block)
 
 
 class UpgradedGale(Gale):

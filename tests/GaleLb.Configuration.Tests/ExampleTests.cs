@@ -39,12 +39,16 @@ public sealed class ExampleTests
     [MemberData(nameof(Names))]
     public void Example_BelowItsTitle_IsTheTutorialsFileWithTheServicesOfItsGuide(string name)
     {
-        string cluster = Blocks("tutorial.md")[^1].Split("[[services]]")[0];
+        string cluster = Blocks("peer-list.md")[^1].Split("[[services]]")[0];
 
         string example = File.ReadAllText(Path.Combine(Examples, $"{name}.toml"));
 
         example.Split("\n\n", 2)[1].Should().Be(cluster + Blocks($"guides/{name}.md")[0]);
     }
+
+    [Fact]
+    public void Tutorial_HasTheServicesOfTheClusterWithAListOfPeers() =>
+        Blocks("peer-list.md")[^1].Should().EndWith(Blocks("tutorial.md").Single().Split('\n', 2)[1]);
 
     [Theory]
     [MemberData(nameof(OperatorExamples))]
@@ -87,7 +91,7 @@ public sealed class ExampleTests
 
     private static string[] FindFaults(string example) => NewReader().Apply(example);
 
-    private static ReadersFiles NewReader() => new(Blocks("tutorial.md")[^1]);
+    private static ReadersFiles NewReader() => new(Blocks("peer-list.md")[^1]);
 
     private static string[] Blocks(string page) =>
     [

@@ -11,7 +11,7 @@ public sealed class NewcomerTests
         var result = await Command.RunAsync(TimeSpan.FromMinutes(20), "python3", "-B", Repository.Script("guides/pages_on_hosts.py"));
 
         result.ExitCode.Should().Be(0, "{0}", result);
-        result.Output.Should().Contain("docs/tutorial.md does what it says\n")
+        result.Output.Should().Contain("docs/tutorial.md does what it says\n").And.Contain("docs/peer-list.md does what it says\n")
             .And.EndWith("the recipes of the first month do what they say\n");
     }
 }
