@@ -16,7 +16,7 @@ internal sealed class SectionKind<T>(
     public IEnumerable<KeyEdit> Compare(ClusterSettings before, ClusterSettings after)
     {
         Dictionary<string, T> former = ByName(before), present = ByName(after);
-        foreach (string name in former.Keys.Union(present.Keys).Order(StringComparer.Ordinal))
+        foreach (string name in sectionsIn(before).Concat(sectionsIn(after)).Select(nameOf).Distinct().Order(StringComparer.Ordinal))
         {
             T? from = former.GetValueOrDefault(name), to = present.GetValueOrDefault(name);
             if (from is null || to is null)
