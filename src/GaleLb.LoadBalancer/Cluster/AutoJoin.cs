@@ -20,6 +20,7 @@ internal sealed class AutoJoin(
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly string _dataDirectory = file.Options.Quorum.DataDirectory;
     private (Join? Join, int Rounds) _seen;
     private int _removalRounds;
     private string? _lastLogged;
@@ -40,15 +41,13 @@ internal sealed class AutoJoin(
         if (_removalRounds >= RemovalRounds)
             _removed.TrySetResult();
 
-        IReadOnlyList<string> listed = network.Listed;
         if (invited is not null)
         {
             await invited.EndAsync(status, answering, stop);
-            // A silent invitation is no free place, which a replica would take instead of that of the member that it replaces.
-            listed = [.. listed.Where(at => status.Membership.Find(at) is not null || answering.Any(peer => peer.Address == at))];
+            SoleMemberMark.Set(_dataDirectory, isSole: status.Membership.Members.Length == 1);
         }
 
-        Join? next = JoinPolicy.Next(status, listed, answering, isListComplete: invited is null);
+        Join? next = JoinPolicy.Next(status, network.Listed, answering, invited?.Invitations);
         _seen = (next, next == _seen.Join ? _seen.Rounds + 1 : 1);
         if (next is null || _seen.Rounds < JoinRounds)
             return;

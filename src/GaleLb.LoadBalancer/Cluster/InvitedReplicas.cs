@@ -17,14 +17,16 @@ internal sealed class InvitedReplicas(IStateSource store, CommandProposer propos
     /// <summary>About ten minutes. A machine that waits for another one may reboot meanwhile.</summary>
     internal const int SilentRoundsMax = 600;
 
-    private Dictionary<Invitation, int> _silentRounds = [];
+    /// <summary>Outlasts the time in which a new leader takes all members for active.</summary>
+    internal const int ReturnedRoundsMax = 5;
 
-    public string[] List(Membership members)
-    {
-        Invitation[] open = [.. store.State.Invitations.Where(invitation => !IsFulfilled(invitation, members))];
-        IEnumerable<Member> staying = members.Members.Where(member => !open.Any(invitation => invitation.Replaces == member.Id));
-        return [.. staying.Select(member => member.Address).Union(open.Select(invitation => invitation.Address))];
-    }
+    private Dictionary<Invitation, int> _silentRounds = [];
+    private Dictionary<Invitation, int> _returnedRounds = [];
+
+    public IReadOnlyList<Invitation> Invitations => store.State.Invitations;
+
+    public string[] List(Membership members) =>
+        [.. members.Members.Select(member => member.Address).Union(Invitations.Select(invitation => invitation.Address))];
 
     /// <summary>Makes sure that an address stays listed once its member has left. Returns false if that is not confirmed.</summary>
     public async Task<bool> KeepListedAsync(Join join, CancellationToken stop)
@@ -35,16 +37,21 @@ internal sealed class InvitedReplicas(IStateSource store, CommandProposer propos
         return await ProposeAsync(new InviteReplica(new(join.Address, join.Replaced!.Id, Source: null), Token: null), stop);
     }
 
-    /// <summary>As the leader, ends the invitations of replicas that have joined, and of those that stay silent.</summary>
+    /// <summary>As the leader, ends invitations whose replica has joined or stays silent, or whose replaced member is back.</summary>
     public async Task EndAsync(ReplicaStatus status, IReadOnlyList<PeerRecord> answering, CancellationToken stop)
     {
         IEnumerable<Invitation> invitations = status.Role == RaftRole.Leader ? store.State.Invitations : [];
         _silentRounds = invitations.ToDictionary(one => one, one => Waits(one) ? 0 : _silentRounds.GetValueOrDefault(one) + 1);
+        _returnedRounds = invitations.ToDictionary(
+            one => one, one => JoinPolicy.Responds(status, one.Replaces) ? _returnedRounds.GetValueOrDefault(one) + 1 : 0);
         foreach ((Invitation invitation, int rounds) in _silentRounds)
         {
+            bool isNeedless = _returnedRounds[invitation] > ReturnedRoundsMax;
+            if (isNeedless)
+                log.LogWarning("Member {Member} responds again, so {Address} does not replace it", invitation.Replaces, invitation.Address);
             if (rounds > SilentRoundsMax)
                 log.LogWarning("No empty replica answers at {Address}, so its invitation ends", invitation.Address);
-            if (rounds > SilentRoundsMax || IsFulfilled(invitation, status.Membership))
+            if (isNeedless || rounds > SilentRoundsMax || IsFulfilled(invitation, status.Membership))
                 await ProposeAsync(new EndInvitation(invitation), stop);
         }
 

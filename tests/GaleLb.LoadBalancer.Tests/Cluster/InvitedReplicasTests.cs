@@ -1,4 +1,6 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
@@ -44,7 +46,7 @@ public sealed class InvitedReplicasTests : IAsyncLifetime
         {
             Members = step;
             await EndAsync();
-            _invited.List(Members).Should().Equal(SoleReplica.Address, address);
+            _invited.List(Members).Should().BeEquivalentTo(step.Members.Select(member => member.Address).Union([address]));
         }
 
         Members = Members.With(new Member(new MemberId(0x44), address, MemberRole.Learner));
@@ -67,6 +69,58 @@ public sealed class InvitedReplicasTests : IAsyncLifetime
 
         _invited.List(Members).Contains(New).Should().Be(answers);
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Invitation_WhoseReplacedMemberIsBack_EndsAlthoughItsReplicaWaits(bool isLeader)
+    {
+        _api.Replica.Apply(new InviteReplica(new(New, isLeader ? SoleReplica.Id : Dead.Id, Source: null), Token: null));
+        _api.Replica.Progress.Add(Active(Dead.Id));
+        PeerRecord waiting = new(New) { Introduction = new() { Empty = true } };
+        for (int round = 0; round < InvitedReplicas.ReturnedRoundsMax; round++)
+            await EndAsync(waiting);
+        _api.State.Invitations.Should().NotBeEmpty();
+
+        await EndAsync(waiting);
+
+        _api.State.Invitations.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(New, false, "10.0.0.3:9090")]
+    [InlineData(New, true, null)]
+    [InlineData("10.0.0.5:9090", false, "nobody")]
+    [InlineData("10.0.0.5:9090", true, "nobody")]
+    public void Next_WhileAReplacementIsOpen_ReplacesOnlyForItsSuccessor(string newcomer, bool isBack, string? replaced)
+    {
+        _api.Replica.Apply(new InviteReplica(new(New, Dead.Id, Source: null), Token: null));
+        _api.Replica.Apply(new InviteReplica(new("10.0.0.5:9090", MemberId.None, Source: null), Token: null));
+        if (isBack)
+            _api.Replica.Progress.Add(Active(Dead.Id));
+        PeerRecord waiting = new(newcomer) { Introduction = new() { Empty = true, MemberId = 0x44 } };
+
+        Join? next = JoinPolicy.Next(_api.Replica.Status, _invited.List(Members), [waiting], _invited.Invitations);
+
+        (next is null ? null : next.Replaced?.Address ?? "nobody").Should().Be(replaced);
+    }
+
+    [Fact]
+    public void SoleMember_WithMachineOnly_KeepsADamagedLog()
+    {
+        DirectoryInfo data = Directory.CreateTempSubdirectory();
+        foreach (bool isSole in new[] { false, true, true, false })
+        {
+            SoleMemberMark.Set(data.FullName, isSole);
+
+            ConsensusEngine.OptionsOf(_api.Context.Identity with { IsMachineOnly = true }, SoleMemberMark.IsIn(data.FullName))
+                .Store.SetDamageAside.Should().Be(!isSole);
+        }
+
+        data.Delete();
+    }
+
+    private static MemberProgress Active(MemberId member) => new(member, default, default, RecentlyActive: true, Snapshotting: false);
 
     private Task EndAsync(params PeerRecord[] answering) => _invited.EndAsync(_api.Replica.Status, answering, CancellationToken.None);
 }

@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Access;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Cluster;
@@ -55,7 +56,9 @@ public sealed class JoinPolicyTests
         PeerRecord[] peers = Array.ConvertAll(
             invited.Split(' '), peer => new PeerRecord(peer) { Introduction = new() { MemberId = peer[0], Empty = true } });
 
-        Join? join = JoinPolicy.Next(StatusOf("a"), $"a {invited}".Split(' '), peers, isListComplete: false);
+        Join? join = JoinPolicy.Next(
+            StatusOf("a"), $"a {invited}".Split(' '), peers,
+            [.. peers.Select(peer => new Invitation(peer.Address, default, null))]);
 
         (join?.Address).Should().Be(expected);
     }
