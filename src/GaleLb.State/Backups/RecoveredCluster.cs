@@ -18,7 +18,8 @@ public static class RecoveredCluster
     public static ClusterState Continue(ClusterState last, ClusterId id, LogTime now, long wallTimeMs, string cause)
     {
         CommandEnvelope times = new(new UnstageSettings()) { LogTime = now, WallTimeMs = wallTimeMs, Origin = "recovery" };
-        Transition transition = new(last with { ClusterId = id }, last.AppliedIndex.Next(), times);
+        // The lost replicas may have spent a token for joining.
+        Transition transition = new(JoinRules.WithoutJoins(last) with { ClusterId = id }, last.AppliedIndex.Next(), times);
         transition.Record(EventKind.ClusterFounded, id.ToString(), cause);
         return transition.State;
     }

@@ -94,6 +94,7 @@ internal static class RestoreRules
         t.State = t.State with
         {
             LogTime = now,
+            TokenExpiries = [.. present.TokenExpiries.Select(one => one with { At = one.At.Plus(now.Milliseconds - t.Now.Milliseconds) })],
             HashSeed = next.HashSeed,
             Services = next.Services,
             Groups = next.Groups,

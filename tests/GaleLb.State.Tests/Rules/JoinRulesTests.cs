@@ -3,6 +3,7 @@ using GaleLb.State.Access;
 using GaleLb.State.Backups;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
+using GaleLb.State.Rules;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Tests.Rules;
@@ -35,6 +36,20 @@ public sealed class JoinRulesTests
     [InlineData(ValidityMs, false)]
     public void Token_WorksUntilItExpires(long waitMs, bool works) =>
         _cluster.Wait(waitMs).Apply(new InviteReplica(Second, B)).IsOk.Should().Be(works);
+
+    [Theory]
+    [InlineData(ValidityMs - 1, true)]
+    [InlineData(ValidityMs, false)]
+    public void Token_AfterTheRestoreOfAnOlderCluster_KeepsItsValidity(long waitMs, bool works)
+    {
+        _cluster.Apply(RestoreState.Of(Cluster.Bootstrapped().Wait(10 * ValidityMs).WithRoutable(1).State, force: true));
+
+        JoinRules.HasExpired(_cluster.State, B.Name, _cluster.State.LogTime.Plus(waitMs)).Should().Be(!works);
+    }
+
+    [Fact]
+    public void Token_AfterARecovery_IsGone() =>
+        RecoveredCluster.Continue(_cluster.State, new ClusterId(9), default, wallTimeMs: 0, "test").Access.Tokens.Should().BeEmpty();
 
     [Fact]
     public void Token_RevokedOrOfAnotherDigestOrRole_DoesNotWork()
