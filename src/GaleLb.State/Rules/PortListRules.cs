@@ -14,7 +14,7 @@ internal static class PortListRules
     {
         if (!former.IsList && !after.IsList)
             return former;
-        if (former.MapsEachPort || former.Forwarding != ForwardingMode.L4)
+        if ((former.MapsEachPort && former.TargetPort == former.Port) || former.Forwarding != ForwardingMode.L4)
             return WithSamePorts(t, former, after);
         if (!after.IsList || former.TargetPortSet || former.TargetPort != after.Port)
             return former;

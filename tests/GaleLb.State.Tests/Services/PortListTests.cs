@@ -111,6 +111,7 @@ public sealed class PortListTests
     [InlineData("80,443>8000", 0, "80,443", 443)]
     [InlineData("80,443", 0, "443", 443)]
     [InlineData("80,443", 8080, "80", 80)]
+    [InlineData("8000-8010>9000", 0, "8000,8005>9000", 8000)]
     public void Change_ThatNoNodePasses_KeepsTheTargetsAndTheCheckedPort(string former, ushort nodePort, string next, ushort port)
     {
         Cluster cluster = Serving(Web(former), nodePort);
