@@ -67,6 +67,19 @@ public sealed class DefaultUdpCheckTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Findings_NodesWithAnIgnoredRefusalAreRemoved_End()
+    {
+        await StartAsync(ForwardingMode.L3, isUpgrade: false, "closed", "closed");
+        _side.Checker.Findings.Should().NotBeEmpty();
+
+        foreach (string node in (string[])["a", "b"])
+            _side.Apply(new RemoveNode(node, Force: true));
+        await RunAsync("closed", "closed", seconds: 30);
+
+        _side.Checker.Findings.Should().BeEmpty();
+    }
+
+    [Fact]
     public async Task Ring_OnlyClientsGetTheRefusals_LosesTheNode()
     {
         await StartAsync(ForwardingMode.L4, isUpgrade: false, "open", "open");
