@@ -43,7 +43,7 @@ public sealed partial record ServiceDefinition(
     /// Whether each port leads to a port of its own on the nodes, whatever port a node has. That holds for a range, and for a list
     /// without a target port.
     /// </summary>
-    public bool MapsEachPort => IsRange || (IsList && !TargetPortSet && TargetPort == Port);
+    public bool MapsEachPort => IsRange || (this is { IsList: true, TargetPortSet: false } && TargetPort == Port);
 
     /// <summary>The number of rows in the forwarding table: one for each address, and one for <em>self</em>.</summary>
     public int Rows => Math.Max(1, Addresses.Length);

@@ -59,7 +59,9 @@ public readonly record struct ServicePorts(ushort First, ushort Last)
     public static bool MovesTargetPort(ServicePorts before, ServicePorts after, bool usesNat) =>
         !before.IsSingle || !after.IsSingle || !usesNat;
 
-    public bool Has(int port) => (port >= First && port <= Last) || (IsList && Further.Any(listed => listed == port));
+    public bool Has(int port) => IsList
+        ? port == First || Further.Any(listed => listed == port)
+        : port >= First && port <= Last;
 
     /// <summary>Returns the lowest port that both have; null if there is none.</summary>
     public ushort? FindShared(ServicePorts other)

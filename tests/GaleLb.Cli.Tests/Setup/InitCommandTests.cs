@@ -4,7 +4,7 @@ using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Cli.Tests.Setup;
 
-public sealed class InitCommandTests : IAsyncLifetime
+public sealed class InitCommandTests : IAsyncLifetime, IDisposable
 {
     private const string Usual = "init --address 10.0.0.50 --source-address 10.0.0.51", KeyPath = "/etc/gale-lb/cluster.key";
     private const string Invitations = "POST /api/v1/cluster/invitations?wait=applied&timeout=2s";
@@ -14,11 +14,9 @@ public sealed class InitCommandTests : IAsyncLifetime
 
     public async Task InitializeAsync() => _machine.LocalApi = (_replica = await ReplicaDouble.StartAsync()).Url;
 
-    public async Task DisposeAsync()
-    {
-        await _replica.DisposeAsync();
-        _machine.Dispose();
-    }
+    public async Task DisposeAsync() => await _replica.DisposeAsync();
+
+    public void Dispose() => _machine.Dispose();
 
     [Fact]
     public async Task Init_OnAnEmptyMachine_StartsAReplicaAndPrintsTwoTokensThatItNeverSends()

@@ -6,7 +6,7 @@ using GaleLb.Platform.Credentials;
 
 namespace GaleLb.Cli.Tests.Setup;
 
-public sealed class JoinCommandTests : IAsyncLifetime
+public sealed class JoinCommandTests : IAsyncLifetime, IDisposable
 {
     private const string Join = "POST /api/v1/cluster/join", Source = "--source-address 10.0.0.52";
     private const string Three = """{"members":[{"id":"a","role":"leader"},{"id":"b","role":"voter"},{"id":"c","role":"voter"}]}""";
@@ -34,8 +34,9 @@ public sealed class JoinCommandTests : IAsyncLifetime
     {
         await _member.DisposeAsync();
         await _local.DisposeAsync();
-        _machine.Dispose();
     }
+
+    public void Dispose() => _machine.Dispose();
 
     [Fact]
     public async Task Join_WithTheLineOfInviteAsInput_InstallsKeySecretsAndCommonKeys()

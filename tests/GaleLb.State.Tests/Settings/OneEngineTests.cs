@@ -132,6 +132,6 @@ public sealed class OneEngineTests
         SettingsDigest.Of(cluster.State.Baseline), SettingsDigest.Of(SettingsInEffect.Of(cluster.State)),
         .. cluster.State.Nodes.Values.Select(node => $"{node.Name} {node.State} {node.Place}"),
         .. cluster.State.Services.Values.Select(service => $"{service.Forwarded} {service.Input.Nodes}"),
-        $"{cluster.State.Lingering.Count()} removed nodes keep their connections",
+        $"{cluster.State.Lingering.Count} removed nodes keep their connections",
     ]);
 }

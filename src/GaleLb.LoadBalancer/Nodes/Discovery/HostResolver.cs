@@ -42,9 +42,10 @@ internal sealed class HostResolver(PeerSurvey survey, INameLookup names, bool is
         }
         catch (TimeoutException)
         {
+            string asked = query.IsFile ? "file system" : "resolver";
             return entry.Previous is { } previous && time.GetElapsedTime(previous.At) < ResultLifetime
                 ? previous.Answer
-                : new HostAddresses { Failure = $"the {(query.IsFile ? "file system" : "resolver")} does not answer" };
+                : new HostAddresses { Failure = $"the {asked} does not answer" };
         }
     }
 
