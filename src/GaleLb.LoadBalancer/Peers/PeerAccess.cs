@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Peers;
 /// </summary>
 /// <param name="guests">See <see cref="PeerNetwork.Guests"/>.</param>
 /// <param name="callers">Null without TLS.</param>
-/// <param name="claimed">Called for each caller at an unknown address, with what it claims for that address, or with no member.</param>
+/// <param name="claimed">Called for each unknown caller that claims its own address. One without a claim has called no member.</param>
 internal sealed class PeerAccess(
     ReplicaIdentity identity, IStatusSource replica, Func<IEnumerable<string>> guests, bool mutualTls, Refusals refusals,
     OpenCallers? callers, Action<MemberClaim> claimed)
@@ -38,7 +38,8 @@ internal sealed class PeerAccess(
         }
         // Replicas usually have the same port. The caller has its own advice, with the exact one.
         IPEndPoint caller = new(CallerAddress.Normalize(context.Connection.RemoteIpAddress)!, identity.Endpoint.Port);
-        claimed(new MemberClaim(Called: MemberId.None, caller.ToString(), End: default));
+        if (!context.Request.Headers.ContainsKey(MemberClaim.Header))
+            claimed(new MemberClaim(Called: MemberId.None, caller.ToString(), End: default));
         return Refuse(context, reason, $"; if it is a new replica, run: galectl cluster add {caller}").Status;
     }
 

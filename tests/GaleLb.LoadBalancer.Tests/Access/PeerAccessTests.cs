@@ -42,7 +42,7 @@ public sealed class PeerAccessTests
 
         (status.StatusCode, status.Detail).Should()
             .Be((StatusCode.PermissionDenied, $"{Unknown} is neither listed in load_balancer_quorum.addresses nor a member"));
-        _claims.Should().Equal(isReported ? claim : new(MemberId.None, $"{Unknown}:9090", default));
+        _claims.Should().Equal(isReported ? [claim] : []);
         _log.Lines.Single().Should().EndWith(isReported ? "nor a member" : $"run: galectl cluster add {Unknown}:9090");
         _refusals.Count(ListenerKind.Peer, RefusalReason.Address).Should().Be(1);
     }
@@ -91,6 +91,14 @@ public sealed class PeerAccessTests
         PeerAccess access = new(identity, Given.Status(() => own), () => [], mutualTls: true, _refusals, callers: null, _claims.Add);
 
         (access.Check(call).StatusCode == StatusCode.OK).Should().Be(isAllowed);
+    }
+
+    [Fact]
+    public void Check_FromAnUnknownAddressWithoutAClaim_IsDeniedAndReportedAsANewcomer()
+    {
+        Create(mutualTls: false).Check(From(Unknown)).StatusCode.Should().Be(StatusCode.PermissionDenied);
+
+        _claims.Should().Equal(new MemberClaim(MemberId.None, $"{Unknown}:9090", default));
     }
 
     private PeerAccess Create(bool mutualTls)
