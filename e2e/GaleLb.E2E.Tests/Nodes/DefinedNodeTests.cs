@@ -223,7 +223,8 @@ public sealed class DefinedNodeTests(ChangingDefinitionsFixture fixture) : Clust
     {
         const string Service = "/api/v1/services/single", Writer = "/api/v1/nodes/writer";
         const int Port = 81;
-        var (machine, address) = (Topology.Node(Defined), Topology.NodeAddress(Defined + 30));
+        // A replica may still remember the other case's address as dead, and the service does not fail back.
+        var (machine, address) = (Topology.Node(Defined), Topology.NodeAddress(Defined + (protocol == "udp" ? 31 : 30)));
         await Command.SucceedAsync("ip", "-n", machine.Name, "address", "add", $"{address}/32", "dev", "priv");
         using var tcp = machine.Listen(new IPEndPoint(IPAddress.Any, Port));
         await Partition.DropDatagramsAsync(Defined, Port);
