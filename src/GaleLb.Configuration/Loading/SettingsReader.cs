@@ -1,4 +1,3 @@
-using System.Text;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
 using GaleLb.Configuration.Toml;
@@ -38,14 +37,7 @@ internal static class SettingsReader
             report.Error(null, FileEntry.Services, "is missing; expected [[services]], or services = [] for none");
         }
 
-        foreach (TomlEntry entry in TomlReader.Read(Encoding.UTF8.GetBytes(SettingsWriter.Write(replica.OwnEntries))).Entries)
-        {
-            if (!root.TryGet(entry.Key, out _))
-            {
-                root.Add(new KeyPart(entry.Key, entry.Position), entry.Value);
-            }
-        }
-
+        OwnSections.Complete(root, replica);
         return LoadBalancerReader.Read(root, report, isCompleted: true);
     }
 }

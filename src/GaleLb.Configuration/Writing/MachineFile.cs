@@ -28,9 +28,8 @@ public sealed record MachineFile(
     ];
 
     /// <summary>Returns what a new replica takes from a member's file: full names of keys, with their values in TOML.</summary>
-    public static Dictionary<string, string> CommonKeysOf(LoadBalancerOptions member) => member.OwnEntries
-        .SelectMany(entry => entry.Keys, (entry, setting) => KeyValuePair.Create($"{entry.Section}.{setting.Key}", setting.Value))
-        .Where(key => CommonKeys.Contains(key.Key)).ToDictionary(StringComparer.Ordinal);
+    public static Dictionary<string, string> CommonKeysOf(LoadBalancerOptions member) =>
+        member.OwnKeys.Where(key => CommonKeys.Contains(key.Path)).ToDictionary(key => key.Path, key => key.Text, StringComparer.Ordinal);
 
     public string Write()
     {

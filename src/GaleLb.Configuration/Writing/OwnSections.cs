@@ -21,24 +21,40 @@ public static class OwnSections
     /// <summary>Returns a file without accept_plain and former_cluster_key, unless they remain.</summary>
     public static LoadBalancerOptions AfterSecurityChange(LoadBalancerOptions file, LoadBalancerSecurityOptions remaining)
     {
-        return file with { Security = remaining, OwnEntries = [.. file.OwnEntries.Select(Trim)] };
+        return file with { Security = remaining, OwnKeys = file.OwnKeys.RemoveAll(HasEnded) };
 
-        FileEntry Trim(FileEntry entry) =>
-            entry.Section == LoadBalancerSchema.Security.Section.Name ? entry with { Keys = entry.Keys.RemoveAll(HasEnded) } : entry;
-
-        bool HasEnded(Setting setting) => setting.Key == LoadBalancerSchema.Security.AcceptPlain.Name
+        bool HasEnded(OwnKey key) => IsKey(key, LoadBalancerSchema.Security.Section, LoadBalancerSchema.Security.AcceptPlain)
             ? !remaining.AcceptsPlain
-            : setting.Key == LoadBalancerSchema.Security.FormerClusterKey.Name && remaining.FormerClusterKeyFile is null;
+            : IsKey(key, LoadBalancerSchema.Security.Section, LoadBalancerSchema.Security.FormerClusterKey)
+                && remaining.FormerClusterKeyFile is null;
     }
 
     /// <summary>Returns the keys that a valid file has, in the order of the schema.</summary>
-    internal static ImmutableArray<FileEntry> Of(TomlTable root) =>
-        [.. All.Select(section => new FileEntry(section.Name, "", [.. KeysIn(root, section)])).Where(entry => !entry.Keys.IsEmpty)];
+    internal static ImmutableArray<OwnKey> Of(TomlTable root) => [.. All.SelectMany(section => KeysIn(root, section))];
+
+    internal static IEnumerable<FileEntry> EntriesOf(LoadBalancerOptions replica) => replica.OwnKeys.GroupBy(
+        key => key.Section, (section, keys) => new FileEntry(section, "", [.. keys.Select(key => new Setting(key.Entry.Key, key.Text))]));
+
+    /// <summary>Adds a replica's keys to a document, except in the sections that the document has.</summary>
+    internal static void Complete(TomlTable root, LoadBalancerOptions replica)
+    {
+        OwnKey[] lacking = [.. replica.OwnKeys.Where(key => !root.TryGet(key.Section.Split('.')[0], out _))];
+        foreach ((string section, TomlEntry entry) in lacking)
+        {
+            TomlTable table = section.Split('.').Aggregate(root, (outer, name) => outer.TryGet(name, out TomlEntry? present)
+                ? (TomlTable)present.Value
+                : outer.Add(new KeyPart(name, entry.Position), new TomlTable(entry.Position, TomlTableOrigin.Header)));
+            table.Add(new KeyPart(entry.Key, entry.Position), entry.Value);
+        }
+    }
+
+    private static bool IsKey(OwnKey own, ConfigurationSection section, ConfigurationKey key) =>
+        own.Section == section.Name && own.Entry.Key == key.Name;
 
     private static string? ValueIn(LoadBalancerOptions options, ConfigurationSection section, ConfigurationKey key) =>
-        options.OwnEntries.FirstOrDefault(entry => entry.Section == section.Name)?.Find(key.Name) ?? key.DefaultText;
+        options.OwnKeys.FirstOrDefault(own => IsKey(own, section, key))?.Text ?? key.DefaultText;
 
-    private static IEnumerable<Setting> KeysIn(TomlTable root, ConfigurationSection section)
+    private static IEnumerable<OwnKey> KeysIn(TomlTable root, ConfigurationSection section)
     {
         TomlTable? table = root;
         foreach (string part in section.Name.Split('.'))
@@ -50,16 +66,8 @@ public static class OwnSections
         {
             if (table is not null && table.TryGet(key.Name, out TomlEntry? entry))
             {
-                yield return new Setting(key.Name, Write(entry.Value));
+                yield return new OwnKey(section.Name, entry);
             }
         }
     }
-
-    private static string Write(TomlValue value) => value switch
-    {
-        TomlString text => TomlLine.Text(text.Value),
-        TomlArray array => $"[{string.Join(", ", array.Items.Select(Write))}]",
-        TomlTable table => $"{{ {string.Join(", ", table.Entries.Select(entry => $"{entry.Key} = {Write(entry.Value)}"))} }}",
-        _ => value.Display,
-    };
 }

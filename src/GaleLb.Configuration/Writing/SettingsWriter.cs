@@ -11,7 +11,7 @@ public static class SettingsWriter
 {
     /// <summary>Returns a whole file: the replica's own sections unless it has machine_only, and the settings.</summary>
     public static string Write(ClusterSettings settings, LoadBalancerOptions replica, Func<string, string?>? commentOnNode = null) =>
-        Write([.. replica.Quorum.IsMachineOnly ? [] : replica.OwnEntries, .. SettingsEntries.Of(settings)], commentOnNode);
+        Write([.. replica.Quorum.IsMachineOnly ? [] : OwnSections.EntriesOf(replica), .. SettingsEntries.Of(settings)], commentOnNode);
 
     /// <summary>Returns the services, nodes and sources alone, as the file of a group has them.</summary>
     public static string WriteDefinitions(ClusterSettings settings, Func<string, string?>? commentOnNode = null) =>
