@@ -18,6 +18,7 @@ public sealed class MachineOnlyTests
         """;
 
     private const string Services = "[[services]]\nname = 'web'\naddresses = ['10.0.0.50']\nport = 80\n";
+    private const string Programs = "[[floating]]\nname = 'vpn'\non_hold = ['/bin/true']\n";
 
     [Theory]
     [InlineData("")]
@@ -37,6 +38,11 @@ public sealed class MachineOnlyTests
     [InlineData("public_interface.clients_port = 80", "load_balancer_quorum.machine_only", "galectl apply")]
     [InlineData("load_balancer_quorum.join_only = false", "load_balancer_quorum.join_only", "always true")]
     [InlineData("load_balancer_quorum.enforce_single_configuration = true", "load_balancer_quorum.enforce_single_configuration", "false")]
+    [InlineData(Programs + "addresses = ['10.0.0.61']", "floating[0].addresses", "galectl apply")]
+    [InlineData(Programs + "check = { port = 80 }", "floating[0].check", "galectl apply")]
+    [InlineData(Programs + "exec = ['true']", "floating[0].exec[0]", "absolute path")]
+    [InlineData(Programs + Programs, "floating[1].name", "earlier section")]
+    [InlineData("[[floating]]\nname = 'vpn'", "floating[0].name", "has no program")]
     public void Read_WithWhatBelongsToTheCluster_IsRefused(string more, string key, string words) =>
         Read(File + more).Errors.Should().ContainSingle().Which.Should()
             .Match<ConfigurationMessage>(error => error.Key == key && error.Detail.Contains(words, StringComparison.Ordinal));
@@ -59,6 +65,22 @@ public sealed class MachineOnlyTests
 
         ConfigurationResult<LoadBalancerOptions> Apply(string text) =>
             ConfigurationFile.ReadSettings("applied", Encoding.UTF8.GetBytes(text), replica);
+    }
+
+    [Fact]
+    public void Read_ProgramsOfAFloatingAddress_StayOnTheMachineWhileTheClusterHasTheAddress()
+    {
+        const string Applied = "services = []\n[[floating]]\nname = 'vpn'\naddresses = ['10.0.0.61']\nprograms = true";
+        ConfigurationResult<LoadBalancerOptions> machine = Read(File + Programs);
+
+        ConfigurationResult<LoadBalancerOptions> applied =
+            ConfigurationFile.ReadSettings("applied", Encoding.UTF8.GetBytes(Applied), machine.Options!);
+
+        machine.Warnings.Concat(applied.Errors).Concat(applied.Warnings).Should().BeEmpty();
+        machine.Options!.Programs.Should().ContainSingle(programs => programs.Name == "vpn").Which.OnHold.Should().Equal("/bin/true");
+        machine.Options.Floating.Should().BeEmpty();
+        machine.Options.HasSmallFlowTable.Should().BeFalse("the cluster may have services");
+        applied.Options!.Floating.Should().ContainSingle().Which.HasPrograms.Should().BeTrue();
     }
 
     [Fact]

@@ -9,22 +9,33 @@ using Keys = GaleLb.Configuration.Schema.LoadBalancerSchema.Floating;
 namespace GaleLb.Configuration.Loading;
 
 /// <summary>Converts the <c>[[floating]]</c> sections, and checks them against the rest of the file.</summary>
-internal sealed class FloatingSections(IReadOnlyList<SectionValues> sections, SectionValues quorum, SectionValues dataPlane)
+/// <param name="isOfMachine">Whether the file has machine_only. Its sections then only give programs to those of the cluster.</param>
+internal sealed class FloatingSections(FileSections file, bool isOfMachine, SectionValues quorum, SectionValues dataPlane)
 {
     private static readonly ConfigurationKey<ImmutableArray<string>>[] ProgramKeys = [Keys.Exec, Keys.OnHold, Keys.OnRelease];
 
-    public bool IsEmpty => sections.Count == 0;
+    private readonly IReadOnlyList<SectionValues> _sections = file.ReadAll(
+        Keys.Section, optional: isOfMachine ? Keys.Section.Keys.Single(key => key.Name == FloatingKeys.Addresses.Name) : null) ?? [];
+
+    /// <summary>Whether the file defines no floating address.</summary>
+    public bool IsEmpty => isOfMachine || _sections.Count == 0;
 
     public ImmutableArray<FloatingPrograms> Programs =>
     [
-        .. sections.Where(section => ProgramKeys.Any(section.IsGiven)).Select(section => new FloatingPrograms(
+        .. _sections.Where(section => ProgramKeys.Any(section.IsGiven)).Select(section => new FloatingPrograms(
             section.Get(FloatingKeys.All).Name, section.Get(Keys.Exec), section.Get(Keys.OnHold), section.Get(Keys.OnRelease))),
     ];
 
     public ImmutableArray<FloatingDefinition> Read(
         AddressFailover failover, ImmutableArray<ServiceSection> services, ConfigurationReport report)
     {
-        ImmutableArray<FloatingDefinition> all = [.. sections.Select(ReadOne)];
+        if (isOfMachine)
+        {
+            CheckForMachine();
+            return [];
+        }
+
+        ImmutableArray<FloatingDefinition> all = [.. _sections.Select(ReadOne)];
         if (IsEmpty || report.HasErrors)
         {
             return all;
@@ -32,16 +43,16 @@ internal sealed class FloatingSections(IReadOnlyList<SectionValues> sections, Se
 
         if (FloatingDefinition.FindFault(all) is { } wrong)
         {
-            sections[wrong.Section].Error(wrong.Field, wrong.Message);
+            _sections[wrong.Section].Error(wrong.Field, wrong.Message);
             return all;
         }
 
         if (failover != AddressFailover.Arp && !quorum.Get(LoadBalancerSchema.Quorum.IsWitness))
         {
-            sections[0].Error(FloatingKeys.Addresses, "floating addresses move by ARP; expected failover = \"arp\" in [public_interface]");
+            _sections[0].Error(FloatingKeys.Addresses, "floating addresses move by ARP; expected failover = \"arp\" in [public_interface]");
         }
 
-        foreach ((SectionValues section, FloatingDefinition floating) in sections.Zip(all))
+        foreach ((SectionValues section, FloatingDefinition floating) in _sections.Zip(all))
         {
             CheckAddresses(section, floating, services);
             CheckPreferred(section, floating);
@@ -58,14 +69,34 @@ internal sealed class FloatingSections(IReadOnlyList<SectionValues> sections, Se
         return floating with { HasPrograms = floating.HasPrograms || ProgramKeys.Any(section.IsGiven) };
     }
 
-    private static void CheckPrograms(SectionValues section, FloatingDefinition floating)
+    private static void CheckPaths(SectionValues section)
     {
         foreach (ConfigurationKey key in ProgramKeys.Where(key => section.Get(key) is [not ['/', ..], ..]))
         {
             section.Error(key, 0, "is not an absolute path; expected one such as \"/usr/bin/systemctl\"");
         }
+    }
 
-        if (floating.HasPrograms && !ProgramKeys.Any(section.IsGiven))
+    private void CheckForMachine()
+    {
+        HashSet<string> names = [];
+        foreach (SectionValues section in _sections)
+        {
+            CheckPaths(section);
+            if (FloatingKeys.All.Keys.FirstOrDefault(key => key != FloatingKeys.Name && section.IsWritten(key)) is { } shared)
+                section.Error(shared, $"{MachineFileRules.NoEffect}, and here only name, exec, on_hold and on_release");
+            else if (!ProgramKeys.Any(section.IsWritten))
+                section.Error(FloatingKeys.Name, "has no program; with machine_only, expected exec, on_hold or on_release");
+            else if (section.IsGiven(FloatingKeys.Name) && !names.Add(section.Get(FloatingKeys.All).Name))
+                section.Error(FloatingKeys.Name, "is the name of an earlier section; expected all its programs in one");
+        }
+    }
+
+    private void CheckPrograms(SectionValues section, FloatingDefinition floating)
+    {
+        CheckPaths(section);
+        // With machine_only, no replica runs with an applied file.
+        if (floating.HasPrograms && !ProgramKeys.Any(section.IsGiven) && !quorum.Get(LoadBalancerSchema.Quorum.MachineOnly))
         {
             section.Warn(FloatingKeys.Programs, "a replica with this file does not take the addresses; add exec, on_hold or on_release");
         }

@@ -8,12 +8,13 @@ namespace GaleLb.Configuration.Loading;
 /// <summary>Checks that a replica's file with machine_only has nothing that belongs to the cluster.</summary>
 internal static class MachineFileRules
 {
-    private static readonly string[] Shared = [FileEntry.Health, FileEntry.Services, FileEntry.Nodes, FileEntry.Pools, FileEntry.Floating];
+    public const string NoEffect = "has no effect in a file with machine_only; expected it in a file for galectl apply";
+
+    private static readonly string[] Shared = [FileEntry.Health, FileEntry.Services, FileEntry.Nodes, FileEntry.Pools];
 
     public static void Check(
         TomlTable root, InterfaceSections interfaces, SectionValues quorum, SectionValues security, ConfigurationReport report)
     {
-        const string NoEffect = "has no effect in a file with machine_only; expected it in a file for galectl apply";
         foreach (TomlEntry entry in root.Entries.Where(entry => Shared.Contains(entry.Key)))
             report.Error(entry.Position, entry.Key, NoEffect);
         if (interfaces.NamesService)

@@ -44,7 +44,8 @@ internal sealed class FileSections
     }
 
     /// <summary>Reads a section that can be repeated. Returns null if the file does not have it.</summary>
-    public IReadOnlyList<SectionValues>? ReadAll(ConfigurationSection section)
+    /// <param name="optional">A required key that this file may lack.</param>
+    public IReadOnlyList<SectionValues>? ReadAll(ConfigurationSection section, ConfigurationKey? optional = null)
     {
         if (!_root.TryGet(section.Name, out TomlEntry? entry))
         {
@@ -63,7 +64,7 @@ internal sealed class FileSections
             string path = string.Create(CultureInfo.InvariantCulture, $"{section.Name}[{i}]");
             if (array.Items[i] is TomlTable table)
             {
-                items.Add(SectionValues.Read(section, table, path, _all, _report));
+                items.Add(SectionValues.Read(section, table, path, _all, _report, optional));
             }
             else
             {
