@@ -58,10 +58,11 @@ internal static class AccessCommands
     }
 
     /// <summary>Waits for the other replicas, so that the token works there at once.</summary>
+    /// <remarks>Each attempt has another secret, and so no idempotency key. The name lets only one of them succeed.</remarks>
     private static async Task CreateAsync(ApiCall call, TokenRequest wanted, CancellationToken cancellation)
     {
         ApiRequest request = ApiRequest.Of(HttpMethod.Post, "tokens?wait=applied&timeout=2s", wanted, CliJson.Default.TokenRequest);
-        byte[] body = await call.Api.SendAsync(request with { ExtraTime = TimeSpan.FromSeconds(2) }, cancellation);
+        byte[] body = await call.Api.SendAsync(request with { AwaitsLeader = true, ExtraTime = TimeSpan.FromSeconds(2) }, cancellation);
         string token = ApiClient.Parse(body, CliJson.Default.WriteDocument).Token ?? throw new ApiException("the answer has no token");
         if (call.IsJson)
             call.WriteJson(body);

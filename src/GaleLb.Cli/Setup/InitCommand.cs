@@ -115,7 +115,7 @@ internal sealed class InitCommand(GalectlEnvironment environment)
         async Task<string?> CreateTokensAsync()
         {
             while (tokens.Count < FurtherMachines)
-                tokens.Add(await InviteCommand.CreateTokenAsync(api, key, InviteCommand.UsualValidity, cancellation));
+                tokens.Add(await InviteCommand.CreateTokenAsync(api, key, InviteCommand.UsualValidity, awaitsLeader: false, cancellation));
             return null;
         }
     }

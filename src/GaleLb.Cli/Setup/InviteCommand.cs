@@ -34,7 +34,7 @@ internal static class InviteCommand
                 expires.Name, parsed.GetRequiredValue(expires), TimeSpan.FromMilliseconds(TokenExpiry.ValidityMaxMs));
             ClusterKey key = ReadKey(parsed.GetValue(keyFile) ?? globals.Environment.Machine.Root + MachineFile.KeyPath);
             string member = await FindMemberAsync(call.Api, cancellation);
-            string token = await CreateTokenAsync(call.Api, key, DurationText.Format(validity), cancellation);
+            string token = await CreateTokenAsync(call.Api, key, DurationText.Format(validity), awaitsLeader: true, cancellation);
             JsonObject answer = new() { ["member"] = member, ["token"] = token };
             if (call.IsJson)
                 call.WriteJson(JsonSerializer.SerializeToUtf8Bytes(answer, CliJson.Default.JsonObject));
@@ -44,13 +44,14 @@ internal static class InviteCommand
     }
 
     /// <summary>Makes a token with the key, and gives the cluster only its digest.</summary>
-    public static async Task<string> CreateTokenAsync(ApiClient api, ClusterKey key, string validity, CancellationToken cancellation)
+    public static async Task<string> CreateTokenAsync(
+        ApiClient api, ClusterKey key, string validity, bool awaitsLeader, CancellationToken cancellation)
     {
         string name = $"join-{RandomNumberGenerator.GetHexString(8, lowercase: true)}", token = ClusterToken.Create(name, key.Authority);
         JoinTokenRequest wanted = new(name, key.Id, key.DigestOf(TokenRecord.JoinRole, token), validity);
         ApiRequest request =
             ApiRequest.Of(HttpMethod.Post, "cluster/invitations?wait=applied&timeout=2s", wanted, CliJson.Default.JoinTokenRequest);
-        await api.SendAsync(request with { ExtraTime = TimeSpan.FromSeconds(2) }, cancellation);
+        await api.SendAsync(request with { AwaitsLeader = awaitsLeader, ExtraTime = TimeSpan.FromSeconds(2) }, cancellation);
         return token;
     }
 

@@ -98,6 +98,21 @@ public sealed class InitCommandTests : IAsyncLifetime, IDisposable
         _replica.Received.Should().BeEmpty();
     }
 
+    [Fact]
+    public async Task Invite_DuringAnElection_PrintsTheLineThatTheNextLeaderTakes()
+    {
+        _machine.Write(KeyPath, ClusterKey.Create());
+        _replica.Answer("GET /api/v1/status", """{"replica":{"id":"a1"}}""")
+            .Answer("GET /api/v1/cluster", """{"members":[{"id":"a1","api_address":"10.0.0.2:5555"}]}""")
+            .Refuse(Invitations, 503, "No leader", "").Answer(Invitations, "{}");
+
+        GalectlRun run = await _machine.GalectlAsync($"invite --api {_replica.Url}");
+
+        string line = run.Lines.Should().ContainSingle().Which;
+        line.Should().StartWith("galectl join 10.0.0.2 ");
+        _replica.Received.Last().Body.Should().Contain(ClusterKey.Read(_machine.Root + KeyPath).DigestOf("join", line.Split(' ')[^1]));
+    }
+
     private async Task ShouldChangeNothingAsync(string arguments, int code, string words)
     {
         string[] before = _machine.Files;
