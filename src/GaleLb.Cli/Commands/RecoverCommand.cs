@@ -51,8 +51,8 @@ internal static class RecoverCommand
             ulong index = ApiClient.Parse(answer, CliJson.Default.WriteDocument).Index;
             string cluster = await WaitForLeadershipAsync(call.Api, survivor, index, globals.Environment, cancellation);
             dialog.WriteLine(
-                $"recovered as cluster {cluster}. Start the other replicas with empty data directories; they join by themselves. "
-                + "Keep their former directories under other names, since these may have later changes.");
+                $"recovered as cluster {cluster}. Keep the data directories of the former members under other names, since these may "
+                + "have later changes.");
             if (call.IsJson)
                 call.WriteJson(answer);
         });

@@ -79,6 +79,11 @@ internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeP
         ? [$"these tokens may have been revoked since the backup, and are left out unless you use --all-tokens: {names}"]
         : [];
 
+    /// <summary>Says how the new cluster gets its other members.</summary>
+    public static string AdviseOnOthers(ReplicaIdentity identity) => identity.IsMachineOnly
+        ? "To add the other machines afterwards, run on this one: galectl invite"
+        : "Afterwards, start the other replicas with empty data directories; they join by themselves.";
+
     private ClusterState Continue(ClusterState last, LogTime now, string cause)
     {
         ClusterId id = new(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1);

@@ -37,8 +37,8 @@ internal static class OfflineRestore
                 errors.WriteLine($"warning: {warning}");
 
             output.WriteLine(
-                $"{directory} has the new cluster {state.ClusterId} with state version {state.StateVersion}. Start this replica first; the "
-                + "others join with empty data directories.");
+                $"{directory} has the new cluster {state.ClusterId} with state version {state.StateVersion}. Start this replica first. "
+                + Recovery.AdviseOnOthers(identity));
             return 0;
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or InvalidDataException or StartException)

@@ -124,6 +124,7 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery recovery, SlowRea
             .. status.Loss == LogLoss.None ? Array.Empty<string>() : ["Its log was damaged, so it may lack changes that it had stored."],
             $"Its present files are kept in {Path.Combine(directory, Recovery.CopyPrefix)}TIME.",
             $"The other members ({others}) must be gone. If they still run, there are two clusters that answer for the same addresses.",
+            Recovery.AdviseOnOthers(parts.Identity),
         ];
         return string.Join('\n', lines);
     }

@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Backups;
@@ -42,10 +43,16 @@ public sealed class DataDirectoryApiTests : IAsyncLifetime
 
         answer["outcome"].Should().Be("would_recover");
         answer["detail"].Should().ContainAll("Services: 1, nodes: 2,", "with the last change at", $"members ({Other}) must be gone")
-            .And.NotContain("This is ignored");
+            .And.Contain("they join by themselves").And.NotContain("This is ignored");
         answer["detail"]!.Contains("Its log was damaged").Should().Be(loss != LogLoss.None);
         _api.Recovery.Requested.IsCompleted.Should().BeFalse();
     }
+
+    [Theory]
+    [InlineData(false, "they join by themselves")]
+    [InlineData(true, "galectl invite")]
+    public void Advice_OnTheOtherMachines_FitsTheKindOfFile(bool isMachineOnly, string words) =>
+        Recovery.AdviseOnOthers(_api.Context.Identity with { IsMachineOnly = isMachineOnly }).Should().Contain(words);
 
     [Fact]
     public async Task Recover_Forced_StartsAndNamesTheIgnoredReplicas()
