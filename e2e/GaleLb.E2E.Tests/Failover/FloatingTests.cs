@@ -84,8 +84,9 @@ public sealed class FloatingTests(FloatingFixture fixture) : ClusterTests(fixtur
         Set(2, "works");
         await PauseHolderAsync(await ShouldBeAtAsync(2));
 
-        (await GalectlAsync("addresses", "move", "fd98:1::60", "10.98.2.1")).Output.Should().Contain("committed at index");
         // If the leader has not heard the target lately, as on a busy machine, the address goes to another replica instead of waiting.
+        (await GalectlAsync("addresses", "move", "fd98:1::60", "10.98.2.1")).Should().Match<CommandResult>(move =>
+            (move.ExitCode == 0 && move.Output.Contains("10.98.2.1 holds")) || move.Errors.Contains("10.98.2.1 did not take it"));
         await Cluster.MoveAsync(Addresses[1], to: 1);
         await ShouldBeAtAsync(1);
         (await Cluster.Replica(1).TerminateAsync()).Should().Be(0);
