@@ -12,6 +12,17 @@ namespace GaleLb.Decisions.Serving;
 /// <remarks>
 /// A replica gives clients up only if it cannot forward their packets, or if another replica is known to serve them better. The exception
 /// is a replica without a leader that has no working node: it cannot compare itself with the others, and serves nobody anyway.
+/// <para>The state has six timers. Each begins anew when its condition has ended.</para>
+/// <code>
+/// timer            runs while                                      after             the replica
+/// Disk             the disk refuses writes                         DiskFailureTime   is outdated
+///                  the disk takes writes                           DiskRecoveryTime  is current again, once it has caught up
+/// OutOfTouchSince  it has no leader, and a majority may have one   StaleTableTime    is cut off from services without nodes
+/// YieldsSince      another replica serves all at least as well     SettlingTime      releases its addresses
+/// AloneSince       it is drained, and no other replica serves      SettlingTime      serves as the last resort
+/// SupersededSince  its source addresses seem to be elsewhere       RenewalTime       withdraws its routes (plus Setup.Extension)
+/// IsolatedAt       it reaches a leader or a node again             ReturnTime        resets unknown connections again
+/// </code>
 /// </remarks>
 internal sealed class ServingRules(ServingState former, ServingFacts facts)
 {
