@@ -43,6 +43,17 @@ public sealed class ForeignServersTests
         cluster.State.Nodes.ContainsKey("shop-1").Should().Be(!isRejected);
     }
 
+    [Fact]
+    public async Task Node_AtAPortWhereTheOwnerUsesOnlyOtherNodes_IsAccepted()
+    {
+        await using TenantCluster cluster = await StartAsync();
+        string blog = Service("blog", 80, "addresses = ['10.98.9.1']\ntarget_port = 9000\nnodes = ['blog-1']") + Node("blog-1", Server)
+            + Service("wiki", 81, "addresses = ['10.98.9.1']\ntarget_port = 9001\nnodes = ['wiki-1']") + Node("wiki-1", "10.98.5.2");
+        (await cluster.PutAsync("blog", blog, "blog")).Should().BeEmpty();
+
+        (await cluster.PutAsync("plain", Shop(9001))).Should().BeEmpty();
+    }
+
     [Theory]
     [InlineData(8080, 1)]
     [InlineData(8081, 0)]
