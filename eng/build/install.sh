@@ -73,7 +73,7 @@ has_tool() { # PROGRAM|HEADER|LIBRARY|python3/MODULE
 	esac &>/dev/null
 }
 
-missing_tools() { # build|demo|test|suites|all
+missing_tools() { # build|demo|test|suites|hosts|all
 	local entry wanted=("${compile_tools[@]}")
 	case $1 in
 	build) wanted+=("${native_tools[@]}") ;;
@@ -85,6 +85,7 @@ missing_tools() { # build|demo|test|suites|all
 		wanted+=("${demo_tools[@]}" xz:xz-utils)
 		((EUID != 0)) || wanted+=("${namespace_tools[@]}" ping:iputils-ping)
 		;;
+	hosts) wanted+=("${native_tools[@]}" "${namespace_tools[@]}" debootstrap) ;;
 	suites | all) wanted+=("${native_tools[@]}" "${demo_tools[@]}" "${namespace_tools[@]}" "${suite_tools[@]}") ;;
 	esac
 	if [[ $1 == all ]]; then

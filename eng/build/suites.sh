@@ -174,6 +174,7 @@ e2e_hosts() {
 	private=$(mktemp -d) # for its owner alone
 	if [[ $where == systemd ]]; then
 		need_root "e2e --hosts systemd"
+		install_deps hosts
 		play=(e2e/hosts/systemd.sh play) inventory=(e2e/hosts/systemd.sh inventory)
 	else
 		command -v ansible-playbook >/dev/null || die 1 "e2e: --hosts needs ansible-playbook here: apt-get install ansible-core"
