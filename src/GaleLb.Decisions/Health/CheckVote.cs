@@ -15,8 +15,7 @@ internal readonly record struct CheckVote(string Replica, Heartbeat Result, bool
 
     public bool Fails(string service) => NotServing.BinarySearch(service, StringComparer.Ordinal) >= 0;
 
-    /// <summary>Release 0.4.0 does not say this of the second address, so the first one stands for both.</summary>
-    public bool IsSilent(string service) => (IsAtSecond ? Result.SecondSilent ?? Result.Silent : Result.Silent).Contains(service);
+    public bool IsSilent(string service) => (IsAtSecond ? Result.SecondSilent : Result.Silent).Contains(service);
 
     /// <summary>Whether the result may be the replica's own fault. An answer at the second address always counts.</summary>
     public bool IsInDoubt(string service) => Result.Unreached.Contains(service) && (!IsAtSecond || IsSilent(service));

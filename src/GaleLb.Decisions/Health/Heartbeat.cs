@@ -35,12 +35,12 @@ public sealed record Heartbeat(
 
     /// <summary>
     /// Of a static node: services whose last check got no answer from it, not even a refusal, and those that still fail for that reason.
-    /// Release 0.4.0 lists only failing ones. A combined result has them only if the node has answered none.
+    /// A combined result has them only if the node has answered none.
     /// </summary>
     public ImmutableArray<string> Silent { get; init; } = [];
 
-    /// <summary>The same as <see cref="Silent"/>, at the second address; null if the sender does not say, as release 0.4.0.</summary>
-    public ImmutableArray<string>? SecondSilent { get; init; }
+    /// <summary>The same as <see cref="Silent"/>, at the second address.</summary>
+    public ImmutableArray<string> SecondSilent { get; init; } = [];
 
     /// <summary>Of a static node: whether the replica forwards no packets, as a witness.</summary>
     public bool ForwardsNothing { get; init; }
@@ -54,7 +54,7 @@ public sealed record Heartbeat(
     /// <summary>The services with a held change whose new check passes; null if the sender runs no such trials.</summary>
     public ImmutableArray<string>? PassedTrials { get; init; }
 
-    /// <summary>One item for each service whose check asks a database. Earlier releases send none.</summary>
+    /// <summary>One item for each service whose check asks a database. Nodes of earlier releases send none.</summary>
     public ImmutableArray<LoginResult> Logins { get; init; } = [];
 
     /// <summary>Whether a failing check got an answer that a healthy standby may give; null if the sender does not say.</summary>

@@ -67,7 +67,7 @@ public sealed partial class NodeHealthEvaluator
     /// </summary>
     private Command? Claim(NodeHealthTracker tracker, NodeInstance process, LogIndex seen, TimeSpan now)
     {
-        NodeDescription description = Supported(process.Description!);
+        NodeDescription description = process.Description!;
         process.Refusal = description.Check() is { } wrong
             ? $"{wrong.Field}: {wrong.Message}"
             : StateSize.FindExcess(_state, tracker.Name, description);

@@ -133,30 +133,28 @@ public sealed partial class NodeHealthEvaluator
     }
 
     /// <summary>Returns what shows the failure: the node's answer, failed connections of the replicas, or only silence.</summary>
-    private FailureEvidence EvidenceOf(NodeHealthTracker tracker, NodeInstance process, DownReason reason)
+    private static FailureEvidence EvidenceOf(NodeHealthTracker tracker, NodeInstance process, DownReason reason)
     {
-        bool hasAnswered = reason == DownReason.NotServing && process.Last is { Silent.IsEmpty: true };
-        if (hasAnswered && _state.StateVersion >= StateVersions.ConfirmedFailures)
+        if (reason == DownReason.NotServing && process.Last is { Silent.IsEmpty: true })
             return FailureEvidence.Answer;
-        bool isUnreachable = tracker.IsUnreachable && _state.StateVersion >= StateVersions.UnreachableSuspects;
-        return isUnreachable ? FailureEvidence.Unreachable : FailureEvidence.Silence;
+        return tracker.IsUnreachable ? FailureEvidence.Unreachable : FailureEvidence.Silence;
     }
 
-    private DownReason ReasonOfSilence(NodeInstance process, bool neverHeard)
+    private static DownReason ReasonOfSilence(NodeInstance process, bool neverHeard)
     {
         if (neverHeard)
             return DownReason.Silent;
-        return process.IsUnanswered && _state.StateVersion >= StateVersions.UnansweredNodes ? DownReason.Unanswered : DownReason.Timeout;
+        return process.IsUnanswered ? DownReason.Unanswered : DownReason.Timeout;
     }
 
     /// <summary>
     /// Returns why a node with a failed check goes down. A drained node may close its ports. If it does not even refuse connections, those
     /// that are open are lost too.
     /// </summary>
-    private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance process)
+    private static DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance process)
     {
         bool stillAnswers = process.Last is { Silent.IsEmpty: true };
-        if (IsDrained(record) && stillAnswers && _state.StateVersion >= StateVersions.ServicePolicy)
+        if (IsDrained(record) && stillAnswers)
             return DownReason.Drained;
         return record.DrainRequests.IsEmpty ? DownReason.NotServing : DownReason.Leaving;
     }
@@ -175,7 +173,7 @@ public sealed partial class NodeHealthEvaluator
         }
 
         bool failsCheck = !silent && process.Last is { Status: ServingStatus.NotServing, Silent.IsEmpty: true };
-        if (failsCheck && record.IsDownForAbsence && _state.StateVersion >= StateVersions.CurrentReasons)
+        if (failsCheck && record.IsDownForAbsence)
             return new NodeFailureConfirmed(record.Name, record.LastChange);
         bool isFinishing = record.DownReason == DownReason.Drained && !silent && process.Last is null or { Silent.IsEmpty: true };
         if (!isFinishing && DecideFlows(record, logTimeNow) is { } refused)
@@ -221,12 +219,11 @@ public sealed partial class NodeHealthEvaluator
         // gale-node also checks services whose lists leave it out.
         ImmutableArray<string> reported =
             last.NotServing.RemoveAll(name => _state.FindService(name)?.Lists(record.Name) == false);
-        ImmutableArray<string> asking = _state.StateVersion >= StateVersions.DrainRequests ? last.Draining : [];
-        if (asking.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
+        if (last.Draining.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
             return null;
         bool calm = process.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
         ImmutableArray<string> next = calm ? reported : NodeDescription.Canonical(reported.AddRange(record.NotServing));
-        ImmutableArray<string> draining = [.. next.Where(s => (reported.Contains(s) ? asking : record.DrainRequests).Contains(s))];
+        ImmutableArray<string> draining = [.. next.Where(s => (reported.Contains(s) ? last.Draining : record.DrainRequests).Contains(s))];
         bool isSame = next.AsSpan().SequenceEqual(record.NotServing.AsSpan())
             && draining.AsSpan().SequenceEqual(record.DrainRequests.AsSpan())
             && record.IsDrainRequested == _state.AsksForDrain(record);
@@ -240,7 +237,7 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>
     /// Whether the record is as the last heartbeat says; null without one. Results of checks do not change a static node.
     /// </summary>
-    private bool? Describes(NodeInstance process, NodeRecord record)
+    private static bool? Describes(NodeInstance process, NodeRecord record)
     {
         if (process.Description is not { } description)
             return null;
@@ -250,13 +247,9 @@ public sealed partial class NodeHealthEvaluator
             record.Place is not null && description.Address.Equals(record.Place.Address) && description.Port == record.Port;
         if (!hasSameEndpoint)
             return false;
-        bool hasSameCapacity = description.Weight == record.Weight && Supported(description).MaxConnections == record.MaxConnections;
+        bool hasSameCapacity = description.Weight == record.Weight && description.MaxConnections == record.MaxConnections;
         return hasSameCapacity && description.Services.AsSpan().SequenceEqual(record.Services.AsSpan());
     }
-
-    /// <summary>Returns what the log can contain of a description while some replicas run an earlier release.</summary>
-    private NodeDescription Supported(NodeDescription description) =>
-        _state.StateVersion >= StateVersions.MaxConnections ? description : description with { MaxConnections = 0 };
 
     private bool IsSilent(NodeInstance process, TimeSpan now) => now - process.HeardAt >= Timeout;
 

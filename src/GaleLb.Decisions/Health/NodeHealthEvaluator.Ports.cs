@@ -15,7 +15,7 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>Returns the nodes whose ports the replicas should try, beginning with those that have waited longest.</summary>
     public ImmutableArray<NodeRecord> FindPortsToProbe(TimeSpan now)
     {
-        if (_state.StateVersion < StateVersions.ClosedPorts || _state.Tally is { Suspect: 0, Failing: 0 })
+        if (_state.Tally is { Suspect: 0, Failing: 0 })
             return [];
         return [.. _state.Nodes.Values.Where(IsDue).OrderBy(record => _trackers[record.Name].Ports?.At)];
 

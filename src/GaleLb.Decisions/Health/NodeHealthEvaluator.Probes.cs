@@ -49,7 +49,7 @@ public sealed partial class NodeHealthEvaluator
 
     private bool CouldLeave(NodeRecord record, LogTime logTimeNow, TimeSpan now)
     {
-        if (!record.IsGuarded || _state.StateVersion < StateVersions.UnreachableSuspects)
+        if (!record.IsGuarded)
             return false;
         NodeInstance process = _trackers[record.Name].Registered(record.Instance, now);
         bool isSilent = IsSilent(process, now) || process.Last is { Silent.IsEmpty: false };

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 using GaleLb.State.Rules;
@@ -25,8 +24,6 @@ public sealed partial class NodeHealthEvaluator
     /// </summary>
     private NodeSecondAddress? DecideSecond(NodeRecord record, Heartbeat last)
     {
-        if (_state.StateVersion < StateVersions.SecondAddresses)
-            return null;
         bool isSame = Equals(last.Second?.Address, record.SecondPlace?.Address);
         if (record.IsStatic && !isSame)
             return null;

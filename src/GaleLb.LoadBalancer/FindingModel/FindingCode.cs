@@ -87,7 +87,6 @@ internal static class FindingCode
     public static readonly string NodeSourceFailing = Define(
         "node_source_failing", Risk, Leader, "a [name or file](../operations/discovery.md#when-a-source-fails) cannot be used in full",
         "Correct the source");
-    public static readonly string NodesOwnerless = Define("nodes_ownerless", Risk, Leader, "a removed source has left nodes behind");
 
     // Replicas.
     public static readonly string NoQuorum = Define(

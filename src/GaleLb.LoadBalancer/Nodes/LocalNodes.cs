@@ -27,14 +27,7 @@ internal sealed class LocalNodes(
     {
         if (IPAddress.IsLoopback(address))
             return LocalNodeLimits.ExplainLoopback(address, [self]);
-        if (FindBalancer(address) is not { } balancer)
-            return null;
-        if (!isOfOperator)
-            return FindUnshared(state, balancer);
-        return state.StateVersion >= StateVersions.SharedMachines || sharing.Balancers.All(other => other.IsShared)
-            ? null
-            : $"{address} is a replica's own address. A node there turns on shared machines, which replicas of earlier releases lack: "
-            + $"upgrade all replicas first, so that the cluster has state version {StateVersions.SharedMachines}";
+        return !isOfOperator && FindBalancer(address) is { } balancer ? FindUnshared(state, balancer) : null;
     }
 
     /// <summary>Returns why a node with gale-node cannot be at its address; null if it can.</summary>

@@ -22,8 +22,6 @@ internal sealed class SecondAddresses(NodeAccess access, LocalNodes localNodes)
     {
         if (node.SecondAddress is not { } second)
             return null;
-        if (state.StateVersion < StateVersions.SecondAddresses)
-            return $"a second address needs state version {StateVersions.SecondAddresses}: upgrade all replicas first";
         if (IPAddress.IsLoopback(second))
             return $"{second} is a loopback address; expected one at which the replicas reach the node";
         if (state.Services.Values.FirstOrDefault(service => service.Definition.Addresses.Contains(second)) is { } owner)

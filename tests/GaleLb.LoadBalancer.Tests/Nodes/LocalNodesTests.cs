@@ -17,13 +17,12 @@ public sealed class LocalNodesTests
     private const string OwnNode = $$"""{"name":"s","port":81,"addresses":["{{Balancer}}"]}""";
 
     [Theory]
-    [InlineData(8, Balancer, true)]
-    [InlineData(8, Witness, false)]
-    [InlineData(7, Witness, false)]
-    [InlineData(7, Second, false)]
-    public async Task Define_ByTheOperator_SharesMachinesOnlyForABalancersAddress(uint version, string address, bool expected)
+    [InlineData(Balancer, true)]
+    [InlineData(Witness, false)]
+    [InlineData(Second, false)]
+    public async Task Define_ByTheOperator_SharesMachinesOnlyForABalancersAddress(string address, bool expected)
     {
-        await using TenantCluster cluster = await CreateAsync(version: version);
+        await using TenantCluster cluster = await CreateAsync();
 
         (await DefineAsync(cluster, address)).Being(200);
 
@@ -33,15 +32,14 @@ public sealed class LocalNodesTests
     }
 
     [Theory]
-    [InlineData(8, "10.98.2.50", null)]
-    [InlineData(8, Balancer, "address of a replica")]
-    [InlineData(8, "192.0.2.50", "allowed_nodes")]
-    [InlineData(8, "fd98:2::51", "same IP version")]
-    [InlineData(8, "six", "an IP address")]
-    [InlineData(7, "10.98.2.50", "version")]
-    public async Task Define_WithASecondAddress_NeedsAnAllowedOneAndNoGroup(uint version, string second, string? refusal)
+    [InlineData("10.98.2.50", null)]
+    [InlineData(Balancer, "address of a replica")]
+    [InlineData("192.0.2.50", "allowed_nodes")]
+    [InlineData("fd98:2::51", "same IP version")]
+    [InlineData("six", "an IP address")]
+    public async Task Define_WithASecondAddress_NeedsAnAllowedOneAndNoGroup(string second, string? refusal)
     {
-        await using TenantCluster cluster = await CreateAsync(version: version);
+        await using TenantCluster cluster = await CreateAsync();
         cluster.Api.Access.Allowed = [IPNetwork.Parse("10.98.0.0/16"), IPNetwork.Parse("fd98:2::/64")];
         string file = Node("a", "fd98:2::50", $"second_ip = '{second}'");
         if (refusal is null)
@@ -83,15 +81,6 @@ public sealed class LocalNodesTests
         Task<ApiAnswer> SendAsync(bool isNode) => isNode
             ? cluster.SendAsync("operator", "PUT", "nodes/a", $$"""{"address":"{{Balancer}}","second_address":"fd00::2"}""")
             : cluster.SendAsync("operator", "POST", "services", OwnNode.Replace(Balancer, "fd00::2"));
-    }
-
-    [Fact]
-    public async Task Define_BesideAnEarlierRelease_IsRefused()
-    {
-        await using TenantCluster cluster = await CreateAsync(version: 7);
-
-        (await DefineAsync(cluster, Balancer)).Being(422)["detail"].Should().Contain("upgrade all replicas first");
-        (await ApplyAsync(cluster, Node("a", Balancer))).Being(422)["detail"].Should().Contain("upgrade all replicas first");
     }
 
     [Theory]
@@ -302,9 +291,9 @@ public sealed class LocalNodesTests
     }
 
     /// <param name="isShared">Whether the other balancer uses shared machines.</param>
-    private static async Task<TenantCluster> CreateAsync(bool isShared = false, uint version = ClusterState.StateVersionMax)
+    private static async Task<TenantCluster> CreateAsync(bool isShared = false)
     {
-        TenantCluster cluster = await StartAsync(version);
+        TenantCluster cluster = await StartAsync();
         cluster.Api.Replica.Membership = cluster.Api.Replica.Membership
             .With(new Member(new MemberId(0x22), $"{Balancer}:9090", MemberRole.Voter))
             .With(new Member(new MemberId(0x77), $"{Witness}:9090", MemberRole.Voter));

@@ -80,7 +80,7 @@ public sealed class OverloadTests : IAsyncLifetime
     [InlineData(true, 16, true)]
     public async Task Round_FollowerIsCutOffWithALongElectionTimeout_WaitsUntilItsNodesCouldMove(bool leaderHasIt, int seconds, bool ejects)
     {
-        _leader.Apply(new RaiseStateVersion(StateVersions.FailoverTimes));
+        _leader.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         if (leaderHasIt)
             _leader.Replica.ElectionTimeoutMax = TimeSpan.FromSeconds(9);
         else

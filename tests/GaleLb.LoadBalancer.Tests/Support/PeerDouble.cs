@@ -47,9 +47,6 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     /// <summary>Whether it takes the flows of L2 and L3 in place of those of L4.</summary>
     public bool TakesDirectFlows { get; set; }
 
-    /// <summary>Whether it takes empty batches of observations with other messages. Earlier releases do not.</summary>
-    public bool TakesEmptyBatches { get; set; } = true;
-
     /// <summary>Called for each introduction of another replica.</summary>
     public Action Introduced { get; set; } = () => { };
 
@@ -77,7 +74,7 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
         StateVersionMax = State.ClusterState.StateVersionMax,
         TakesFlows = Copied is not null && !TakesDirectFlows,
         TakesDirectFlows = TakesDirectFlows,
-        TakesEmptyBatches = TakesEmptyBatches,
+        TakesEmptyBatches = true,
     };
 
     public override Task<Introduction> Introduce(Introduction request, ServerCallContext context)

@@ -49,9 +49,6 @@ internal sealed class CheckedNodes
     /// <summary>What a replica finds for "web" at the second address of a node.</summary>
     public Func<string, string, Finding> FindsAtSecond { get; set; } = (_, _) => Finding.Passes;
 
-    /// <summary>Whether the replicas report as release 0.4.0 does.</summary>
-    public bool AreOld { get; set; }
-
     /// <summary>Begins the detail of each result.</summary>
     public string Verb { get; set; } = "seen";
 
@@ -83,11 +80,11 @@ internal sealed class CheckedNodes
             MayBeOtherRole = failing.IsEmpty ? null : failing.Any(s => Finds(replica, node.Name, s) == Finding.WrongAnswer),
             Logins = Logins(node.Name),
             Second = node.SecondPlace is { } second ? new(second.Address, Fails(atSecond) ? ["web"] : []) : null,
-            SecondSilent = AreOld ? null : IsSilent(atSecond) ? ["web"] : [],
+            SecondSilent = IsSilent(atSecond) ? ["web"] : [],
             ChecksIndex = Simulation.State.Services.Values.Where(s => Finds(replica, node.Name, s.Name) == Finding.Nothing)
                 .Select(s => s.CheckChange.Value - 1).Append(Simulation.State.FindChecksIndex().Value).Min(),
             ForwardsNothing = replica.StartsWith("witness", StringComparison.Ordinal),
-            Silent = [.. (AreOld ? failing : Simulation.State.Services.Keys).Where(s => IsSilent(Finds(replica, node.Name, s)))],
+            Silent = [.. Simulation.State.Services.Keys.Where(s => IsSilent(Finds(replica, node.Name, s)))],
             Unreached = [.. failing.Where(s => Simulation.State.Nodes.Keys.All(other => IsSilent(Finds(replica, other, s))))],
         };
     }

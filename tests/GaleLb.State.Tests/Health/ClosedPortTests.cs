@@ -10,15 +10,14 @@ namespace GaleLb.State.Tests.Health;
 public sealed class ClosedPortTests
 {
     [Theory]
-    [InlineData(11, true, true)]
-    [InlineData(11, false, false)]
-    [InlineData(10, true, false)]
-    public void File_GivesAllNodesNewAddresses_IsAcceptedIfNoSuspectAcceptsConnections(uint version, bool areClosed, bool isAccepted)
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    public void File_GivesAllNodesNewAddresses_IsAcceptedIfNoSuspectAcceptsConnections(bool areClosed, bool isAccepted)
     {
-        HealthSimulation simulation = Fail(version);
+        HealthSimulation simulation = Fail();
         Moved(simulation).IsOk.Should().BeFalse("nothing says yet that the suspects serve nobody");
 
-        simulation.ProbePorts(areClosed ? ["web"] : []).Should().Be(version == 11 ? "n2 n3" : "");
+        simulation.ProbePorts(areClosed ? ["web"] : []).Should().Be("n2 n3");
 
         Moved(simulation).IsOk.Should().Be(isAccepted);
     }
@@ -67,7 +66,7 @@ public sealed class ClosedPortTests
     [Fact]
     public void Suspect_RecoversAndFailsAgain_IsProtectedAgain()
     {
-        CheckedNodes nodes = Start(ClusterState.StateVersionMax, minRoutable: 0, other: null);
+        CheckedNodes nodes = Start(minRoutable: 0, other: null);
         nodes.Simulation.ProbePorts("web");
         nodes.Finds = (_, _, _) => Finding.Passes;
         nodes.Run(20);
@@ -78,13 +77,11 @@ public sealed class ClosedPortTests
         Moved(nodes.Simulation).IsOk.Should().BeFalse();
     }
 
-    private static HealthSimulation Fail(
-        uint version = ClusterState.StateVersionMax, int minRoutable = 0, ServiceDefinition? other = null) =>
-        Start(version, minRoutable, other).Simulation;
+    private static HealthSimulation Fail(int minRoutable = 0, ServiceDefinition? other = null) => Start(minRoutable, other).Simulation;
 
-    private static CheckedNodes Start(uint version, int minRoutable, ServiceDefinition? other)
+    private static CheckedNodes Start(int minRoutable, ServiceDefinition? other)
     {
-        CheckedNodes nodes = new(version, nodes: 3);
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 3);
         nodes.Simulation.ChangeSettings(new NodeHealthSettings { MinRoutable = minRoutable });
         if (other is not null)
             nodes.Simulation.Apply(new AddService(other)).IsOk.Should().BeTrue();

@@ -8,13 +8,12 @@ namespace GaleLb.State.Tests.Health;
 public sealed class DownReasonTests
 {
     [Theory]
-    [InlineData(11, true, 2ul, DownReason.NotServing, 0)]
-    [InlineData(11, false, 2ul, DownReason.NotServing, 1)]
-    [InlineData(11, false, 1ul, DownReason.NotServing, 1)]
-    [InlineData(10, true, 2ul, DownReason.Leaving, 0)]
-    public void Node_IsBackWithoutItsServer_FailsItsCheck(uint version, bool stopsInOrder, ulong instance, DownReason reason, int fails)
+    [InlineData(true, 2ul, DownReason.NotServing, 0)]
+    [InlineData(false, 2ul, DownReason.NotServing, 1)]
+    [InlineData(false, 1ul, DownReason.NotServing, 1)]
+    public void Node_IsBackWithoutItsServer_FailsItsCheck(bool stopsInOrder, ulong instance, DownReason reason, int fails)
     {
-        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(3);
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
         SimulatedNode node = simulation["n1"];
         node.Status = stopsInOrder ? ServingStatus.Leaving : ServingStatus.Serving;
         simulation.Run(2);
@@ -25,7 +24,7 @@ public sealed class DownReasonTests
         simulation.Run(60);
 
         simulation.Record("n1").Should().Match<NodeRecord>(n => n.DownReason == reason && n.Fails == fails);
-        simulation.ProposedFor("n1").OfType<NodeFailureConfirmed>().Should().HaveCount(version == 11 ? 1 : 0);
+        simulation.ProposedFor("n1").OfType<NodeFailureConfirmed>().Should().ContainSingle();
     }
 
     [Fact]
@@ -42,12 +41,10 @@ public sealed class DownReasonTests
         simulation.Run(30).Record("n1").DownReason.Should().Be(DownReason.Timeout);
     }
 
-    [Theory]
-    [InlineData(11, DownReason.NotServing)]
-    [InlineData(10, DownReason.Drained)]
-    public void Undrain_TheServerHasNotStarted_TheNodeFailsItsCheck(uint version, DownReason reason)
+    [Fact]
+    public void Undrain_TheServerHasNotStarted_TheNodeFailsItsCheck()
     {
-        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(3);
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
         simulation.Apply(new DrainNode("n1", Force: false)).IsOk.Should().BeTrue();
         simulation["n1"].Status = ServingStatus.NotServing;
         simulation.Run(2)["n1"].Instance = 2;
@@ -55,7 +52,7 @@ public sealed class DownReasonTests
 
         simulation.Apply(new UndrainNode("n1")).IsOk.Should().BeTrue();
 
-        simulation.Run(5).Record("n1").Should().Match<NodeRecord>(n => n.DownReason == reason && !n.FlowsRefused);
+        simulation.Run(5).Record("n1").Should().Match<NodeRecord>(n => n.DownReason == DownReason.NotServing && !n.FlowsRefused);
     }
 
     [Fact]

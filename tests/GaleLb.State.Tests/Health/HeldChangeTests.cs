@@ -8,7 +8,7 @@ namespace GaleLb.State.Tests.Health;
 public sealed class HeldChangeTests
 {
     private readonly HashSet<(string Node, int Port)> _open = [("n1", 8080), ("n2", 8080)];
-    private HealthSimulation _simulation = new HealthSimulation().AddRoutable(2);
+    private readonly HealthSimulation _simulation = new HealthSimulation().AddRoutable(2);
     private bool _runsTrials = true;
 
     private ServiceRecord Web => _simulation.State.Services["web"];
@@ -33,15 +33,6 @@ public sealed class HeldChangeTests
         Run(40).Should().Equal("8080: n2", "8080: ");
         _open.Add(("n1", 9000));
         Run(20).Should().Equal("8080: ", "9000: n1");
-    }
-
-    [Fact]
-    public void Change_BeforeStateVersion8_TakesEffect()
-    {
-        _simulation = new HealthSimulation(version: 7).AddRoutable(2);
-        Move();
-
-        Run(5).Should().Equal("8080: n1 n2", "9000: ");
     }
 
     [Fact]

@@ -66,48 +66,43 @@ public sealed class MassFailureTests
         Ring(simulation).Should().BeOneOf("n2", "n3");
     }
 
-    [Theory]
-    [InlineData(6, "n3 n4")]
-    [InlineData(7, "n5")]
-    public void Decide_DefinedNodesAnswerThatTheyFail_TheBackupTakesOverAtOnce(uint version, string ring)
+    [Fact]
+    public void Decide_DefinedNodesAnswerThatTheyFail_TheBackupTakesOverAtOnce()
     {
-        CheckedNodes nodes = new(version, nodes: 5, WithBackup) { Finds = (_, node, _) => node == "n5" ? Finding.Passes : Finding.Refused };
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 5, WithBackup);
+        nodes.Finds = (_, node, _) => node == "n5" ? Finding.Passes : Finding.Refused;
 
         nodes.Run(0.2);
-        Ring(nodes.Simulation).Should().Be(ring);
+        Ring(nodes.Simulation).Should().Be("n5");
 
         nodes.Run(30);
-        Ring(nodes.Simulation).Should().Be(ring);
+        Ring(nodes.Simulation).Should().Be("n5");
     }
 
-    [Theory]
-    [InlineData(6, "n3 n4")]
-    [InlineData(7, "n5")]
-    public void Decide_NodesReportThatTheyFail_TheBackupTakesOverAtOnce(uint version, string ring)
+    [Fact]
+    public void Decide_NodesReportThatTheyFail_TheBackupTakesOverAtOnce()
     {
-        HealthSimulation simulation = Start(version, WithBackup);
+        HealthSimulation simulation = Start(WithBackup);
 
         Fail(simulation, nodes: 4).Run(1.1);
 
-        Ring(simulation).Should().Be(ring);
+        Ring(simulation).Should().Be("n5");
     }
 
-    [Theory]
-    [InlineData(6, "n3 n4 n5")]
-    [InlineData(7, "n5")]
-    public void Decide_NodesReportThatTheyFail_AHealthyOneTakesOverAfterATimeout(uint version, string ring)
+    [Fact]
+    public void Decide_NodesReportThatTheyFail_AHealthyOneTakesOverAfterATimeout()
     {
-        HealthSimulation simulation = Start(version, Cluster.Web);
+        HealthSimulation simulation = Start(Cluster.Web);
 
         Fail(simulation, nodes: 4).Run(6.5);
 
-        Ring(simulation).Should().Be(ring);
+        Ring(simulation).Should().Be("n5");
     }
 
     [Fact]
     public void Decide_AllNodesFailOneAfterTheOther_SeveralStay()
     {
-        HealthSimulation simulation = Start(7, Cluster.Web);
+        HealthSimulation simulation = Start(Cluster.Web);
 
         for (int nodes = 1; nodes <= 5; nodes++)
             Fail(simulation, nodes).Run(1);
@@ -119,7 +114,7 @@ public sealed class MassFailureTests
     [Fact]
     public void Decide_BackupRecoversLater_TakesOverFromTheSuspects()
     {
-        HealthSimulation simulation = Start(7, WithBackup);
+        HealthSimulation simulation = Start(WithBackup);
         simulation["n5"].Status = ServingStatus.NotServing;
         simulation.Run(10);
         Fail(simulation, nodes: 4).Run(30);
@@ -134,7 +129,7 @@ public sealed class MassFailureTests
     [Fact]
     public void Decide_NodesHaveAnotherServiceWithoutABackup_TheBackupTakesOver()
     {
-        HealthSimulation simulation = new(7, health: null, Cluster.Web, Cluster.Service("admin", 22));
+        HealthSimulation simulation = new(health: null, Cluster.Web, Cluster.Service("admin", 22));
         simulation.Apply(new ReplaceService(WithBackup)).IsOk.Should().BeTrue();
         simulation.Add("n5", "10.0.0.5").Services = ["web"];
         simulation.AddRoutable(4);
@@ -147,7 +142,7 @@ public sealed class MassFailureTests
     [Fact]
     public void Decide_BelowMinRoutable_TheBackupTakesOver()
     {
-        HealthSimulation simulation = Start(7, WithBackup, new NodeHealthSettings { MinRoutable = 4 });
+        HealthSimulation simulation = Start(WithBackup, new NodeHealthSettings { MinRoutable = 4 });
 
         Fail(simulation, nodes: 4).Run(1.1);
 
@@ -157,7 +152,7 @@ public sealed class MassFailureTests
     [Fact]
     public void Decide_NodesFallSilent_AreGuarded()
     {
-        HealthSimulation simulation = Start(7, WithBackup);
+        HealthSimulation simulation = Start(WithBackup);
 
         for (int i = 1; i <= 4; i++)
             simulation[$"n{i}"].Silent = true;
@@ -172,7 +167,7 @@ public sealed class MassFailureTests
     [InlineData(2, "n5")]
     public void Decide_SomeReplicasGetNoAnswer_NodesAreGuardedUnlessAMajorityGetsOne(int refused, string ring)
     {
-        CheckedNodes nodes = new(7, nodes: 5, WithBackup);
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 5, WithBackup);
         string[] answered = nodes.Replicas[..refused];
         nodes.Finds = (replica, node, _) => node == "n5" ? Finding.Passes : answered.Contains(replica) ? Finding.Refused : Finding.NoAnswer;
 
@@ -196,9 +191,9 @@ public sealed class MassFailureTests
         return simulation.AddRoutable(nodes);
     }
 
-    private static HealthSimulation Start(uint version, ServiceDefinition web, NodeHealthSettings? health = null)
+    private static HealthSimulation Start(ServiceDefinition web, NodeHealthSettings? health = null)
     {
-        HealthSimulation simulation = new(version, health);
+        HealthSimulation simulation = new(health);
         simulation.Apply(new ReplaceService(web)).IsOk.Should().BeTrue();
         return simulation.AddRoutable(5);
     }

@@ -33,17 +33,13 @@ public sealed class MinorityReachTests
     private string AtSecond => string.Join(' ', Simulation.Ring("web").Where(name => Simulation.Record(name).SecondNotServing.IsEmpty));
 
     [Theory]
-    [InlineData("+-- +-- +--", "+-- +-- +--", false)]
-    [InlineData("+-- +-- +--", "+-- +-- +--", true)]
-    [InlineData(Whole, "+-- +-- +--", false)]
-    [InlineData("+-- +-- +--", Whole, false)]
-    [InlineData("+-- -+- --+", "+-- -+- --+", false)]
-    [InlineData("+-- -+- --+", "+-- -+- --+", true)]
-    [InlineData(Whole, "+-- -+- --+", false)]
-    public void Decide_NoNodeHasAMajority_NothingChanges(string first, string second, bool areOld)
+    [InlineData("+-- +-- +--", "+-- +-- +--")]
+    [InlineData(Whole, "+-- +-- +--")]
+    [InlineData("+-- +-- +--", Whole)]
+    [InlineData("+-- -+- --+", "+-- -+- --+")]
+    [InlineData(Whole, "+-- -+- --+")]
+    public void Decide_NoNodeHasAMajority_NothingChanges(string first, string second)
     {
-        _nodes.AreOld = areOld;
-
         See(first, second, seconds: 40);
 
         Simulation.Proposed.Should().BeEmpty();

@@ -237,22 +237,17 @@ public sealed class NodeHealthEvaluatorTests
         simulation.Record("n1").Should().Match<NodeRecord>(n => n.Weight == 7 && n.Phase == NodePhase.Routable);
     }
 
-    /// <summary>Earlier releases cannot read the limit in the log.</summary>
-    [Theory]
-    [InlineData(StateVersions.MaxConnections, 1, 500)]
-    [InlineData(StateVersions.MaxConnections - 1, 0, 0)]
-    public void Decide_NodeLimitsItsConnections_IsLoggedOnceAllReplicasKnowLimits(uint version, int proposed, uint limit)
+    [Fact]
+    public void Decide_NodeLimitsItsConnections_IsLoggedOnce()
     {
-        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(2);
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
         simulation.Proposed.Clear();
         simulation["n1"].MaxConnections = 500;
 
         simulation.Run(5);
 
-        simulation.Proposed.Should().HaveCount(proposed);
-        simulation.Record("n1").Should().Match<NodeRecord>(n => n.MaxConnections == limit && n.Phase == NodePhase.Routable);
-        simulation.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        simulation.Run(5).Record("n1").MaxConnections.Should().Be(500);
+        simulation.Proposed.Should().ContainSingle();
+        simulation.Record("n1").Should().Match<NodeRecord>(n => n.MaxConnections == 500 && n.Phase == NodePhase.Routable);
     }
 
     [Fact]
@@ -273,15 +268,14 @@ public sealed class NodeHealthEvaluatorTests
         simulation.Record("n1").Fails.Should().Be(0);
     }
 
-    [Theory]
-    [InlineData(ClusterState.StateVersionMax, NodeState.Draining)]
-    [InlineData(StateVersions.DrainRequests - 1, NodeState.Routable)]
-    public void Decide_NodeAsksForADrain_GetsNoConnectionsUntilItsCheckPasses(uint version, NodeState state)
+    [Fact]
+    public void Decide_NodeAsksForADrain_GetsNoConnectionsUntilItsCheckPasses()
     {
-        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(2);
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
         (simulation["n1"].NotServing, simulation["n1"].Draining) = (["web"], ["web"]);
         simulation.Run(1.1);
-        simulation.Record("n1").Should().Match<NodeRecord>(n => n.State == state && n.Phase == NodePhase.Routable && n.Fails == 0);
+        simulation.Record("n1").Should()
+            .Match<NodeRecord>(n => n.State == NodeState.Draining && n.Phase == NodePhase.Routable && n.Fails == 0);
         simulation.State.Services["web"].Input.Nodes.Should().Be(1);
 
         (simulation["n1"].NotServing, simulation["n1"].Draining) = ([], []);
@@ -306,14 +300,12 @@ public sealed class NodeHealthEvaluatorTests
     }
 
     [Theory]
-    [InlineData(7, "drain", DownReason.Drained)]
-    [InlineData(7, "weight", DownReason.Drained)]
-    [InlineData(7, "request", DownReason.Drained)]
-    [InlineData(6, "drain", DownReason.NotServing)]
-    [InlineData(6, "request", DownReason.Leaving)]
-    public void Decide_DrainedNodeStopsServing_GivesTheReasonOfItsStateVersion(uint version, string how, DownReason reason)
+    [InlineData("drain")]
+    [InlineData("weight")]
+    [InlineData("request")]
+    public void Decide_DrainedNodeStopsServing_GoesDownAsDrained(string how)
     {
-        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(2);
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
         if (how == "request")
             simulation["n1"].Draining = simulation["n1"].NotServing = ["web"];
         else
@@ -321,7 +313,7 @@ public sealed class NodeHealthEvaluatorTests
 
         simulation.Run(1)["n1"].Status = ServingStatus.NotServing;
 
-        simulation.Run(1).Record("n1").DownReason.Should().Be(reason);
+        simulation.Run(1).Record("n1").DownReason.Should().Be(DownReason.Drained);
     }
 
     [Fact]

@@ -17,36 +17,31 @@ public sealed class PendingCheckTests
     private static readonly ServiceDefinition Moved = Cluster.Web with { TargetPort = 9000 };
     private static readonly ServiceDefinition Stricter = Cluster.Web with { HealthCheck = new ServiceCheck { Type = CheckType.Http } };
 
-    [Theory]
-    [InlineData(6, "5432: n1 n2 n3", "5432: n1")]
-    [InlineData(7, "5432: ", "5432: n1")]
-    public void Add_OneDefinedNodePasses_OnlyItGetsConnections(uint version, params string[] expected)
+    [Fact]
+    public void Add_OneDefinedNodePasses_OnlyItGetsConnections()
     {
-        CheckedNodes nodes = new(version, nodes: 3);
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 3);
         nodes.Finds = (_, node, service) => service == "web" || node == "n1" ? Finding.Passes : Finding.Refused;
 
-        Watch(nodes.Simulation, new AddService(Write with { Nodes = NodeList.None }), nodes.Run).Should().Equal(expected);
+        Watch(nodes.Simulation, new AddService(Write), nodes.Run).Should().Equal("5432: ", "5432: n1");
     }
 
-    [Theory]
-    [InlineData(6, "5432: n1 n2 n3", "5432: n1")]
-    [InlineData(7, "5432: ", "5432: n1")]
-    public void Add_OneNodeReportsThatItPasses_OnlyItGetsConnections(uint version, params string[] expected)
+    [Fact]
+    public void Add_OneNodeReportsThatItPasses_OnlyItGetsConnections()
     {
-        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(3);
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
         simulation["n2"].NotServing = simulation["n3"].NotServing = ["write"];
 
-        Watch(simulation, new AddService(Write with { Nodes = NodeList.None })).Should().Equal(expected);
+        Watch(simulation, new AddService(Write)).Should().Equal("5432: ", "5432: n1");
     }
 
-    [Theory]
-    [InlineData(6, "8080: n1 n2", "9000: n1 n2", "9000: n1")]
-    [InlineData(7, "8080: n1 n2", "9000: n1")]
-    public void Replace_TargetPort_ChangesTogetherWithTheNodes(uint version, params string[] expected)
+    [Fact]
+    public void Replace_TargetPort_ChangesTogetherWithTheNodes()
     {
-        CheckedNodes nodes = new(version, nodes: 2) { Finds = (_, node, _) => node == "n1" ? Finding.Passes : Finding.Refused };
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 2);
+        nodes.Finds = (_, node, _) => node == "n1" ? Finding.Passes : Finding.Refused;
 
-        Watch(nodes.Simulation, new ReplaceService(Moved), nodes.Run).Should().Equal(expected);
+        Watch(nodes.Simulation, new ReplaceService(Moved), nodes.Run).Should().Equal("8080: n1 n2", "9000: n1");
     }
 
     [Fact]
@@ -62,17 +57,9 @@ public sealed class PendingCheckTests
     }
 
     [Fact]
-    public void Replace_NoNodePassesTheNewCheck_NoneGetsConnections()
-    {
-        CheckedNodes nodes = new(7, nodes: 4) { Finds = (_, _, _) => Finding.Refused };
-
-        Watch(nodes.Simulation, new ReplaceService(Stricter), nodes.Run).Should().Equal("8080: n1 n2 n3 n4", "8080: ");
-    }
-
-    [Fact]
     public void Replace_ResultsComeOneAfterTheOther_TheRingNeverChanges()
     {
-        CheckedNodes nodes = new(7, nodes: 3);
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 3);
         TimeSpan start = nodes.Simulation.Now;
         nodes.Finds = (_, node, _) => (nodes.Simulation.Now - start).TotalSeconds < node[1] - '0' ? Finding.Nothing : Finding.Passes;
 
@@ -82,7 +69,7 @@ public sealed class PendingCheckTests
     [Fact]
     public void Replace_OneReplicaIsBehind_TheOthersDecide()
     {
-        CheckedNodes nodes = new(7, nodes: 2);
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 2);
         nodes.Finds = (replica, node, _) => replica == "lb-1" ? Finding.Nothing : node == "n1" ? Finding.Passes : Finding.Refused;
 
         Watch(nodes.Simulation, new ReplaceService(Moved), nodes.Run).Should().Equal("8080: n1 n2", "9000: n1");
@@ -131,7 +118,7 @@ public sealed class PendingCheckTests
     [Fact]
     public void Add_NodeIsDownAndHasNoResultYet_StaysDown()
     {
-        CheckedNodes nodes = new(7, nodes: 1) { Finds = (_, _, _) => Finding.Refused };
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 1) { Finds = (_, _, _) => Finding.Refused };
         nodes.Run(1);
         nodes.Finds = (_, _, service) => service == "web" ? Finding.Refused : Finding.Nothing;
 

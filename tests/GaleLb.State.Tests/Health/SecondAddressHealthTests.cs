@@ -26,18 +26,6 @@ public sealed class SecondAddressHealthTests
     }
 
     [Fact]
-    public void Decide_BesideAnEarlierRelease_IgnoresItUntilTheVersionIsRaised()
-    {
-        HealthSimulation cluster = new(StateVersions.SecondAddresses - 1);
-        cluster.Add("n1", "10.0.0.1").Second = new(Six, []);
-
-        cluster.Run(5).Ring("web").Should().Equal("n1");
-        cluster.Proposed.OfType<NodeSecondAddress>().Should().BeEmpty();
-        cluster.Apply(new RaiseStateVersion(StateVersions.SecondAddresses));
-        cluster.Run(6).Record("n1").SecondPlace.Should().NotBeNull();
-    }
-
-    [Fact]
     public void Decide_OneProcessForEachVersion_BothStayNodesWithOneAddress()
     {
         Report().SecondPlace.Should().NotBeNull();

@@ -237,33 +237,30 @@ public sealed class UnansweredNodeTests
     }
 
     [Theory]
-    [InlineData(10, true, "n3 n4 n5", 0)]
-    [InlineData(10, false, "n5", 0)]
-    [InlineData(9, false, "n3 n4 n5", 2)]
-    public void Unanswered_GuardKeepsNodesWhoseHeartbeatsContinue_ProbesDecide(uint version, bool isReached, string ring, int suspects)
+    [InlineData(true, "n3 n4 n5")]
+    [InlineData(false, "n5")]
+    public void Unanswered_GuardKeepsNodesWhoseHeartbeatsContinue_ProbesDecide(bool isReached, string ring)
     {
-        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(5).Run(0.5);
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(5).Run(0.5);
         simulation.Check.Unanswered(["n1", "n2", "n3", "n4"]);
         simulation["n1"].Silent = simulation["n2"].Silent = true;
 
         simulation.Run(20).State.Tally.Suspect.Should().Be(2);
         simulation.Probe(isReached).Should().Be("n3 n4");
 
-        (string.Join(' ', simulation.Run(5).Ring("web")), simulation.State.Tally.Suspect).Should().Be((ring, suspects));
+        (string.Join(' ', simulation.Run(5).Ring("web")), simulation.State.Tally.Suspect).Should().Be((ring, 0));
         simulation.Proposed.OfType<NodeUnreachable>().Should().HaveCount(ring == "n5" ? 2 : 0);
     }
 
-    [Theory]
-    [InlineData(10, 2)]
-    [InlineData(9, 0)]
-    public void Unanswered_LeaderChanges_SuspectsStillWaitForAConnection(uint version, int suspects)
+    [Fact]
+    public void Unanswered_LeaderChanges_SuspectsStillWaitForAConnection()
     {
-        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(5).Run(0.5);
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(5).Run(0.5);
         simulation.Check.Unanswered(["n1", "n2", "n3", "n4"]);
 
         simulation.Run(2).RestartAll(without: TimeSpan.Zero);
 
-        simulation.Run(20).State.Tally.Suspect.Should().Be(suspects);
+        simulation.Run(20).State.Tally.Suspect.Should().Be(2);
         simulation.Probe(isReached: true);
         simulation.Run(5).ChangeLeader();
         simulation.Run(5).Ring("web").Should().Equal("n1", "n2", "n3", "n4", "n5");
@@ -308,7 +305,7 @@ public sealed class UnansweredNodeTests
     [Fact]
     public void Unanswered_StaticNode_IsLeftToItsChecks()
     {
-        CheckedNodes nodes = new(10, nodes: 3);
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 3);
         nodes.Simulation.Check.Unanswered(["n1"]).Should().Equal("n1");
 
         nodes.Run(0.3);

@@ -35,13 +35,12 @@ public sealed class UnreachableSuspectTests
     }
 
     [Theory]
-    [InlineData(9, 0, true, "n3 n4 n5")]
-    [InlineData(10, 0, false, "n3 n4 n5")]
-    [InlineData(10, 3, true, "n3 n4 n5")]
-    [InlineData(10, 2, true, "n4 n5")]
-    public void Probed_SettingsProtectTheSuspects_TheyStay(uint version, int minRoutable, bool probes, string ring)
+    [InlineData(0, false, "n3 n4 n5")]
+    [InlineData(3, true, "n3 n4 n5")]
+    [InlineData(2, true, "n4 n5")]
+    public void Probed_SettingsProtectTheSuspects_TheyStay(int minRoutable, bool probes, string ring)
     {
-        HealthSimulation simulation = new(version, new NodeHealthSettings { MinRoutable = minRoutable });
+        HealthSimulation simulation = new(new NodeHealthSettings { MinRoutable = minRoutable });
         simulation.Apply(new ReplaceService(Cluster.Web with { Probes = probes })).IsOk.Should().BeTrue();
 
         Silence(simulation.AddRoutable(5)).Run(20).Probe(isReached: false);
@@ -103,7 +102,8 @@ public sealed class UnreachableSuspectTests
     [Fact]
     public void Probed_StaticNodesAnswerNoCheck_LeaveToo()
     {
-        CheckedNodes nodes = new(10, nodes: 5) { Finds = (_, node, _) => node == "n5" ? Finding.Passes : Finding.NoAnswer };
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 5);
+        nodes.Finds = (_, node, _) => node == "n5" ? Finding.Passes : Finding.NoAnswer;
         nodes.Run(20);
 
         nodes.Simulation.Probe(isReached: false).Should().Be("n3 n4");

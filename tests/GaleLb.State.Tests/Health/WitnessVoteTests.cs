@@ -8,16 +8,13 @@ public sealed class WitnessVoteTests
 {
     private const Finding Passes = Finding.Passes, Refused = Finding.Refused, NoAnswer = Finding.NoAnswer;
 
-    private CheckedNodes _nodes = Start(ClusterState.StateVersionMax);
+    private readonly CheckedNodes _nodes = new(ClusterState.StateVersionMax, nodes: 1) { Replicas = ["lb-1", "lb-2", "witness"] };
 
     private bool IsServed => _nodes.Simulation.Ring("web").Any();
 
-    [Theory]
-    [InlineData(6)]
-    [InlineData(7)]
-    public void Decide_WitnessIsRejectedAndABalancerIsLost_ARestartedServerReturns(uint version)
+    [Fact]
+    public void Decide_WitnessIsRejectedAndABalancerIsLost_ARestartedServerReturns()
     {
-        _nodes = Start(version);
         _nodes.Replicas = ["lb-2", "witness"];
         See(Refused, Refused, Refused, seconds: 4);
         IsServed.Should().BeFalse();
@@ -110,8 +107,6 @@ public sealed class WitnessVoteTests
 
         Disagreements().Should().BeEmpty();
     }
-
-    private static CheckedNodes Start(uint version) => new(version, nodes: 1) { Replicas = ["lb-1", "lb-2", "witness"] };
 
     private CheckDisagreement[] Disagreements() => [.. _nodes.Simulation.Check.Disagreements(_nodes.Simulation.Now)];
 

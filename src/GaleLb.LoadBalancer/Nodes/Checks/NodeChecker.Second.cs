@@ -67,9 +67,8 @@ internal sealed partial class NodeChecker
         ? new(second.Address, [.. node.AtSecond.Where(s => FailsAtSecond(node, s)).Select(s => s.Service)])
         : null;
 
-    private static ImmutableArray<string>? SilentAtSecond(CheckedNode node) => node.Record.SecondPlace is null
-        ? null
-        : [.. node.AtSecond.Where(s => s.IsSilent || (s.Last is null && FailsAtSecond(node, s))).Select(s => s.Service)];
+    private static ImmutableArray<string> SilentAtSecond(CheckedNode node) =>
+        [.. node.AtSecond.Where(s => s.IsSilent || (s.Last is null && FailsAtSecond(node, s))).Select(s => s.Service)];
 
     /// <summary>A service without a result stays as the cluster has it.</summary>
     private static bool FailsAtSecond(CheckedNode node, CheckedService service) =>

@@ -76,8 +76,7 @@ internal sealed class LeavingNodes
         if (packets != watched.Packets)
             (watched.Packets, watched.SilentSince) = (packets, now);
         watched.IncompleteSince = survey.IsIncomplete ? watched.IncompleteSince ?? now : null;
-        bool awaitsReplicas = uses.Length < survey.Replicas.Count || now - watched.IncompleteSince < ReplicaWaitMax;
-        if (awaitsReplicas || (survey.HasEarlierRelease && !node.IsDown))
+        if (uses.Length < survey.Replicas.Count || now - watched.IncompleteSince < ReplicaWaitMax)
             return false;
         if (uses.All(use => use.Unreachable))
             return true;

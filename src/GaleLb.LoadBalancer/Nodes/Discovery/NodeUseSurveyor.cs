@@ -15,8 +15,7 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 /// <summary>What the replicas still forward to removed nodes and those with the weight 0.</summary>
 /// <param name="Replicas">The nodes of each replica that has answered, by name.</param>
 /// <param name="IsIncomplete">A replica has not answered.</param>
-/// <param name="HasEarlierRelease">A replica cannot tell.</param>
-internal sealed record UseSurvey(IReadOnlyList<Dictionary<string, NodeUse>> Replicas, bool IsIncomplete, bool HasEarlierRelease);
+internal sealed record UseSurvey(IReadOnlyList<Dictionary<string, NodeUse>> Replicas, bool IsIncomplete);
 
 /// <summary>Asks all replicas what they still forward to removed nodes and those with the weight 0, and answers for this one.</summary>
 internal sealed class NodeUseSurveyor(
@@ -74,28 +73,28 @@ internal sealed class NodeUseSurveyor(
     private async Task<UseSurvey> AskAllAsync(CancellationToken stop)
     {
         await Work.Background.Enter();
-        (NodeUseList? List, bool IsEarlier)[] others = await Task.WhenAll(replica.Status.Membership.Members
+        NodeUseList?[] others = await Task.WhenAll(replica.Status.Membership.Members
             .Where(member => !member.Vacant && member.Id != replica.Self && !network.Directory.IsWitness(member.Id))
             .Select(member => AskAsync(member.Id, stop)));
-        IEnumerable<NodeUseList> lists = others.Select(other => other.List).OfType<NodeUseList>().Append(ReadHere());
+        IEnumerable<NodeUseList> lists = others.OfType<NodeUseList>().Append(ReadHere());
         IEnumerable<Dictionary<string, NodeUse>> byReplica =
             lists.Select(list => list.Nodes.DistinctBy(use => use.Node).ToDictionary(use => use.Node));
-        return new UseSurvey([.. byReplica],
-            IsIncomplete: others.Any(other => other is (null, false)), HasEarlierRelease: others.Any(other => other.IsEarlier));
+        return new UseSurvey([.. byReplica], IsIncomplete: others.Contains(null));
     }
 
-    private async Task<(NodeUseList? List, bool IsEarlier)> AskAsync(MemberId member, CancellationToken stop)
+    /// <summary>Returns null if the replica does not answer.</summary>
+    private async Task<NodeUseList?> AskAsync(MemberId member, CancellationToken stop)
     {
         if (network.LinkIfReachable(member) is not { } link)
-            return (null, false);
+            return null;
         try
         {
             NodeUseRequest request = new();
-            return (await link.CallAsync((peer, options) => peer.ReadNodeUseAsync(request, options), ReadTimeout, time, stop), false);
+            return await link.CallAsync((peer, options) => peer.ReadNodeUseAsync(request, options), ReadTimeout, time, stop);
         }
-        catch (RpcException error)
+        catch (RpcException)
         {
-            return (null, error.StatusCode == StatusCode.Unimplemented);
+            return null;
         }
     }
 }

@@ -20,12 +20,8 @@ internal sealed class SourceFollower(
     Func<ClusterState, OwnPorts> ownPortsIn, Func<NodeDefinition, string?> findObstacle, TimeProvider time, ILogger<SourceFollower> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
-    /// <summary>The origin of a command is this text and the name of its source.</summary>
-    public const string OriginPrefix = "source ";
-
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly OwnerlessNodes _ownerless = new();
     private readonly long _startedAt = time.GetTimestamp();
     private volatile FollowedSource[] _followed = [];
     private LingeringPlaces? _lingering;
@@ -33,11 +29,8 @@ internal sealed class SourceFollower(
     /// <summary>The rounds that may still run, also of sources that are no longer followed.</summary>
     private volatile Task[] _running = [];
 
-    /// <summary>What is wrong with the sources, and which nodes have lost their source. A follower knows nothing about dns.</summary>
-    public IEnumerable<Finding> Findings =>
-        SourceFindings.Concat(Finding.Each(FindingCode.NodesOwnerless, _ownerless.Warnings(store.State)));
-
-    private IEnumerable<Finding> SourceFindings => store.State.OwnedSources
+    /// <summary>What is wrong with the sources. A follower knows nothing about dns.</summary>
+    public IEnumerable<Finding> Findings => store.State.OwnedSources
         .Select(owned => (owned.Source.Name, Problem: FindWarning(owned.Group, owned.Source)))
         .Where(source => !string.IsNullOrEmpty(source.Problem)).Select(Describe);
 
@@ -172,14 +165,9 @@ internal sealed class SourceFollower(
         }
 
         ChangeSourceNode command = new(followed.Group, followed.Source.Name, state.LastChangeOfOwner(followed.Group), isAtMember, change);
-        bool isEarlier = state.StateVersion < StateVersions.SourceOwners;
-        if (isEarlier && EarlierSourceCommands.FindRefusal(state, command) is { } refusal)
-            return refusal;
-        CommandEnvelope envelope = isEarlier ? EarlierSourceCommands.Translate(state, command) : new CommandEnvelope(command);
+        CommandEnvelope envelope = new(command) { Origin = $"source {followed.Source.Name}" };
         using TimeLimit timeout = new(ProposalTimeout, Time, stop);
-        CommandResult result = await proposer.SubmitAsync(envelope with { Origin = OriginPrefix + followed.Source.Name }, timeout.Token);
-        // The change of a group reports a refused node as an item.
-        return result.Answer?.Items.FirstOrDefault() ?? result.Answer;
+        return (await proposer.SubmitAsync(envelope, timeout.Token)).Answer;
     }
 
     private static Finding Describe((string Name, string? Problem) source) =>

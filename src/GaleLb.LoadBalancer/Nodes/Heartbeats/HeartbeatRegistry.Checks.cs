@@ -114,7 +114,7 @@ internal sealed partial class HeartbeatRegistry
             Draining = Shared(known.Draining, next.Draining),
             Unreached = Shared(known.Unreached, next.Unreached),
             Silent = Shared(known.Silent, next.Silent),
-            SecondSilent = next.SecondSilent is { } silent ? Shared(known.SecondSilent ?? [], silent) : null,
+            SecondSilent = Shared(known.SecondSilent, next.SecondSilent),
             PassedTrials = next.PassedTrials is { } trials ? Shared(known.PassedTrials ?? [], trials) : null,
             Logins = next.Logins.IsEmpty ? known.Logins : next.Logins,
         };

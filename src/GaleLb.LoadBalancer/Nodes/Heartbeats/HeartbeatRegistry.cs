@@ -86,11 +86,9 @@ internal sealed partial class HeartbeatRegistry(
             throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica is not the leader"));
         string via = directory.Find(from)?.Address ?? from.ToString();
         ObservationAnswers answers = new() { Sequence = batch.Sequence, Disagreements = { health.Disagreements.Warnings } };
-        // A witness of an earlier release says so only in its introduction.
-        bool isWitness = directory.IsWitness(from);
         foreach (HeartbeatObservation observation in batch.Heartbeats)
         {
-            HeartbeatVerdict verdict = Read(observation, isWitness, out Heartbeat? heartbeat) is { } wrong
+            HeartbeatVerdict verdict = Read(observation, out Heartbeat? heartbeat) is { } wrong
                 ? new HeartbeatVerdict(0, wrong)
                 : health.Observe(heartbeat!, TimeSpan.FromMilliseconds(observation.AgeMs), via);
             answers.Answers.Add(new ObservationAnswer
@@ -111,14 +109,14 @@ internal sealed partial class HeartbeatRegistry(
     public void Delivered(MemberId from, ObservationBatch batch)
     {
         if (replica.IsLeading)
-            health.Delivered(from, batch.NextWithinMs > 0 ? TimeSpan.FromMilliseconds(batch.NextWithinMs) : null, batch.Behind);
+            health.Delivered(from, TimeSpan.FromMilliseconds(batch.NextWithinMs), batch.Behind);
     }
 
     /// <summary>
     /// Reads a heartbeat that a follower received. Returns the error if it is not valid here, although the follower accepted it; otherwise
     /// null.
     /// </summary>
-    private string? Read(HeartbeatObservation observation, bool isWitness, out Heartbeat? heartbeat)
+    private string? Read(HeartbeatObservation observation, out Heartbeat? heartbeat)
     {
         heartbeat = null;
         if (NameRules.CheckNode(observation.Node) is { } wrongName)
@@ -142,8 +140,8 @@ internal sealed partial class HeartbeatRegistry(
             Serial = observation.Serial,
             Unreached = [.. observation.Unreached],
             Silent = [.. observation.Silent],
-            SecondSilent = observation.SecondSilent is { } silent ? [.. silent.Services] : null,
-            ForwardsNothing = observation.ForwardsNothing || isWitness,
+            SecondSilent = observation.SecondSilent is { } silent ? [.. silent.Services] : [],
+            ForwardsNothing = observation.ForwardsNothing,
         };
         heartbeat = HeartbeatFacts.Read(heartbeat, ObservedFacts.Of(observation), store.State);
         return null;

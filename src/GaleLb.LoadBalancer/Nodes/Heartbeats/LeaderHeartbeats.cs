@@ -43,7 +43,7 @@ internal sealed class LeaderHeartbeats(IReplica replica, PeerNetwork network, He
         }
         catch (RpcException)
         {
-            // The leader has just failed, or runs an earlier release.
+            // The leader has just failed.
         }
     }
 

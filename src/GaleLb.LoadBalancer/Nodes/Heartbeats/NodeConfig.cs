@@ -93,7 +93,7 @@ internal sealed class NodeConfig(StateStore store, Func<IReadOnlyCollection<IPNe
             Forwarding = definition.Forwarding.ToString().ToLowerInvariant(),
             UsesLoad = definition.Scheduler.Implementation().UsesLoad,
             ProxyProtocol = definition.ProxyProtocol,
-            TargetPortSet = (definition.TargetPortSet || definition.MapsEachPort) && state.StateVersion >= StateVersions.TargetPortSet,
+            TargetPortSet = definition.TargetPortSet || definition.MapsEachPort,
             RequiresCheck = definition.HealthCheck is not null && state.StateVersion >= StateVersions.SafeDefaults,
             HasDefaultUdpCheck = definition.HasDefaultUdpCheckIn(state.StateVersion),
             HasAddedCheck = service.HasAddedCheck(definition),

@@ -1,7 +1,6 @@
 using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using HeartbeatResponse = GaleLb.Rpc.V1.HeartbeatResponse;
@@ -12,16 +11,12 @@ namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 /// <summary>Tells a leaving node how many replicas still forward to it. The node stops its service when there are none.</summary>
 internal sealed class NodeDeparture(StateStore store, AppliedWait applied)
 {
-    /// <summary>
-    /// Adds it to the answer to a heartbeat that says LEAVING. Nothing is added while some member may run a release that keeps datagrams at
-    /// such a node.
-    /// </summary>
+    /// <summary>Adds it to the answer to a heartbeat that says LEAVING.</summary>
     public void Complete(HeartbeatResponse answer, Heartbeat heard)
     {
-        ClusterState state = store.State;
-        if (heard.Status != ServingStatus.Leaving || state.StateVersion < StateVersions.LeavingNodes)
+        if (heard.Status != ServingStatus.Leaving)
             return;
-        answer.ReplicasBehind = state.FindNode(heard.Node) is { } node && node.Instance == heard.Description.Instance
+        answer.ReplicasBehind = store.State.FindNode(heard.Node) is { } node && node.Instance == heard.Description.Instance
             ? (uint)applied.CountBehind(DepartedAt(node))
             : 0;
     }

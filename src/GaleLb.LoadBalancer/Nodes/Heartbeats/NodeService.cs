@@ -129,8 +129,6 @@ internal sealed class NodeService(
         ImmutableArray<string> notServing = NodeDescription.Canonical([.. request.NotServing]);
         if ((description.Check() ?? NodeDescription.CheckServices("not_serving", notServing)) is { } wrong)
             throw Invalid(wrong.Field, wrong.Message);
-        if (NameRules.CheckServicesAt(store.State.StateVersion, description.Services) is { } tooLong)
-            throw Invalid("services", tooLong);
         if (description.Address.IsIPv6LinkLocal)
         {
             throw Invalid(

@@ -14,8 +14,7 @@ namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 
 /// <summary>
 /// Sends new heartbeats from a follower to the leader in batches, and stores the leader's verdicts. Empty batches are sent too: without
-/// them, the leader could not tell a silent node from a late follower. They go with other messages, unless the leader runs an earlier
-/// release.
+/// them, the leader could not tell a silent node from a late follower. They go with other messages.
 /// </summary>
 /// <param name="patience">How long delivery may fail before nodes are sent elsewhere; long enough to elect a new leader.</param>
 internal sealed class ObservationForwarder(
@@ -33,7 +32,6 @@ internal sealed class ObservationForwarder(
     private AsyncDuplexStreamingCall<ObservationBatch, ObservationAnswers>? _call;
     private MemberId _leader, _asked;
     private ulong _sequence;
-    private long? _sentAt;
 
     /// <summary>The leader that has all heartbeats of this replica; zero if some are not sent yet.</summary>
     private ulong _upToDate;
@@ -56,17 +54,13 @@ internal sealed class ObservationForwarder(
         if (status.Role == RaftRole.Leader || network.Link(status.Leader) is not { } link)
             return;
         (List<ReceivedHeartbeat> unsent, ulong digest) = registry.TakeUnsentWithDigest();
-        bool isEmpty = unsent.Count == 0 && digest == 0;
-        if (isEmpty && network.TakesEmptyBatches(status.Leader))
+        if (unsent.Count == 0 && digest == 0)
         {
             Volatile.Write(ref _upToDate, status.Leader.Value);
             return;
         }
 
         Volatile.Write(ref _upToDate, 0);
-        // Twice as often as announced, so that a round may be late.
-        if (isEmpty && _sentAt is { } last && Time.GetElapsedTime(last) < health.DeliveryInterval / 2)
-            return;
         long begun = Time.GetTimestamp();
         int sent = 0;
         try
@@ -80,7 +74,6 @@ internal sealed class ObservationForwarder(
                 await SendAsync(link, status.Leader, batch).WaitAsync(AnswerTimeout, Time, stop);
                 sent += batch.Heartbeats.Count;
                 (_failingSince, _delivers, begun) = (null, true, Time.GetTimestamp());
-                _sentAt = begun;
             }
             while (sent < unsent.Count);
         }
@@ -97,6 +90,7 @@ internal sealed class ObservationForwarder(
     /// <summary>Adds an empty batch to a message to the leader, if one is due.</summary>
     public void Leaving(MemberId to, RaftFrame frame)
     {
+        // Twice as often as announced, so that a message may be late.
         if (Volatile.Read(ref _upToDate) != to.Value || Time.GetElapsedTime(Volatile.Read(ref _attachedAt)) < health.DeliveryInterval / 2)
             return;
         Volatile.Write(ref _attachedAt, Time.GetTimestamp());
@@ -165,7 +159,7 @@ internal sealed class ObservationForwarder(
             Serial = heard.Heartbeat.Serial,
             SecondAddress = heard.Heartbeat.Second?.Address.ToString() ?? "",
             SecondNotServing = { heard.Heartbeat.Second?.NotServing ?? [] },
-            SecondSilent = heard.Heartbeat.SecondSilent is { } silent ? new SilentServices { Services = { silent } } : null,
+            SecondSilent = heard.Heartbeat.Second is null ? null : new SilentServices { Services = { heard.Heartbeat.SecondSilent } },
             Check = heard.Heartbeat.IsCheck,
             ForwardsNothing = heard.Heartbeat.ForwardsNothing,
         };
@@ -182,6 +176,5 @@ internal sealed class ObservationForwarder(
         _call?.Dispose();
         _call = null;
         _leader = MemberId.None;
-        _sentAt = null;
     }
 }

@@ -61,9 +61,6 @@ internal sealed class PauseTolerantClock(TimeProvider time, Func<TimeSpan> lag)
         _followers[follower] = new Follower(isBehind ? now : now + next, now + next + patience);
     }
 
-    /// <summary>Stops expecting batches of a follower. Old releases send one only after a heartbeat.</summary>
-    public void ExpectNothing(MemberId follower) => _followers.Remove(follower);
-
     /// <summary>Stops expecting batches, since this replica no longer leads.</summary>
     public void ExpectNothing() => _followers.Clear();
 

@@ -28,7 +28,7 @@ internal sealed class SynchronizedHealthEvaluator(
     private readonly long _startedAt = time.GetTimestamp();
 
     /// <summary>Raft's messages carry empty batches, and must not wait for the lock. The next round takes them from here.</summary>
-    private readonly ConcurrentDictionary<MemberId, (TimeSpan? Next, bool IsBehind)> _delivered = [];
+    private readonly ConcurrentDictionary<MemberId, (TimeSpan Next, bool IsBehind)> _delivered = [];
     private bool _leads;
 
     /// <summary>Whether any node has had gale-node in this term.</summary>
@@ -121,9 +121,9 @@ internal sealed class SynchronizedHealthEvaluator(
     }
 
     /// <summary>Records that a follower has sent a batch.</summary>
-    /// <param name="next">The time within which it sends the next one, even an empty one; null if it does not say.</param>
+    /// <param name="next">The time within which it sends the next one, even an empty one.</param>
     /// <param name="isBehind">Whether it has received heartbeats that it has not handled yet.</param>
-    public void Delivered(MemberId follower, TimeSpan? next, bool isBehind)
+    public void Delivered(MemberId follower, TimeSpan next, bool isBehind)
     {
         _delivered[follower] = (next, isBehind);
         if (!_gate.TryEnter())
@@ -228,13 +228,10 @@ internal sealed class SynchronizedHealthEvaluator(
 
     private void TakeDelivered()
     {
-        foreach (KeyValuePair<MemberId, (TimeSpan? Next, bool IsBehind)> batch in _delivered)
+        foreach (KeyValuePair<MemberId, (TimeSpan Next, bool IsBehind)> batch in _delivered)
         {
             _delivered.TryRemove(batch);
-            if (batch.Value.Next is { } within)
-                _now.Expect(batch.Key, within, batch.Value.IsBehind, Patience);
-            else
-                _now.ExpectNothing(batch.Key);
+            _now.Expect(batch.Key, batch.Value.Next, batch.Value.IsBehind, Patience);
         }
     }
 

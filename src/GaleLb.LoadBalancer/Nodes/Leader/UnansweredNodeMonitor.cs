@@ -62,15 +62,11 @@ internal sealed class UnansweredNodeMonitor(
             else
                 return;
         }
-        catch (RpcException error) when (error.StatusCode != StatusCode.Unimplemented)
+        catch (RpcException error)
         {
             // The leader may have changed. The next round tries again.
             Log.LogDebug(error, "The leader did not take the report about {Count} nodes", due.Length);
             return;
-        }
-        catch (RpcException)
-        {
-            // The leader runs an older release, which removes nodes by their heartbeats alone.
         }
         foreach (string node in due)
             _checkedAt[node] = Time.GetTimestamp();

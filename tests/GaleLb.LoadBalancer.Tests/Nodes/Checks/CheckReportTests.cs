@@ -57,7 +57,7 @@ public sealed class CheckReportTests : IAsyncDisposable
     private async Task<Dictionary<string, Heartbeat>> CheckAsync(Func<IPAddress, bool> isAllowed)
     {
         ushort port = (ushort)((IPEndPoint)_listener.LocalEndpoint).Port;
-        _side.Replica.Apply(new RaiseStateVersion(StateVersions.DefinedNodes)).IsOk.Should().BeTrue();
+        _side.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();
         ServiceDefinition web = new("web", [], port, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, port)
         {
             HealthCheck = new ServiceCheck { Rise = 1 },

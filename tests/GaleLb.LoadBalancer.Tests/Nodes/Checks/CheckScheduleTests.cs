@@ -31,7 +31,7 @@ public sealed class CheckScheduleTests : IAsyncDisposable
 
     public CheckScheduleTests()
     {
-        _side.Apply(new RaiseStateVersion(StateVersions.DefinedNodes));
+        _side.Apply(new RaiseStateVersion(StateVersions.SafeDefaults - 1));
         _side.Apply(new DefineNode(Db));
         _side.Replica.Role = RaftRole.Follower;
         _side.Checks.Run = (target, _) =>
@@ -191,7 +191,6 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     [InlineData(9, false)]
     public async Task Node_RefusesClients_IsTriedAtTheirPortOnlyWithFewServices(int services, bool isTried)
     {
-        _side.Apply(new RaiseStateVersion(StateVersions.SafeDefaults - 1));
         for (ushort port = 3; port <= services; port++)
             _side.Apply(new AddService(Mail with { Name = $"mail{port}", Port = port, Nodes = NodeSide.AllNodes }));
         await RefuseClientsAsync(Mail);

@@ -39,15 +39,13 @@ public sealed class DisagreementWarningsTests
         warnings.Warnings.Should().BeEmpty();
     }
 
-    [Theory]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    public async Task Receive_ReplicaThatForwardsNothingIsRejected_HasNoVoteAndIsWarned(bool inIntroduction, bool inObservation)
+    [Fact]
+    public async Task Receive_ReplicaThatForwardsNothingIsRejected_HasNoVoteAndIsWarned()
     {
         await using NodeSide side = new();
         side.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         side.Replica.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Parse("10.98.2.11"), 0, 100, []))).IsOk.Should().BeTrue();
-        side.Meet(new Introduction { MemberId = 0x33, Address = "10.98.2.3:9090", Witness = inIntroduction });
+        side.Meet(new Introduction { MemberId = 0x33, Address = "10.98.2.3:9090" });
         await side.RoundAsync();
         NodeDescription db = side.Node("db").Definition!.Describe(side.Node("db").Instance);
         HeartbeatObservation rejected = new()
@@ -59,14 +57,14 @@ public sealed class DisagreementWarningsTests
             NotServing = { side.State.Services.Keys },
             Detail = "refused",
             Check = true,
-            ForwardsNothing = inObservation,
+            ForwardsNothing = true,
         };
 
         ObservationAnswers answers = new();
         for (int second = 0; second < 10; second++)
         {
             side.Registry.Hear(new Heartbeat("db", db, Decisions.Health.ServingStatus.Serving, [], "") { IsCheck = true });
-            answers = side.Registry.Receive(new MemberId(0x33), new ObservationBatch { Heartbeats = { rejected } });
+            answers = side.Registry.Receive(new MemberId(0x33), new ObservationBatch { Heartbeats = { rejected }, NextWithinMs = 2000 });
             await side.RunAsync(1);
         }
 

@@ -52,7 +52,7 @@ public sealed class NodeCheckerTests : IDisposable
     public async Task Round_WhileTheLogIsReplayed_HasNoResult()
     {
         await using NodeSide side = new();
-        side.Apply(new RaiseStateVersion(StateVersions.DefinedNodes));
+        side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         side.Apply(new AddService(Service("web", Port)));
         side.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Loopback, 0, 100, ["web"])));
         side.Checks.Run = (_, _) => Task.FromResult(CheckResult.Passed);
@@ -70,7 +70,7 @@ public sealed class NodeCheckerTests : IDisposable
     public async Task Round_EqualChecksOfManyServices_RunOnceForAllOfThem()
     {
         await using NodeSide side = new();
-        side.Replica.Apply(new RaiseStateVersion(StateVersions.DefinedNodes)).IsOk.Should().BeTrue();
+        side.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();
         string[] names = [.. Enumerable.Range(1, 20).Select(n => $"web-{n}").Order(StringComparer.Ordinal)];
         foreach ((int index, string name) in names.Index())
         {
@@ -98,7 +98,7 @@ public sealed class NodeCheckerTests : IDisposable
     public async Task Warnings_ServicesThatCannotBeChecked_AreNamedIfTheyHaveDefinedNodes()
     {
         await using NodeSide side = new();
-        side.Replica.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks)).IsOk.Should().BeTrue();
+        side.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();
         ServiceDefinition udp = Service("log", Port) with { Protocol = Protocol.Udp };
         ServiceCheck login = new() { Type = CheckType.MySql, User = "check", PasswordFile = "db" };
         foreach (ServiceDefinition service in new[]
@@ -133,7 +133,7 @@ public sealed class NodeCheckerTests : IDisposable
     private async Task CheckAsync(string expected, ServiceDefinition service)
     {
         await using NodeSide side = new();
-        side.Replica.Apply(new RaiseStateVersion(StateVersions.DefinedNodes)).IsOk.Should().BeTrue();
+        side.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();
         side.Replica.Apply(new AddService(service)).IsOk.Should().BeTrue();
         side.Replica.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Loopback, 0, 100, [service.Name]))).IsOk.Should().BeTrue();
 

@@ -29,8 +29,8 @@ public sealed class SilenceReportTests
         Heartbeat first = await ReportAsync(answers, isAtSecond: false), second = await ReportAsync(answers, isAtSecond: true);
 
         Describe(first.NotServing, first.Silent).Should().Be(expected);
-        Describe(first.Second!.NotServing, first.SecondSilent!).Should().Be("passes");
-        Describe(second.Second!.NotServing, second.SecondSilent!).Should().Be(expected);
+        Describe(first.Second!.NotServing, first.SecondSilent).Should().Be("passes");
+        Describe(second.Second!.NotServing, second.SecondSilent).Should().Be(expected);
         Describe(second.NotServing, second.Silent).Should().Be("passes");
     });
 

@@ -22,7 +22,6 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
     {
         _leader = new NodeSide();
         _port = await PeerDouble.StartAsync(new MemberId(0x22));
-        _port.TakesEmptyBatches = false;
         _port.Observed = async (batches, answers) =>
         {
             await foreach (ObservationBatch batch in batches)
@@ -34,7 +33,7 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
         };
         _follower = await NodeSide.LinkedToAsync(_port);
         (_follower.Replica.Role, _follower.Replica.Follows) = (RaftRole.Follower, _port.Id);
-        _leader.Apply(new RaiseStateVersion(StateVersions.DefinedNodes));
+        _leader.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         _leader.Apply(new DefineNode(new("a", IPAddress.Parse("10.98.2.21"), 0, 100, [])));
         _leader.Apply(new DefineNode(new("b", IPAddress.Parse("10.98.2.22"), 0, 100, [])));
         await _leader.RoundAsync();
@@ -89,17 +88,6 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Leader_OfAnEarlierRelease_GetsAllResultsInEachInterval()
-    {
-        _damage = batch => batch.UnchangedChecks = 0;
-
-        await RunAsync(seconds: 8);
-
-        _sent.Should().HaveCount(16);
-        Healthy.Should().Equal("a", "b");
-    }
-
-    [Fact]
     public async Task Result_IsWithdrawn_IsNoLongerConfirmed()
     {
         _follower.Registry.Withdraw("b");
@@ -136,6 +124,10 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
         for (int round = 0; round < 10 * seconds; round++)
         {
             await _follower.Forwarder.RunOnceAsync(CancellationToken.None);
+            RaftFrame frame = new();
+            _follower.Forwarder.Leaving(_port.Id, frame);
+            if (frame.Observations is { } empty)
+                _leader.Registry.Delivered(new MemberId(0x33), empty);
             await _leader.RoundAsync();
             _follower.Time.Advance(TimeSpan.FromMilliseconds(100));
             _leader.Time.Advance(TimeSpan.FromMilliseconds(100));

@@ -134,17 +134,4 @@ public sealed class GroupSourceTests
 
         cluster.Api.Sources.Findings.Texts().Should().BeEmpty();
     }
-
-    [Theory]
-    [InlineData("source db", 1)]
-    [InlineData("rest 127.0.0.1", 0)]
-    public async Task Warnings_NameANodeThatASourceHasLeftWithoutAnOwner(string origin, int warnings)
-    {
-        await using TenantCluster cluster = await StartAsync(version: 7);
-        DefineNode define = new(new NodeDefinition($"db-{Ordinary}", IPAddress.Parse(Ordinary), 0, 100, []));
-
-        cluster.Api.Replica.Apply(new CommandEnvelope(define) { Origin = origin }).IsOk.Should().BeTrue();
-
-        cluster.Api.Sources.Findings.Texts().Should().HaveCount(warnings).And.NotContain(text => !text.Contains(define.Node));
-    }
 }

@@ -46,12 +46,6 @@ public sealed class LeavingNodesTests
         (await RemovedAtAsync(_ => Survey(new()) with { IsIncomplete = true })).Should().BeInRange(125, 140);
 
     [Theory]
-    [InlineData(false, Never)]
-    [InlineData(true, 5)]
-    public async Task Node_BesideAnEarlierRelease_GoesOnlyIfItIsDown(bool isDown, int expected) =>
-        (await RemovedAtAsync(_ => Survey(new()) with { HasEarlierRelease = true }, isDown: isDown)).Should().Be(expected);
-
-    [Theory]
     [InlineData("tcp", false, 1000, 1000 + (124 * 60))]
     [InlineData("tcp", true, 1000, 1060)]
     [InlineData("tcp", false, 2 * Day, Day)]
@@ -62,8 +56,7 @@ public sealed class LeavingNodesTests
             .Should().BeInRange(expected, expected + 130);
 
     private static UseSurvey Survey(NodeUse? other, NodeUse? own = null) =>
-        new([new() { [Name] = own ?? new() }, other is null ? [] : new() { [Name] = other }], IsIncomplete: false,
-            HasEarlierRelease: false);
+        new([new() { [Name] = own ?? new() }, other is null ? [] : new() { [Name] = other }], IsIncomplete: false);
 
     private static async Task<int> RemovedAtAsync(Func<int, UseSurvey> survey, string service = "", bool isDown = false)
     {

@@ -7,20 +7,21 @@ namespace GaleLb.LoadBalancer.Tests.Nodes.Discovery;
 
 public sealed class NodeUseSurveyorTests
 {
-    [Fact]
-    public async Task Survey_ReplicasOfTwoReleasesAndAMissingOne_DistinguishesThem()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Survey_ReplicaFailsOrIsMissing_IsIncomplete(bool isLinked)
     {
         await using PeerDouble present = await PeerDouble.StartAsync(new MemberId(0x22));
-        await using PeerDouble earlier = await PeerDouble.StartAsync(new MemberId(0x33));
+        await using PeerDouble failing = await PeerDouble.StartAsync(new MemberId(0x33));
         present.Use = new NodeUseList { Nodes = { new NodeUse { Node = "db", Connections = true } } };
-        await using NodeSide side = await NodeSide.LinkedToAsync(present, earlier);
+        await using NodeSide side = await NodeSide.LinkedToAsync(present, failing);
 
         UseSurvey survey = await AfterJoiningAsync(present.Id, present.Address);
         survey.Replicas.Select(nodes => nodes.GetValueOrDefault("db")?.Connections).Should().Equal(true, null);
-        (survey.HasEarlierRelease, survey.IsIncomplete).Should().Be((false, false));
-        survey = await AfterJoiningAsync(earlier.Id, earlier.Address);
-        (survey.HasEarlierRelease, survey.IsIncomplete).Should().Be((true, false));
-        (await AfterJoiningAsync(new MemberId(0x44), "10.98.2.4:9090")).IsIncomplete.Should().BeTrue();
+        survey.IsIncomplete.Should().BeFalse();
+        survey = await (isLinked ? AfterJoiningAsync(failing.Id, failing.Address) : AfterJoiningAsync(new(0x44), "10.98.2.4:9090"));
+        survey.IsIncomplete.Should().BeTrue();
 
         Task<UseSurvey> AfterJoiningAsync(MemberId id, string address)
         {

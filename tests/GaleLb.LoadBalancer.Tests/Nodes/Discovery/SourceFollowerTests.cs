@@ -278,20 +278,6 @@ public sealed class SourceFollowerTests : IDisposable
         followed.Problem.Should().BeNull();
     }
 
-    [Theory]
-    [InlineData("gone-10.98.2.12", "source gone", 1)]
-    [InlineData("gone-10.98.2.12", "operator", 0)]
-    [InlineData("db-10.98.2.12", "source db", 0)]
-    public async Task Warnings_DefinedNode_NameItOnlyIfItsSourceIsGone(string name, string origin, int warnings)
-    {
-        _dns.Set(Name, "10.98.2.11");
-        await using NodeSide side = await FollowAsync(Dns(Name));
-
-        side.Replica.Apply(new CommandEnvelope(new DefineNode(Node("db-10.98.2.12", 0) with { Name = name })) { Origin = origin });
-
-        side.Sources.Findings.Texts().Should().HaveCount(warnings);
-    }
-
     [Fact]
     public async Task Round_ProposalIsLost_LeavesTheRestToTheNextRound()
     {

@@ -43,7 +43,7 @@ public sealed class LeaderHeartbeatsTests : IAsyncLifetime
 
     /// <summary>A replica shows its own nodes. Of a node that it no longer hears, it cannot say whether it is silent.</summary>
     [Fact]
-    public async Task Of_LeaderOfAnEarlierRelease_IsOnlyWhatThisReplicaHears()
+    public async Task Of_LeaderDoesNotAnswer_IsOnlyWhatThisReplicaHears()
     {
         _side.Hear("moved", "10.98.2.101");
         _side.Time.Advance(TimeSpan.FromMinutes(1));

@@ -79,15 +79,13 @@ public sealed class NodeConfigTests
     }
 
     [Fact]
-    public async Task Current_VersionHealthOrServicesChange_FollowsEach()
+    public async Task Current_HealthOrServicesChange_FollowsEach()
     {
         await using NodeSide side = new();
         NodeConfig config = new(side.Store, () => null);
         ServiceDefinition web = new("web", [], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 8000);
+        side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         side.Apply(new AddService(web));
-        config.Current.Services[1].TargetPortSet.Should().BeFalse();
-
-        side.Apply(new RaiseStateVersion(StateVersions.TargetPortSet));
         config.Current.Services.Select(service => service.TargetPortSet).Should().Equal(false, true);
 
         side.Apply(new StageSettings(SampleOptions.Of(checksTimeout: "7s").ToClusterSettings()));

@@ -79,7 +79,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
     [Fact]
     public async Task Heartbeat_NodeLeaves_ReportsWhetherReplicasStillForwardThere()
     {
-        _side.Replica.Apply(new RaiseStateVersion(StateVersions.LeavingNodes)).IsOk.Should().BeTrue();
+        _side.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();
         Task stream = Open(From("10.98.2.101"));
         await _side.RoundAsync();
         (await BeatAsync(Beat(sequence: 1))).HasReplicasBehind.Should().BeFalse("it stays");
@@ -100,19 +100,6 @@ public sealed class NodeServiceTests : IAsyncDisposable
         await stream.WaitAsync(Patience);
     }
 
-    [Fact]
-    public async Task Heartbeat_NodeLeavesWhileSomeReplicaIsOlder_LearnsNothingOfThat()
-    {
-        Task stream = Open(From("10.98.2.101"));
-        HeartbeatRequest leaves = Beat(sequence: 1);
-        leaves.Status = ServingStatus.Leaving;
-
-        (await BeatAsync(leaves)).HasReplicasBehind.Should().BeFalse();
-
-        _requests.Complete();
-        await stream.WaitAsync(Patience);
-    }
-
     [Theory]
     [InlineData(true, 1)]
     [InlineData(false, 0)]
@@ -120,7 +107,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
     {
         Task stream = Open(From("10.98.2.101"));
         Action<HeartbeatRequest>? release = isEarlier ? null : beat => beat.ChecksIndex = 0;
-        _side.Replica.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks)).IsOk.Should().BeTrue();
+        _side.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();
         await BeatAsync(Beat(1, release));
         _side.Service.Findings.Texts().Should().BeEmpty();
 
@@ -139,7 +126,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
     [InlineData(true, 0)]
     public async Task Heartbeat_FormerStreamEndsAfterTheNextHasBegun_WarnsOnlyIfTheNodeIsStillOutdated(bool isUpgraded, int warnings)
     {
-        _side.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks));
+        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         _side.Apply(new ReplaceService(_side.State.Services["default"].Definition with { HealthCheck = new() { Type = CheckType.Tls } }));
         TestStream<HeartbeatRequest> formerRequests = new();
         TestStream<HeartbeatResponse> formerAnswers = new();

@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
@@ -7,6 +8,7 @@ using GaleLb.Rpc.V1;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using Grpc.Core;
+using SecondReport = GaleLb.State.Nodes.SecondReport;
 using ServingStatus = GaleLb.Rpc.V1.ServingStatus;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes.Heartbeats;
@@ -65,10 +67,11 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Round_SilenceAtSecondAddresses_DiffersFromNoneAndFromNoWord()
+    public async Task Round_SilenceAtSecondAddresses_IsSentForEachNodeWithOne()
     {
-        _side.Registry.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { SecondSilent = ["web"] });
-        _side.Registry.Hear(NodeSide.Heartbeat("n2", "10.98.2.102") with { SecondSilent = [] });
+        SecondReport second = new(IPAddress.Parse("fd00::1"), []);
+        _side.Registry.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { Second = second, SecondSilent = ["web"] });
+        _side.Registry.Hear(NodeSide.Heartbeat("n2", "10.98.2.102") with { Second = second });
         _side.Registry.Hear(NodeSide.Heartbeat("n3", "10.98.2.103"));
 
         await RoundAsync();
@@ -93,44 +96,6 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         _side.Environment.Lag = PauseTolerantClock.LagMax * 2;
         Leave(_leader).Should().BeEquivalentTo(new ObservationBatch { NextWithinMs = 500, Behind = true });
         _received.Should().ContainSingle();
-    }
-
-    [Fact]
-    public async Task Leaving_LeaderOfRelease1058177e_HasAnEmptyBatch()
-    {
-        Introduction introduction = _leader.Introduction;
-        (introduction.TakesEmptyBatches, introduction.TakesHeartbeats) = (false, true);
-        _side.Meet(introduction);
-
-        await RoundAsync();
-
-        Leave(_leader).Should().NotBeNull();
-    }
-
-    /// <summary>It expects empty batches on the stream, since it does not know of those in other messages.</summary>
-    [Fact]
-    public async Task Round_LeaderOfAnEarlierRelease_GetsEmptyBatchesOnTheStream()
-    {
-        List<ObservationBatch> received = [];
-        _leader.TakesEmptyBatches = false;
-        _side.Meet(_leader.Introduction);
-        _leader.Observed = async (batches, answers) =>
-        {
-            await foreach (ObservationBatch batch in batches)
-            {
-                received.Add(batch);
-                await answers.WriteAsync(new ObservationAnswers { Sequence = batch.Sequence });
-            }
-        };
-
-        await RoundAsync();
-        await RoundAsync();
-        _side.Time.Advance(TimeSpan.FromMilliseconds(250));
-        await RoundAsync();
-
-        received.Should().BeEquivalentTo(
-            [new ObservationBatch { Sequence = 1, NextWithinMs = 500 }, new ObservationBatch { Sequence = 2, NextWithinMs = 500 }]);
-        Leave(_leader).Should().BeNull();
     }
 
     /// <summary>

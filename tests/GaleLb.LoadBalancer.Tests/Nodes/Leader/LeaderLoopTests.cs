@@ -99,7 +99,7 @@ public sealed class LeaderLoopTests
         {
             side.Registry.Hear(NodeSide.Heartbeat("n1", "10.98.2.101") with { Load = 50 });
             side.Registry.Hear(NodeSide.Heartbeat("n2", "10.98.2.102") with { Load = 60 });
-            side.Registry.Receive(new MemberId(0x22), new ObservationBatch { Heartbeats = { slow } });
+            side.Registry.Receive(new MemberId(0x22), new ObservationBatch { Heartbeats = { slow }, NextWithinMs = 2000 });
             await side.RunAsync(1);
         }
 

@@ -64,7 +64,6 @@ public sealed class UnansweredNodeMonitorTests
 
     [Theory]
     [InlineData(StatusCode.OK, 2)]
-    [InlineData(StatusCode.Unimplemented, 2)]
     [InlineData(StatusCode.FailedPrecondition, 4)]
     public async Task Round_OnAFollower_ReportsOncePerSecondUnlessTheLeaderHasChanged(StatusCode answer, int expected)
     {
