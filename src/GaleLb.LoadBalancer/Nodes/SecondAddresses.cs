@@ -12,11 +12,6 @@ internal sealed class SecondAddresses(NodeAccess access, LocalNodes localNodes)
     /// <inheritdoc cref="NodeAccess.Allowed"/>
     public IReadOnlyCollection<IPNetwork>? Allowed => access.Allowed;
 
-    /// <summary>Reads the fields of a heartbeat; null if they have no address. The log stores no IPv6 zone.</summary>
-    public static SecondReport? Read(string address, IEnumerable<string> notServing) => IPAddress.TryParse(address, out IPAddress? read)
-        ? new SecondReport(new IPAddress(read.GetAddressBytes()), NodeDescription.Canonical([.. notServing]))
-        : null;
-
     /// <summary>Returns why a node cannot have its second address; null if it can, or has none.</summary>
     public string? FindObstacle(ClusterState state, NodeDefinition node)
     {

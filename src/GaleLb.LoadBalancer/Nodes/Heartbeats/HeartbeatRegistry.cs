@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
-using System.Net;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Local;
@@ -8,10 +6,8 @@ using GaleLb.LoadBalancer.Nodes.Checks;
 using GaleLb.LoadBalancer.Nodes.Leader;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
-using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
-using GaleLb.State.Nodes;
 using Grpc.Core;
 using HeartbeatResponse = GaleLb.Rpc.V1.HeartbeatResponse;
 
@@ -88,13 +84,15 @@ internal sealed partial class HeartbeatRegistry(
         ObservationAnswers answers = new() { Sequence = batch.Sequence, Disagreements = { health.Disagreements.Warnings } };
         foreach (HeartbeatObservation observation in batch.Heartbeats)
         {
-            HeartbeatVerdict verdict = Read(observation, out Heartbeat? heartbeat) is { } wrong
-                ? new HeartbeatVerdict(0, wrong)
-                : health.Observe(heartbeat!, TimeSpan.FromMilliseconds(observation.AgeMs), via);
+            HeartbeatRequest request = FlatObservations.RequestOf(observation);
+            // If a follower has accepted a wrong heartbeat, the others of its batch still count.
+            HeartbeatVerdict verdict = HeartbeatMessages.Read(request, source: null, store.State, out Heartbeat? heartbeat) is { } wrong
+                ? new HeartbeatVerdict(0, wrong.Message)
+                : health.Observe(HeartbeatMessages.WithChecks(heartbeat!, observation), TimeSpan.FromMilliseconds(observation.AgeMs), via);
             answers.Answers.Add(new ObservationAnswer
             {
-                Node = observation.Node,
-                Instance = observation.Instance,
+                Node = request.Node,
+                Instance = request.Instance,
                 Passes = (uint)verdict.Passes,
                 Refusal = verdict.Refusal ?? "",
                 Notice = verdict.Notice ?? "",
@@ -112,39 +110,12 @@ internal sealed partial class HeartbeatRegistry(
             health.Delivered(from, TimeSpan.FromMilliseconds(batch.NextWithinMs), batch.Behind);
     }
 
-    /// <summary>
-    /// Reads a heartbeat that a follower received. Returns the error if it is not valid here, although the follower accepted it; otherwise
-    /// null.
-    /// </summary>
-    private string? Read(HeartbeatObservation observation, out Heartbeat? heartbeat)
+    /// <summary>Returns a heartbeat as a follower sends it to the leader.</summary>
+    public HeartbeatObservation ObservationOf(ReceivedHeartbeat heard)
     {
-        heartbeat = null;
-        if (NameRules.CheckNode(observation.Node) is { } wrongName)
-            return wrongName;
-        if (!IPAddress.TryParse(observation.Address, out IPAddress? address))
-            return $"an IP address expected, not \"{observation.Address}\"";
-        NodeDescription description = new(
-            observation.Instance, address, (ushort)observation.Port, (ushort)observation.Weight,
-            NodeDescription.Canonical([.. observation.Services]))
-        {
-            MaxConnections = observation.MaxConnections,
-        };
-        ImmutableArray<string> notServing = NodeDescription.Canonical([.. observation.NotServing]);
-        if ((description.Check() ?? NodeDescription.CheckServices("not_serving", notServing)) is { } wrong)
-            return wrong.Message;
-        heartbeat = new Heartbeat(
-            observation.Node, description, (Decisions.Health.ServingStatus)observation.Status, notServing, observation.Detail)
-        {
-            Second = SecondAddresses.Read(observation.SecondAddress, observation.SecondNotServing),
-            IsCheck = observation.Check,
-            Serial = observation.Serial,
-            Unreached = [.. observation.Unreached],
-            Silent = [.. observation.Silent],
-            SecondSilent = observation.SecondSilent is { } silent ? [.. silent.Services] : [],
-            ForwardsNothing = observation.ForwardsNothing,
-        };
-        heartbeat = HeartbeatFacts.Read(heartbeat, ObservedFacts.Of(observation), store.State);
-        return null;
+        HeartbeatObservation observation = HeartbeatMessages.Observe(heard.Heartbeat, AgeOf(heard));
+        FlatObservations.Complete(observation, store.State.StateVersion);
+        return observation;
     }
 
     /// <summary>

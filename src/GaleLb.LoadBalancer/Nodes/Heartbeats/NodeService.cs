@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Access;
@@ -6,11 +5,9 @@ using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.Rpc.V1;
-using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Rules;
 using Grpc.Core;
-using ServingStatus = GaleLb.Rpc.V1.ServingStatus;
 
 namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
 
@@ -103,32 +100,14 @@ internal sealed class NodeService(
     /// <summary>Converts a request to a heartbeat, or throws INVALID_ARGUMENT with the first wrong field.</summary>
     private Heartbeat Validate(HeartbeatRequest request, IPAddress source, ref string? name)
     {
-        if (NameRules.CheckNode(request.Node) is { } wrongName)
-            throw Invalid("node", wrongName);
-        if (name is not null && name != request.Node)
+        (string Field, string Message)? fault = HeartbeatMessages.Read(request, source, store.State, out Heartbeat? heartbeat);
+        if (fault is not { Field: "node" } && (name ??= request.Node) != request.Node)
             throw Invalid("node", $"this stream belongs to node {name}; each node needs its own stream");
-        name = request.Node;
+        if (fault is { } wrong)
+            throw Invalid(wrong.Field, wrong.Message);
         if (request.Instance == 0)
             throw Invalid("instance", "a random number drawn when the process starts is expected, not 0");
-        IPAddress address = source;
-        if (request.Address.Length > 0 && !IPAddress.TryParse(request.Address, out address!))
-            throw Invalid("address", $"an IPv4 or IPv6 address expected, not \"{request.Address}\"");
-        if (request.Port > ushort.MaxValue)
-            throw Invalid("port", $"0 to 65535 expected, not {request.Port}");
-        uint weight = request.HasWeight ? request.Weight : NodeDescription.WeightDefault;
-        if (weight > NodeDescription.WeightMax)
-            throw Invalid("weight", $"0 to {NodeDescription.WeightMax} expected, not {weight}");
-        if (request.Status is not (ServingStatus.Serving or ServingStatus.NotServing or ServingStatus.Leaving))
-            throw Invalid("status", $"SERVING, NOT_SERVING or LEAVING expected, not {request.Status}");
-        NodeDescription description = new(
-            request.Instance, CallerAddress.Normalize(address)!, (ushort)request.Port, (ushort)weight,
-            NodeDescription.Canonical([.. request.Services]))
-        {
-            MaxConnections = request.MaxConnections,
-        };
-        ImmutableArray<string> notServing = NodeDescription.Canonical([.. request.NotServing]);
-        if ((description.Check() ?? NodeDescription.CheckServices("not_serving", notServing)) is { } wrong)
-            throw Invalid(wrong.Field, wrong.Message);
+        NodeDescription description = heartbeat!.Description;
         if (description.Address.IsIPv6LinkLocal)
         {
             throw Invalid(
@@ -140,12 +119,12 @@ internal sealed class NodeService(
         if (AdmissionRules.FindObstacle(store.State, request.Node, description) is { } closed)
             throw Invalid("services", closed);
         string warning = Admit(request.Node, description.Address, source);
-        string detail = Cut(request.Detail.Length > 0 ? request.Detail : warning);
-        Heartbeat heartbeat = new(request.Node, description, (Decisions.Health.ServingStatus)request.Status, notServing, detail)
+        return heartbeat with
         {
-            Second = ReadSecond(request),
+            Detail = HeartbeatMessages.Cut(request.Detail.Length > 0 ? request.Detail : warning),
+            // Only here are unknown services left out. The leader takes the list of a follower as it is.
+            PassedTrials = heartbeat.PassedTrials is { } passed ? [.. passed.Where(store.State.Services.ContainsKey).Distinct()] : null,
         };
-        return HeartbeatFacts.ReadFromNode(heartbeat, request, store.State);
     }
 
     /// <summary>
@@ -162,26 +141,6 @@ internal sealed class NodeService(
         // This replica may be a witness without that IP version.
         bool lacksVersion = access.FollowsInterface && access.Allowed!.All(net => net.BaseAddress.AddressFamily != address.AddressFamily);
         return lacksVersion ? "" : $"warning: the node could not register again: {access.Refusal(address)}";
-    }
-
-    private static SecondReport? ReadSecond(HeartbeatRequest request)
-    {
-        if (request.SecondAddress.Length == 0)
-            return null;
-        SecondReport second = SecondAddresses.Read(request.SecondAddress, request.SecondNotServing)
-            ?? throw Invalid(SecondReport.Field, $"an IPv4 or IPv6 address expected, not \"{Cut(request.SecondAddress)}\"");
-        return NodeDescription.CheckServices("second_not_serving", second.NotServing) is { } wrong
-            ? throw Invalid(wrong.Field, wrong.Message)
-            : second;
-    }
-
-    /// <summary>Shortens the text for display. A text that is too long is no reason to reject a node.</summary>
-    private static string Cut(string detail)
-    {
-        if (detail.Length <= NameRules.TextMax)
-            return detail;
-        bool splitsSurrogatePair = char.IsHighSurrogate(detail[NameRules.TextMax - 1]);
-        return detail[..(splitsSurrogatePair ? NameRules.TextMax - 1 : NameRules.TextMax)];
     }
 
     private static RpcException Invalid(string field, string message) =>

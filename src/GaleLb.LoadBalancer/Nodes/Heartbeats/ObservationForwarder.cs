@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Nodes.Leader;
@@ -7,7 +6,6 @@ using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
-using GaleLb.State.Nodes;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Nodes.Heartbeats;
@@ -123,7 +121,7 @@ internal sealed class ObservationForwarder(
         int bytes = 0;
         for (int i = start; i < Math.Min(unsent.Count, start + BatchMax); i++)
         {
-            HeartbeatObservation observation = Observation(unsent[i]);
+            HeartbeatObservation observation = registry.ObservationOf(unsent[i]);
             bytes += observation.CalculateSize();
             if (i > start && bytes > BatchBytesMax)
                 break;
@@ -140,36 +138,6 @@ internal sealed class ObservationForwarder(
 
     private static HeartbeatVerdict Verdict(ObservationAnswer answer) =>
         new((int)answer.Passes, answer.Refusal.Length > 0 ? answer.Refusal : null, answer.Notice.Length > 0 ? answer.Notice : null);
-
-    private HeartbeatObservation Observation(ReceivedHeartbeat heard)
-    {
-        (string node, NodeDescription description, _, ImmutableArray<string> notServing, string detail) = heard.Heartbeat;
-        HeartbeatObservation observation = new()
-        {
-            Node = node,
-            Instance = description.Instance,
-            Address = description.Address.ToString(),
-            Port = description.Port,
-            Weight = description.Weight,
-            MaxConnections = description.MaxConnections,
-            Status = (uint)heard.Heartbeat.Status,
-            Detail = detail,
-            AgeMs = (uint)registry.AgeOf(heard).TotalMilliseconds,
-            Count = 1,
-            Serial = heard.Heartbeat.Serial,
-            SecondAddress = heard.Heartbeat.Second?.Address.ToString() ?? "",
-            SecondNotServing = { heard.Heartbeat.Second?.NotServing ?? [] },
-            SecondSilent = heard.Heartbeat.Second is null ? null : new SilentServices { Services = { heard.Heartbeat.SecondSilent } },
-            Check = heard.Heartbeat.IsCheck,
-            ForwardsNothing = heard.Heartbeat.ForwardsNothing,
-        };
-        observation.Services.AddRange(description.Services);
-        observation.NotServing.AddRange(notServing);
-        observation.Unreached.AddRange(heard.Heartbeat.Unreached);
-        observation.Silent.AddRange(heard.Heartbeat.Silent);
-        ObservedFacts.Put(observation, HeartbeatFacts.Write(heard.Heartbeat));
-        return observation;
-    }
 
     private void Close()
     {

@@ -26,7 +26,7 @@ public sealed class UnchangedChecksTests : IAsyncLifetime
         {
             await foreach (ObservationBatch batch in batches)
             {
-                _sent.AddRange(batch.Heartbeats.Select(result => result.Node));
+                _sent.AddRange(batch.Heartbeats.Select(result => result.Facts.Node));
                 _damage(batch);
                 await answers.WriteAsync(_leader.Registry.Receive(new MemberId(0x33), batch));
             }

@@ -59,7 +59,7 @@ public sealed class HeartbeatRegistryTests : IAsyncDisposable
         {
             await foreach (ObservationBatch batch in batches)
             {
-                ObservationAnswer answer = new() { Node = "n1", Instance = 1, Notice = $"index {batch.Heartbeats[0].ChecksIndex}" };
+                ObservationAnswer answer = new() { Node = "n1", Instance = 1, Notice = $"index {batch.Heartbeats[0].Facts.ChecksIndex}" };
                 await answers.WriteAsync(new() { Answers = { answer } });
             }
         };

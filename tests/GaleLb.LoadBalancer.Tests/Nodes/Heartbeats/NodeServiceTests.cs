@@ -77,6 +77,19 @@ public sealed class NodeServiceTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Heartbeat_UnknownAndRepeatedTrials_AreLeftOut()
+    {
+        _side.Replica.Role = Consensus.RaftRole.Follower;
+        Task stream = Open(From("10.98.2.101"));
+
+        await BeatAsync(Beat(1, beat => beat.Trials = new TrialResults { Passed = { "default", "new", "default" } }));
+
+        _side.Registry.TakeUnsent(1).Single().Heartbeat.PassedTrials!.Value.Should().Equal("default");
+        _requests.Complete();
+        await stream.WaitAsync(Patience);
+    }
+
+    [Fact]
     public async Task Heartbeat_NodeLeaves_ReportsWhetherReplicasStillForwardThere()
     {
         _side.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();

@@ -35,7 +35,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
                 _received.AddRange(batch.Heartbeats);
                 ObservationAnswers words = new() { Sequence = batch.Sequence };
                 words.Answers.AddRange(
-                    batch.Heartbeats.Select(h => new ObservationAnswer { Node = h.Node, Instance = h.Instance, Passes = 2 }));
+                    batch.Heartbeats.Select(h => new ObservationAnswer { Node = h.Facts.Node, Instance = h.Facts.Instance, Passes = 2 }));
                 await answers.WriteAsync(words);
             }
         };
@@ -61,8 +61,8 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         await RoundAsync();
         await RoundAsync();
 
-        _received.Should().ContainSingle().Which.Should().Match<HeartbeatObservation>(
-            h => h.Node == "n1" && h.Address == "10.98.2.101" && h.AgeMs == 30 && h.Load == 7 && h.Status == (uint)ServingStatus.Serving);
+        _received.Should().ContainSingle().Which.Should().BeEquivalentTo(
+            new { AgeMs = 30u, Facts = new { Node = "n1", Address = "10.98.2.101", Load = 7u, Status = ServingStatus.Serving } });
         _side.Registry.Liveness("n1").Passes.Should().Be(2);
     }
 
@@ -114,9 +114,9 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
                 words.Answers.AddRange(batch.Heartbeats.Select(
                     h => new ObservationAnswer
                     {
-                        Node = h.Node,
-                        Instance = h.Instance,
-                        Refusal = h.Instance == 2 ? "the name is another's" : "",
+                        Node = h.Facts.Node,
+                        Instance = h.Facts.Instance,
+                        Refusal = h.Facts.Instance == 2 ? "the name is another's" : "",
                     }));
                 await answers.WriteAsync(words);
             }
@@ -131,7 +131,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
             await RoundAsync();
         }
 
-        _received.Select(h => h.Instance).Should().BeEquivalentTo([1ul, 2ul, 1ul, 2ul]);
+        _received.Select(h => h.Facts.Instance).Should().BeEquivalentTo([1ul, 2ul, 1ul, 2ul]);
         _side.Registry.Hear(holder);
         _side.Registry.Answer(twin, sequence: 3).State.Should().Be(NodeState.Refused);
         _side.Registry.Answer(holder, sequence: 3).State.Should().Be(NodeState.Probing);
@@ -142,21 +142,23 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
     public void Receive_NodesThatTheLogCannotTake_RefusesThemAlone()
     {
         _side.Replica.Role = RaftRole.Leader;
-        HeartbeatObservation good = new()
+        HeartbeatRequest good = new()
         {
             Node = "n1",
             Instance = 1,
             Address = "10.98.2.101",
             Weight = 100,
-            Status = (uint)ServingStatus.Serving,
+            Status = ServingStatus.Serving,
         };
-        HeartbeatObservation named = good.Clone(), placed = good.Clone(), serving = good.Clone();
+        HeartbeatRequest named = good.Clone(), placed = good.Clone(), serving = good.Clone();
         named.Node = new string('x', 5_000);
         placed.Address = "nowhere";
         serving.Services.Add(new string('x', 5_000));
 
-        ObservationAnswers answers = _side.Registry.Receive(
-            _leader.Id, new ObservationBatch { Heartbeats = { named, placed, serving, good } });
+        ObservationBatch batch = new();
+        batch.Heartbeats.Add(new[] { named, placed, serving, good }.Select(request => new HeartbeatObservation { Facts = request }));
+
+        ObservationAnswers answers = _side.Registry.Receive(_leader.Id, batch);
 
         answers.Answers.Select(a => a.Refusal.Length > 0).Should().Equal(true, true, true, false);
     }
@@ -198,7 +200,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         _side.Replica.Follows = _successor.Id;
         await RoundAsync();
 
-        _received.Should().ContainSingle().Which.Node.Should().Be("n1");
+        _received.Should().ContainSingle().Which.Facts.Node.Should().Be("n1");
     }
 
     /// <summary>
@@ -287,7 +289,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
 
         await RoundAsync();
 
-        _received.Select(h => h.Node).Distinct().Should().HaveCount(1000);
+        _received.Select(h => h.Facts.Node).Distinct().Should().HaveCount(1000);
         _received.Should().HaveCount(1000, "each once");
     }
 
@@ -312,7 +314,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         _side.Replica.Follows = _successor.Id;
         await RoundAsync();
 
-        _received.Select(h => h.Node).Distinct().Should().HaveCount(500);
+        _received.Select(h => h.Facts.Node).Distinct().Should().HaveCount(500);
         _received.Should().HaveCount(500, "each once");
     }
 
