@@ -35,15 +35,15 @@ public sealed partial class NodeHealthEvaluator
 
     /// <summary>Records the result for a node of <see cref="FindPortsToProbe"/>. It has no effect if the node has changed since.</summary>
     /// <param name="closed">The services at whose ports a majority got no connection, and no replica got one.</param>
-    /// <param name="isReached">Whether a replica has found any port open; null if none has, but too few have answered.</param>
-    public void ProbedPorts(NodeRecord record, IEnumerable<string> closed, bool? isReached, TimeSpan now)
+    /// <param name="reach">Whether a replica has found any port open.</param>
+    public void ProbedPorts(NodeRecord record, IEnumerable<string> closed, NodeReach reach, TimeSpan now)
     {
         if (_trackers.GetValueOrDefault(record.Name) is not { } tracker)
             return;
         ImmutableArray<string> ordered = NodeDescription.Canonical([.. closed]);
         tracker.Ports = (record.LastChange, ordered, now);
-        if (isReached is { } known)
-            NoteSparedPorts(tracker, record, ordered, known, now);
+        if (reach != NodeReach.Unknown)
+            NoteSparedPorts(tracker, record, ordered, reach == NodeReach.Reached, now);
         Enqueue(tracker);
     }
 

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.Rpc.V1;
@@ -9,23 +10,13 @@ using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Paths;
 
-/// <summary>What one replica can say about a failed node.</summary>
-internal enum NodeReach
-{
-    /// <summary>The replica has no evidence that changes anything.</summary>
-    Unknown,
-    Reached,
-
-    /// <summary>No service of a suspect seems to work, and the same probe reaches a healthy node.</summary>
-    Unreachable,
-}
-
 /// <summary>Finds out whether an unanswered node works again, whether a silent suspect is dead, and which of its ports are.</summary>
 /// <param name="clients">Null if this replica forwards nothing.</param>
 internal sealed class FailedNodeDiagnosis(ITableSource tables, IStateSource store, IPortProber prober, SuspectTraffic? clients)
 {
     private const int ComparedMax = 3;
 
+    /// <summary>A suspect is unreachable if none of its services seems to work, and the same probe reaches a healthy node.</summary>
     public async Task<ILookup<NodeReach, string>> RunAsync(string[] names, CancellationToken stop)
     {
         ClusterState cluster = store.State;

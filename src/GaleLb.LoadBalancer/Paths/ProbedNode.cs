@@ -1,3 +1,4 @@
+using GaleLb.Decisions.Health;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;

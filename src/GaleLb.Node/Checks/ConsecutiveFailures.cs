@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.Checks;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Rpc.V1;
 
@@ -11,10 +12,9 @@ namespace GaleLb.Node.Checks;
 /// <param name="pending">Called with a log message when checks begin to fail, but are not reported yet.</param>
 internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
 {
-    private readonly Dictionary<string, int> _failures = new(StringComparer.Ordinal);
-
-    /// <summary>Services that have asked for a drain, and have neither passed a check nor failed since.</summary>
-    private readonly HashSet<string> _draining = new(StringComparer.Ordinal);
+    /// <summary>One pass is enough here, because the leader counts the passed heartbeats.</summary>
+    private readonly CountingRule _rule = new(Rise: 1, fall);
+    private readonly Dictionary<string, CheckCounter> _counters = new(StringComparer.Ordinal);
     private bool _isPending;
 
     /// <summary>Returns the report for a check with this <paramref name="result"/>.</summary>
@@ -23,8 +23,8 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
     {
         ServiceReport report = CountFinished(result, services);
         // A service keeps its state until it has a result. Without one, it asks for a drain, which is neither a pass nor a failure.
-        string[] draining = [.. result.Awaited.Where(service => !_failures.ContainsKey(service) || _draining.Contains(service))];
-        ImmutableArray<string> awaited = [.. result.Awaited.Where(service => _failures.GetValueOrDefault(service) >= fall).Union(draining)];
+        string[] draining = [.. result.Awaited.Where(service => StateOf(service) is null or CheckOutcome.Draining)];
+        ImmutableArray<string> awaited = [.. result.Awaited.Where(service => StateOf(service) == CheckOutcome.Failed).Union(draining)];
         if (awaited.IsEmpty)
             return report with { Awaited = [] };
         IEnumerable<string> details = awaited.Select(service => $"the check of {service} still runs").Prepend(report.Detail).Except([""]);
@@ -46,21 +46,13 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
         ImmutableArray<string> failing = result.Status == ServingStatus.Serving ? result.NotServing : services;
         foreach (string service in services.Except(result.Unfinished))
         {
-            int before = _failures.GetValueOrDefault(service, fall - 1);
-            // A service that has failed may ask for a drain while it starts.
-            bool asks = result.Draining.Contains(service) && before < fall;
-            if (asks || !failing.Contains(service))
-                _failures[service] = 0;
-            else
-                _failures[service] = result.Draining.Contains(service) ? before : before + 1;
-            if (asks)
-                _draining.Add(service);
-            else if (!failing.Contains(service) || _failures[service] >= fall)
-                _draining.Remove(service);
+            CheckOutcome outcome = failing.Contains(service) ? CheckOutcome.Failed : CheckOutcome.Passed;
+            CheckCounter counter = _counters.GetValueOrDefault(service);
+            _counters[service] = counter.After(result.Draining.Contains(service) ? CheckOutcome.Draining : outcome, _rule);
         }
 
-        ImmutableArray<string> draining = [.. failing.Where(_draining.Contains)];
-        ImmutableArray<string> counted = [.. failing.Where(service => _failures[service] >= fall || draining.Contains(service))];
+        ImmutableArray<string> draining = [.. failing.Where(service => StateOf(service) == CheckOutcome.Draining)];
+        ImmutableArray<string> counted = [.. failing.Where(service => StateOf(service) != CheckOutcome.Passed)];
         LogPending(result, failing, counted);
         if (counted.Length == failing.Length && draining.SequenceEqual(result.Draining))
             return result;
@@ -73,17 +65,16 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
     }
 
     /// <summary>Whether a service has passed a check, and does not count as failed since.</summary>
-    public bool IsPassing(string service) => _failures.GetValueOrDefault(service, fall) < fall;
+    public bool IsPassing(string service) => StateOf(service) is CheckOutcome.Passed or CheckOutcome.Draining;
 
     /// <summary>Forgets the results of all other services, whose checks have changed. Their next failure counts at once.</summary>
     public void Keep(IEnumerable<string> services)
     {
-        foreach (string service in _failures.Keys.Except(services).ToArray())
-        {
-            _failures.Remove(service);
-            _draining.Remove(service);
-        }
+        foreach (string service in _counters.Keys.Except(services).ToArray())
+            _counters.Remove(service);
     }
+
+    private CheckOutcome? StateOf(string service) => _counters.GetValueOrDefault(service).State;
 
     private void LogPending(ServiceReport result, ImmutableArray<string> failing, ImmutableArray<string> counted)
     {

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.DataPlane.Probes;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;

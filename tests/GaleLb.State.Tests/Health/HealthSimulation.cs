@@ -152,7 +152,7 @@ internal sealed class HealthSimulation
         Check.NoteChanges(State, Now);
         ImmutableArray<NodeRecord> nodes = Check.FindPortsToProbe(Now);
         foreach (NodeRecord node in nodes)
-            Check.ProbedPorts(node, closedOn(node.Name), isReached: null, Now);
+            Check.ProbedPorts(node, closedOn(node.Name), NodeReach.Unknown, Now);
         Run(0.1);
         return string.Join(' ', nodes.Select(node => node.Name));
     }
@@ -176,9 +176,9 @@ internal sealed class HealthSimulation
         {
             SimulatedNode simulated = _nodes.Values.First(one => one.Name == node.Name);
             string[] tried = [.. ProbedServices.InUseDespiteFailure(State, node).Select(service => service.Name)];
-            bool? isReached = AreProbesAnswered ? tried.Intersect(simulated.OpenPorts).Any() : null;
+            NodeReach reach = ProbeTally.Of(AreProbesAnswered ? [tried.Intersect(simulated.OpenPorts).Any()] : (bool[])[], quorum: 1);
             bool isCertain = AreProbesAnswered && simulated.AreOtherPortsClosed;
-            Check.ProbedPorts(node, isCertain ? tried.Except(simulated.OpenPorts) : [], isReached, Now);
+            Check.ProbedPorts(node, isCertain ? tried.Except(simulated.OpenPorts) : [], reach, Now);
         }
     }
 

@@ -25,13 +25,7 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 /// <param name="state">Null if nobody has checked it yet. It may never have worked, so one failure decides then.</param>
 internal sealed class CheckedService(string service, ServiceCheck check, IPEndPoint target, CheckOutcome? state)
 {
-    /// <summary>The number of results in a row like the last one.</summary>
-    private int _inRow;
-    private CheckOutcome? _lastCounted;
-
-    /// <summary>Whether results have decided <see cref="State"/>. Until then, it is that of the log.</summary>
-    private bool _isDecided;
-
+    private CheckCounter _counter = new(state);
     private readonly ServiceCheck _asked = check.WithoutFallback() with { IntervalMs = 0, Rise = 0, Fall = 0 };
 
     public string Service { get; } = service;
@@ -44,7 +38,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public CheckFallback? Fallback { get; } = check.HasFallback ? new(check) : null;
 
     /// <summary>Passed, failed or draining; null without enough results.</summary>
-    public CheckOutcome? State { get; private set; } = state;
+    public CheckOutcome? State => _counter.State;
 
     /// <summary>The index of the change of the service that waits for this check; 0 if none did when the check began.</summary>
     public ulong AwaitedBy { get; init; }
@@ -134,7 +128,8 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public TimeSpan StartsUntil { get; set; }
 
     /// <summary>Whether it does not pass yet, but will if the next check does.</summary>
-    public bool NeedsOnePass => State != CheckOutcome.Passed && (_lastCounted == CheckOutcome.Passed ? _inRow + 1 : 1) >= Check.Rise;
+    public bool NeedsOnePass =>
+        State != CheckOutcome.Passed && _counter.After(CheckOutcome.Passed, new(Check.Rise, Check.Fall)).State == CheckOutcome.Passed;
 
     /// <summary>The results of checks that have begun until then do not count, because a later check has passed.</summary>
     public TimeSpan? OutdatedUntil { get; private set; }
@@ -142,15 +137,14 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>Takes the verdict of the log while it has none of its own. It may have begun with a partly applied log.</summary>
     public void Follow(CheckOutcome? agreed)
     {
-        if (!_isDecided && !IsAwaited)
-            State = agreed;
+        if (!_counter.IsDecided && !IsAwaited)
+            _counter = _counter with { State = agreed };
     }
 
     /// <summary>Continues with the results of an equal check.</summary>
     public void Join(CheckedService equal)
     {
-        (State, Last, NextAt, _inRow, _lastCounted) = (equal.State, equal.Last, equal.NextAt, equal._inRow, equal._lastCounted);
-        (_isDecided, IsSilent) = (equal._isDecided, equal.IsSilent);
+        (_counter, Last, NextAt, IsSilent) = (equal._counter, equal.Last, equal.NextAt, equal.IsSilent);
         Logins = equal.Logins is { } logins ? logins with { } : null;
     }
 
@@ -159,24 +153,16 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public void Take(CheckResult result, bool isStarting = false, TimeSpan now = default)
     {
         bool isKept = Logins?.Take(result, State == CheckOutcome.Passed, now) == true;
-        CheckOutcome outcome = isKept ? CheckOutcome.Passed : Counted(result);
-        _inRow = _lastCounted == outcome ? _inRow + 1 : 1;
-        (Last, _lastCounted) = (result, outcome);
-        IsInDoubt &= result.Outcome == CheckOutcome.Unreached && _inRow < Check.Fall;
-        int needed = outcome switch
+        CountingRule rule = new(Check.Rise, Check.Fall)
         {
-            CheckOutcome.Passed => Check.Rise,
-            // The node has not asked for this drain: its fallback port has failed.
-            CheckOutcome.Draining when result.IsRefusal && State == CheckOutcome.Passed => Check.Fall,
-            // A node that has failed may answer so while it starts.
-            CheckOutcome.Draining => State == CheckOutcome.Failed && !isStarting ? int.MaxValue : 1,
+            IsUnaskedDrain = result.IsRefusal,
+            ForgivesFailure = isStarting,
             // The port of the new check may open later. Until then, the service forwards as before.
-            _ when State is null => isStarting && ReplacesCheck && result.Outcome == CheckOutcome.Failed ? int.MaxValue : 1,
-            _ => Check.Fall,
+            AwaitsStart = isStarting && ReplacesCheck && result.Outcome == CheckOutcome.Failed,
         };
-        if (_inRow >= needed)
-            (State, _isDecided) = (outcome, true);
-        bool isRising = outcome == CheckOutcome.Passed && State != CheckOutcome.Passed;
+        (Last, _counter) = (result, _counter.After(isKept ? CheckOutcome.Passed : result.Outcome, rule));
+        IsInDoubt &= result.Outcome == CheckOutcome.Unreached && _counter.InRow < Check.Fall;
+        bool isRising = _counter is { Last: CheckOutcome.Passed, State: not CheckOutcome.Passed };
         IsSilent = result.Outcome == CheckOutcome.Unreached || (IsSilent && isRising);
         if (!result.IsRefusal && !AwaitsClientPort)
             Fallback?.Note(result, State);
@@ -186,24 +172,21 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <param name="agreed">The state in the log; null if the service does not work there, and its failures stay.</param>
     public void Discard(CheckOutcome? agreed)
     {
-        bool hasFailures = State == CheckOutcome.Failed || _lastCounted == CheckOutcome.Failed;
+        bool hasFailures = State == CheckOutcome.Failed || _counter.Last == CheckOutcome.Failed;
         if (agreed is not null && hasFailures && Logins is not { HasWrongRole: true })
-            (State, _inRow, _lastCounted, IsInDoubt, _isDecided) = (agreed, 0, null, true, false);
+            (_counter, IsInDoubt) = (new(agreed), true);
     }
 
     /// <summary>Forgets the failures of a new or changed check, which then has no result.</summary>
     public void Restart()
     {
         if (State == CheckOutcome.Failed)
-            (State, _inRow, _lastCounted, _isDecided) = (null, 0, null, false);
+            _counter = new(State: null);
     }
 
-    private static CheckOutcome Counted(CheckResult result) =>
-        result.Outcome == CheckOutcome.Unreached ? CheckOutcome.Failed : result.Outcome;
-
     /// <summary>Sets the state to passed after a single check, which has run out of turn.</summary>
-    public void Pass(TimeSpan begun) => (State, _inRow, _isDecided, IsSilent, OutdatedUntil) = (CheckOutcome.Passed, 0, true, false, begun);
+    public void Pass(TimeSpan begun) => (_counter, IsSilent, OutdatedUntil) = (_counter.DecidedAs(CheckOutcome.Passed), false, begun);
 
     /// <summary>Sets the state to failed, because clients cannot connect. The checks then have to pass from the start.</summary>
-    public void Fail() => (State, _inRow, _isDecided) = (CheckOutcome.Failed, 0, true);
+    public void Fail() => _counter = _counter.DecidedAs(CheckOutcome.Failed);
 }

@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Nodes;
@@ -24,10 +25,10 @@ internal sealed class ClosedPortMonitor(
         int quorum = replica.Status.Membership.Quorum;
         foreach (NodeRecord node in nodes)
         {
-            IEnumerable<IGrouping<string, ProbedPort>> closed = ports[node.Name].GroupBy(port => port.Service, StringComparer.Ordinal)
-                .Where(votes => votes.Count() >= quorum && !votes.Any(port => port.IsOpen));
-            bool isReached = ports[node.Name].Any(port => port.IsOpen);
-            health.ProbedPorts(node, closed.Select(votes => votes.Key), isReached || answers.Length >= quorum ? isReached : null);
+            IEnumerable<string> closed = ports[node.Name].GroupBy(port => port.Service, port => port.IsOpen, StringComparer.Ordinal)
+                .Where(votes => ProbeTally.Of(votes, quorum) == NodeReach.Unreachable).Select(votes => votes.Key);
+            IEnumerable<bool> haveReached = answers.Select(answer => answer.Ports.Any(port => port.Node == node.Name && port.IsOpen));
+            health.ProbedPorts(node, closed, ProbeTally.Of(haveReached, quorum));
         }
     }
 }

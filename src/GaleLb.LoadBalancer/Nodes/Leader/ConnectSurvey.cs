@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;

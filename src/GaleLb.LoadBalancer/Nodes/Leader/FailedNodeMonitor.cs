@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Nodes;
@@ -38,14 +39,22 @@ internal sealed class FailedNodeMonitor(
         await foreach (ConnectResponse answer in survey.AskAllAsync(request, ofSuspects ? 2 * ProbeTimeout : ProbeTimeout, stop))
         {
             answers.Add(answer);
-            foreach (NodeRecord node in nodes.Where(node => answer.Reached.Contains(node.Name)))
+            // A return does not wait for the slowest replica.
+            foreach (NodeRecord node in nodes.Where(node => Tally([answer], node.Name) == NodeReach.Reached))
                 health.Probed(node, isReached: true);
         }
 
-        foreach (NodeRecord node in nodes.ExceptBy(answers.SelectMany(answer => answer.Reached), node => node.Name))
-        {
-            if (answers.Count(answer => answer.Unreachable.Contains(node.Name)) >= replica.Status.Membership.Quorum)
-                health.Probed(node, isReached: false);
-        }
+        foreach (NodeRecord node in nodes.Where(node => Tally(answers, node.Name) == NodeReach.Unreachable))
+            health.Probed(node, isReached: false);
+    }
+
+    private NodeReach Tally(List<ConnectResponse> answers, string node) =>
+        ProbeTally.Of(answers.Select(answer => VoteOf(answer, node)), replica.Status.Membership.Quorum);
+
+    private static NodeReach VoteOf(ConnectResponse answer, string node)
+    {
+        if (answer.Reached.Contains(node))
+            return NodeReach.Reached;
+        return answer.Unreachable.Contains(node) ? NodeReach.Unreachable : NodeReach.Unknown;
     }
 }

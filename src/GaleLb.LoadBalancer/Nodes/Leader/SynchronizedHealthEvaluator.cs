@@ -114,10 +114,10 @@ internal sealed class SynchronizedHealthEvaluator(
     }
 
     /// <inheritdoc cref="NodeHealthEvaluator.ProbedPorts"/>
-    public void ProbedPorts(NodeRecord node, IEnumerable<string> closed, bool? isReached)
+    public void ProbedPorts(NodeRecord node, IEnumerable<string> closed, NodeReach reach)
     {
         lock (_gate)
-            _evaluator.ProbedPorts(node, closed, isReached, _now.Time);
+            _evaluator.ProbedPorts(node, closed, reach, _now.Time);
     }
 
     /// <summary>Records that a follower has sent a batch.</summary>

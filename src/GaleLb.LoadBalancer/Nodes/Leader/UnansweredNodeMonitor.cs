@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
@@ -35,9 +36,10 @@ internal sealed class UnansweredNodeMonitor(
             throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica is not the leader"));
         ConnectRequest request = new() { Nodes = { reported.Take(ConnectSurvey.NodesMax) } };
         ConnectResponse[] answers = await survey.AskAllAsync(request, ConnectTimeout, stop).ToArrayAsync(stop);
-        if (answers.Length < replica.Status.Membership.Quorum)
-            return;
-        foreach (string node in health.Unanswered(request.Nodes.Except(answers.SelectMany(answer => answer.Answering))))
+        int quorum = replica.Status.Membership.Quorum;
+        IEnumerable<string> dead = request.Nodes.Distinct()
+            .Where(node => ProbeTally.Of(answers.Select(answer => answer.Answering.Contains(node)), quorum) == NodeReach.Unreachable);
+        foreach (string node in health.Unanswered(dead))
             Log.LogDebug("Node {Node} does not answer clients, and none of {Replicas} replicas can connect to it", node, answers.Length);
     }
 

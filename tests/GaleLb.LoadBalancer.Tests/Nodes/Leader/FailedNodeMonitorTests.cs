@@ -1,3 +1,4 @@
+using GaleLb.Decisions.Health;
 using GaleLb.LoadBalancer.Nodes.Leader;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Tests.Paths;
