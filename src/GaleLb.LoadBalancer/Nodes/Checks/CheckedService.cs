@@ -1,6 +1,6 @@
 using System.Net;
 using GaleLb.Checks;
-using GaleLb.DataPlane.Probes;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes.Checks;
@@ -25,7 +25,20 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 /// <param name="state">Null if nobody has checked it yet. It may never have worked, so one failure decides then.</param>
 internal sealed class CheckedService(string service, ServiceCheck check, IPEndPoint target, CheckOutcome? state)
 {
+    /// <summary>The time between checks whose success somebody waits for.</summary>
+    private static readonly TimeSpan AwaitedInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// For so long after a service has given a node weight, a check with a drain status is repeated quickly until it passes. The node may
+    /// learn of the change later than the replicas.
+    /// </summary>
+    private static readonly TimeSpan StartingTime = TimeSpan.FromSeconds(2);
+
     private CheckCounter _counter = new(state);
+
+    /// <summary>Until when the server may still be starting, because the service has just given the node weight.</summary>
+    private TimeSpan _startsUntil;
+
     private readonly ServiceCheck _asked = check.WithoutFallback() with { IntervalMs = 0, Rise = 0, Fall = 0 };
 
     public string Service { get; } = service;
@@ -36,6 +49,14 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
 
     /// <summary>Judges refused connections; null if each refusal is a failure.</summary>
     public CheckFallback? Fallback { get; } = check.HasFallback ? new(check) : null;
+
+    public CheckTurn Turn { get; } = new();
+
+    public PortTrial PortTrial { get; init; } = new(ofNewPort: null);
+
+    public LifeRecord Life { get; } = new();
+
+    public UdpPortRecord UdpPort { get; init; } = new(isInUse: false);
 
     /// <summary>Passed, failed or draining; null without enough results.</summary>
     public CheckOutcome? State => _counter.State;
@@ -50,25 +71,16 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public bool IsAwaited => AwaitedBy > 0 && State is null;
 
     /// <summary>See <see cref="PlannedCheck.IsTrial"/>.</summary>
-    public bool IsTrial { get; set; }
+    public bool IsTrial { get; private set; }
 
     /// <summary>See <see cref="PlannedCheck.NewPort"/>.</summary>
     public IPEndPoint? NewPort { get; init; }
-
-    /// <summary>The connection that tries it; null once one was not refused, since some servers block clients that say nothing.</summary>
-    public CheckTarget? NewPortCheck { get; set; }
-
-    /// <summary>When the tries of a port at which clients have failed end, so that the check alone decides; null without any.</summary>
-    public TimeSpan? PortCheckEndsAt { get; set; }
-
-    /// <summary>Whether a failure may be that of the clients' port, which says nothing about the port of the check.</summary>
-    public bool AwaitsClientPort => PortCheckEndsAt is not null && NewPortCheck is not null;
 
     /// <summary>Whether the server expects a PROXY protocol header.</summary>
     public bool ExpectsHeader { get; init; }
 
     /// <summary>Whether the clients of the service use TCP.</summary>
-    public bool IsTcp { get; set; }
+    public bool IsTcp { get; private set; }
 
     /// <summary>What runs for this service. It is equal for services that differ only in what they make of the results.</summary>
     public CheckTarget Request => new(_asked, Target)
@@ -79,21 +91,6 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     };
 
     public DefaultUdpRole Role { get; init; }
-
-    /// <summary>Whether the node was in use when this check began, and its port has not been open since.</summary>
-    public bool IsUnproven { get; set; }
-
-    /// <summary>Of the default check of UDP: whether the last one has found a machine that lives, and does not refuse datagrams.</summary>
-    public bool IsOpen { get; set; }
-
-    /// <summary>Of the default check of UDP: whether the last one has found the port closed.</summary>
-    public bool IsClosed { get; set; }
-
-    /// <summary>The refusal of the last default check of UDP, if it has not counted; otherwise null.</summary>
-    public string? IgnoredRefusal { get; set; }
-
-    /// <summary>How many datagrams of clients the node had refused at the last check; null before the first one.</summary>
-    public long? RefusedClients { get; set; }
 
     /// <summary>The last result; null before the first one.</summary>
     public CheckResult? Last { get; private set; }
@@ -107,25 +104,8 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>Whether failures were discarded, and the node has not answered since.</summary>
     public bool IsInDoubt { get; private set; }
 
-    /// <summary>For a check that passes on silence: the signs of life that the machine gave when it last gave any.</summary>
-    public LifeSigns Signs { get; set; }
-
-    /// <summary>Whether it gave none of them in the last check.</summary>
-    public bool LacksSigns { get; set; }
-
-    /// <summary>When the next check begins.</summary>
-    public TimeSpan NextAt { get; set; }
-
-    public bool IsRunning { get; set; }
-
-    /// <summary>Whether its timeout is longer, because the last check timed out while this process was late.</summary>
-    public bool HasExtraTime { get; set; }
-
     /// <summary>The weight of the node in the service; 0 for a backup node.</summary>
-    public ushort Weight { get; set; }
-
-    /// <summary>Until when the server may still be starting, because the service has just given the node weight.</summary>
-    public TimeSpan StartsUntil { get; set; }
+    public ushort Weight { get; private set; }
 
     /// <summary>Whether it does not pass yet, but will if the next check does.</summary>
     public bool NeedsOnePass =>
@@ -133,6 +113,22 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
 
     /// <summary>The results of checks that have begun until then do not count, because a later check has passed.</summary>
     public TimeSpan? OutdatedUntil { get; private set; }
+
+    /// <summary>Takes the properties of its service that can change while the check goes on.</summary>
+    public void Use(ServiceDefinition defined, bool isTrial) => (IsTcp, IsTrial) = (defined.Protocol == Protocol.Tcp, isTrial);
+
+    /// <summary>Takes the weight of the node. A server that gains weight may be about to start.</summary>
+    /// <param name="isNewNode">Whether this is the first plan of the node, so that nothing has changed.</param>
+    public void Weigh(ushort weight, bool isNewNode, TimeSpan now)
+    {
+        bool gainsWeight = !isNewNode && weight > Weight;
+        Weight = weight;
+        if (!gainsWeight || Check.DrainStatus == 0 || State == CheckOutcome.Passed)
+            return;
+        _startsUntil = now + StartingTime;
+        if (Last is not null)
+            Turn.MoveTo(now);
+    }
 
     /// <summary>Takes the verdict of the log while it has none of its own. It may have begun with a partly applied log.</summary>
     public void Follow(CheckOutcome? agreed)
@@ -144,12 +140,31 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>Continues with the results of an equal check.</summary>
     public void Join(CheckedService equal)
     {
-        (_counter, Last, NextAt, IsSilent) = (equal._counter, equal.Last, equal.NextAt, equal.IsSilent);
+        (_counter, Last, IsSilent) = (equal._counter, equal.Last, equal.IsSilent);
+        Turn.MoveTo(equal.Turn.NextAt);
         Logins = equal.Logins is { } logins ? logins with { } : null;
     }
 
+    /// <summary>Counts a result at the node's first address, and repeats the check soon if its success is awaited.</summary>
+    public void TakeAtFirst(CheckResult result, TimeSpan now)
+    {
+        bool isStarting = now < _startsUntil;
+        Take(result, isStarting, now);
+        if (State == CheckOutcome.Passed)
+            _startsUntil = TimeSpan.Zero;
+        else if (IsAwaited || (isStarting && result.Outcome != CheckOutcome.Unreached))
+            Turn.MoveTo(now + AwaitedInterval);
+    }
+
+    /// <summary>Repeats the check soon if it has no verdict yet.</summary>
+    public void HurryFirstVerdict(TimeSpan now)
+    {
+        if (State is null)
+            Turn.MoveTo(now + AwaitedInterval);
+    }
+
     /// <summary>Counts a result, and changes the state after enough equal ones in a row.</summary>
-    /// <param name="isStarting">See <see cref="StartsUntil"/>. An earlier failure then says nothing about the server.</param>
+    /// <param name="isStarting">Whether the server may still be starting. An earlier failure then says nothing about the server.</param>
     public void Take(CheckResult result, bool isStarting = false, TimeSpan now = default)
     {
         bool isKept = Logins?.Take(result, State == CheckOutcome.Passed, now) == true;
@@ -164,7 +179,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         IsInDoubt &= result.Outcome == CheckOutcome.Unreached && _counter.InRow < Check.Fall;
         bool isRising = _counter is { Last: CheckOutcome.Passed, State: not CheckOutcome.Passed };
         IsSilent = result.Outcome == CheckOutcome.Unreached || (IsSilent && isRising);
-        if (!result.IsRefusal && !AwaitsClientPort)
+        if (!result.IsRefusal && !PortTrial.AwaitsClientPort)
             Fallback?.Note(result, State);
     }
 

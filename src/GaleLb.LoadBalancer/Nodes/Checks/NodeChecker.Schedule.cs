@@ -18,7 +18,7 @@ internal sealed partial class NodeChecker
     /// <summary>A check runs this much earlier if an equal one of another service is due. Then they stay together.</summary>
     private static readonly TimeSpan SharingTolerance = TimeSpan.FromMilliseconds(40);
 
-    /// <summary>See <see cref="CheckedService.HasExtraTime"/>.</summary>
+    /// <summary>See <see cref="CheckTurn.HasExtraTime"/>.</summary>
     private static readonly TimeSpan ExtraTime = TimeSpan.FromSeconds(3);
 
     /// <summary>The nodes by their next visit. An entry counts only if it has the node's <see cref="CheckedNode.DueAt"/>.</summary>
@@ -88,20 +88,22 @@ internal sealed partial class NodeChecker
         ImmutableArray<CheckedService> services = isAtSecond ? node.AtSecond : node.Services;
         if (services.IsEmpty)
             return;
-        EndPortChecks(services, now);
-        foreach (IGrouping<(CheckTarget Check, CheckTarget? NewPort), CheckedService> equal in
-            services.Where(s => !s.IsRunning && s.NextAt <= now + SharingTolerance).GroupBy(s => (s.Request, s.NewPortCheck)))
+        foreach (CheckedService service in services)
+            service.PortTrial.Expire(now);
+        IEnumerable<CheckedService> due = services.Where(s => !s.Turn.IsRunning && s.Turn.NextAt <= now + SharingTolerance);
+        foreach (IGrouping<(CheckTarget Check, CheckTarget? Port), CheckedService> equal in
+            due.GroupBy(s => (s.Request, s.PortTrial.Target)))
         {
-            if (equal.All(service => service.NextAt > now))
+            if (equal.All(service => service.Turn.NextAt > now))
                 continue;
             DueCheck check = new(node, equal.Key.Check, [.. equal], isAtSecond, now);
-            Array.ForEach(check.Services, service => service.IsRunning = true);
+            Array.ForEach(check.Services, service => service.Turn.Queue());
             if (equal.Any(service => _followed.Services[service.Service].Definition.Scheduler == Scheduler.First))
                 _due.AddOfWriter(check);
             else
                 _due.Add(check.Services[0].Service, check);
         }
-        VisitBy(node, services.Min(service => service.IsRunning ? TimeSpan.MaxValue : service.NextAt));
+        VisitBy(node, services.Min(service => service.Turn.IsRunning ? TimeSpan.MaxValue : service.Turn.NextAt));
     }
 
     /// <summary>Starts a batch of queued checks. Returns false if no check was due.</summary>
@@ -116,7 +118,7 @@ internal sealed partial class NodeChecker
                 long logTime = store.Clock.NowMs;
                 environment.OwnDelay?.Note(now - check.Since);
                 foreach (CheckedService service in check.Services)
-                    service.NextAt = now + UntilNext(check.Node.Record.Name, service.Check.IntervalMs, logTime);
+                    service.Turn.MoveTo(now + UntilNext(check.Node.Record.Name, service.Check.IntervalMs, logTime));
                 _ = RunAsync(check, stop);
             }
             return taken.Count > 0;
@@ -152,8 +154,8 @@ internal sealed partial class NodeChecker
     /// <summary>Lets the next checks of these services begin when they are due.</summary>
     private void Release(CheckedNode node, CheckedService[] services)
     {
-        Array.ForEach(services, service => service.IsRunning = false);
-        VisitBy(node, services.Min(service => service.NextAt));
+        Array.ForEach(services, service => service.Turn.Release());
+        VisitBy(node, services.Min(service => service.Turn.NextAt));
     }
 
     /// <summary>Decides whether a result counts.</summary>
@@ -162,8 +164,8 @@ internal sealed partial class NodeChecker
     {
         bool mayHaveTimedOut = result.Outcome != CheckOutcome.Passed && Now - begun.At >= begun.Timeout / 2;
         bool isDoubtful = mayHaveTimedOut && (Late - begun.Late > begun.Timeout / 4 || input.Lag > PauseTolerantClock.LagMax);
-        bool hadExtraTime = services[0].HasExtraTime;
-        Array.ForEach(services, service => service.HasExtraTime = isDoubtful);
+        bool hadExtraTime = services[0].Turn.HasExtraTime;
+        Array.ForEach(services, service => service.Turn.NoteResult(isDoubtful));
         return !isDoubtful || hadExtraTime;
     }
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Checks;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
@@ -80,7 +79,7 @@ internal sealed partial class NodeChecker
         if (node.Record is not { SecondPlace.Address: var address, ForwardedPort: var port })
             return [];
         Dictionary<string, CheckedService> running = node.AtSecond.ToDictionary(service => service.Service);
-        ILookup<string, TimeSpan> turns = node.Services.ToLookup(service => service.Service, service => service.NextAt);
+        ILookup<string, TimeSpan> turns = node.Services.ToLookup(service => service.Service, service => service.Turn.NextAt);
         ServiceDefinition[] withHeader = [.. own.Select(service => service.Forwarded).Where(service => service.ProxyProtocol)];
         uint version = _followed.StateVersion;
         return [.. own.Where(s => s.UsesSecond(address) && s.Forwarded.CheckIn(version) is not null).Select(Plan)];
@@ -93,11 +92,11 @@ internal sealed partial class NodeChecker
             CheckedService next = new(service.Name, check, target, state: null)
             {
                 ExpectsHeader = withHeader.Any(sender => sender.ExpectsHeaderAt(target.Port, port)),
-                IsTcp = service.Protocol == Protocol.Tcp,
                 Role = PlannedCheck.RoleOf(record, service, version),
-                IsUnproven = !node.Record.SecondNotServing.Contains(service.Name),
-                NextAt = turns[service.Name].FirstOrDefault(),
+                UdpPort = new(isInUse: !node.Record.SecondNotServing.Contains(service.Name)),
             };
+            next.Use(service, isTrial: false);
+            next.Turn.MoveTo(turns[service.Name].FirstOrDefault());
             CheckedService? known = running.GetValueOrDefault(service.Name);
             return known is not null && (known.Check, known.Request, known.Role) == (check, next.Request, next.Role) ? known : next;
         }
@@ -135,8 +134,7 @@ internal sealed partial class NodeChecker
         service.Take(WorksAtSecond(node, service, result) ? result with { Outcome = CheckOutcome.Passed } : result, now: Now);
         if (WasCutOffSince(begun))
             DiscardAtSecond(node, service);
-        if (service.State is null)
-            service.NextAt = Now + AwaitedInterval;
+        service.HurryFirstVerdict(Now);
         if (before != service.State)
             LogChange($"{node.Record.Name} at {service.Target.Address}", [service], result);
         return before != service.State;

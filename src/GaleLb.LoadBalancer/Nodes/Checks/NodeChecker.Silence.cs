@@ -20,7 +20,7 @@ internal sealed partial class NodeChecker
     private async Task<CheckResult> RunAsync(CheckedNode node, CheckTarget target, CheckedService[] services)
     {
         if (!target.PassesOnSilence)
-            return await RunAsync(target, services[0].HasExtraTime ? ExtraTime : TimeSpan.Zero);
+            return await RunAsync(target, services[0].Turn.HasExtraTime ? ExtraTime : TimeSpan.Zero);
         Observation seen = await ObserveAsync(target, confirms: false);
         CheckResult result = await JudgeLifeAsync(target, services, seen);
         return target.IsDefaultUdp ? JudgePort(node, services, result, seen) : result;
@@ -38,7 +38,7 @@ internal sealed partial class NodeChecker
             // A node that no packet reaches does not come into use, whatever the others do.
             if (seen.IsUnresolved && services.All(service => service.State != CheckOutcome.Passed))
                 return new CheckResult(CheckOutcome.Unreached, $"{address} does not answer {Describe(former, address)}");
-            former = services.Aggregate(former, (all, service) => all | service.Signs);
+            former = services.Aggregate(former, (all, service) => all | service.Life.Signs);
             if (seen.Given.HasFlag(LifeSigns.Answer) || seen.Given.HasFlag(former))
             {
                 NoteSigns(services, former | seen.Given, lacksAll: false);
@@ -82,16 +82,16 @@ internal sealed partial class NodeChecker
     private CheckTarget[] FindCompared(IPAddress address, CheckedService[] services, LifeSigns former)
     {
         IEnumerable<CheckedService> healthy = services.SelectMany(service => ComparedWith(service.Service))
-            .Where(other => other is { State: CheckOutcome.Passed, LacksSigns: false });
+            .Where(other => other is { State: CheckOutcome.Passed, Life.LacksSigns: false });
         IEnumerable<CheckedService> comparable = healthy
             .Where(other => other.Target.AddressFamily == address.AddressFamily && !other.Target.Address.Equals(address))
-            .Where(other => Outlives(other.Signs, former));
+            .Where(other => Outlives(other.Life.Signs, former));
         return [.. comparable.Select(other => other.Request).Distinct().Take(ComparedMax)];
     }
 
     private IEnumerable<CheckedService> ComparedWith(string service)
     {
-        _compared ??= _nodes.Values.SelectMany(node => node.Services.Concat(node.AtSecond)).Where(other => !other.LacksSigns)
+        _compared ??= _nodes.Values.SelectMany(node => node.Services.Concat(node.AtSecond)).Where(other => !other.Life.LacksSigns)
             .ToLookup(other => other.Service);
         return _compared[service];
     }
@@ -100,7 +100,7 @@ internal sealed partial class NodeChecker
     private static bool Outlives(LifeSigns given, LifeSigns former) => (given & (former | LifeSigns.Answer)) != LifeSigns.None;
 
     private static void NoteSigns(CheckedService[] services, LifeSigns signs, bool lacksAll) =>
-        Array.ForEach(services, service => (service.Signs, service.LacksSigns) = (signs, lacksAll));
+        Array.ForEach(services, service => service.Life.Note(signs, lacksAll));
 
     private static string Describe(LifeSigns signs, IPAddress address)
     {

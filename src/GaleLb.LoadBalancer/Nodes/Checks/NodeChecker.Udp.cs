@@ -47,9 +47,12 @@ internal sealed partial class NodeChecker
             bool isOpen = refusal is null && seen.Error is null && life.Outcome == CheckOutcome.Passed;
             foreach (CheckedService service in services)
             {
-                (service.IsOpen, service.IsClosed, service.IgnoredRefusal) = (isOpen && !service.LacksSigns, refusal is not null, null);
-                // Refused clients show that the check is right.
-                service.IsUnproven &= !isOpen && ofClients is null;
+                if (isOpen)
+                    service.UdpPort.NoteOpen(service.Life);
+                else
+                    service.UdpPort.NoteNotOpen(isClosed: refusal is not null);
+                if (ofClients is not null)
+                    service.UdpPort.Prove();
             }
 
             if (refusal is not { } closed)
@@ -59,7 +62,11 @@ internal sealed partial class NodeChecker
             if (counts)
                 return closed;
             foreach (CheckedService service in services)
-                (service.IgnoredRefusal, _ignored[service.Service]) = (closed.Detail, (node.Record.Name, service));
+            {
+                service.UdpPort.IgnoreRefusal(closed.Detail);
+                _ignored[service.Service] = (node.Record.Name, service);
+            }
+
             return life;
         }
     }
@@ -73,8 +80,8 @@ internal sealed partial class NodeChecker
         foreach (CheckedService service in closed)
         {
             int others = node.Services.Concat(node.AtSecond)
-                .Count(other => other.IsClosed && other != service && other.Target.Address.Equals(service.Target.Address));
-            service.NextAt += TimeSpan.FromMilliseconds(others * service.Check.IntervalMs);
+                .Count(other => other.UdpPort.IsClosed && other != service && other.Target.Address.Equals(service.Target.Address));
+            service.Turn.Postpone(TimeSpan.FromMilliseconds(others * service.Check.IntervalMs));
         }
     }
 
@@ -82,8 +89,9 @@ internal sealed partial class NodeChecker
     {
         if (service.Role == DefaultUdpRole.Decides)
             return true;
-        return !service.IsUnproven && ComparedWith(service.Service).Any(
-            other => other is { IsOpen: true, State: CheckOutcome.Passed } && other.Target.AddressFamily == service.Target.AddressFamily);
+        return !service.UdpPort.IsUnproven && ComparedWith(service.Service)
+            .Where(other => other is { UdpPort.IsOpen: true, State: CheckOutcome.Passed })
+            .Any(other => other.Target.AddressFamily == service.Target.AddressFamily);
     }
 
     /// <summary>Returns a failure if the node has refused datagrams of clients since the last check.</summary>
@@ -96,8 +104,7 @@ internal sealed partial class NodeChecker
         CheckResult? failure = null;
         foreach (CheckedService service in services)
         {
-            (long? before, service.RefusedClients) = (service.RefusedClients, CountRefusedClients(node, service));
-            if (service.RefusedClients > before)
+            if (service.UdpPort.TakeRefusedClients(CountRefusedClients(node, service)))
                 failure = new CheckResult(CheckOutcome.Failed, $"{service.Target} refuses the datagrams of clients");
         }
 
@@ -123,14 +130,13 @@ internal sealed partial class NodeChecker
     /// </summary>
     private static CheckResult JudgeByOtherChecks(CheckedNode node, CheckedService service, CheckResult result)
     {
-        bool hasAnswered = !service.LacksSigns && (service.Signs & (LifeSigns.Echo | LifeSigns.Answer)) != LifeSigns.None;
-        if (result.Outcome != CheckOutcome.Passed || hasAnswered || service.IgnoredRefusal is not null)
+        if (result.Outcome != CheckOutcome.Passed || service.Life.HasAnswered || service.UdpPort.IgnoredRefusal is not null)
             return result;
         CheckedService[] others = [.. node.Services.Where(other => !other.IsTrial && !other.Request.PassesOnSilence)];
         bool areSilent = others.All(other => other.Last is { Outcome: CheckOutcome.Unreached, Login: not LoginOutcome.Refused });
         if (others.Length == 0 || !areSilent)
             return result;
-        service.IsOpen = false;
+        service.UdpPort.NoteNotOpen(service.UdpPort.IsClosed);
         return new CheckResult(CheckOutcome.Unreached, $"{service.Target.Address} answers neither ping nor another check");
     }
 
@@ -140,7 +146,7 @@ internal sealed partial class NodeChecker
         {
             (string node, CheckedService check) = entry.Value;
             // A check that is no longer planned keeps its last refusal.
-            if (check.IgnoredRefusal is { } refusal && Now - check.NextAt <= 3 * CycleOf(check))
+            if (check.UdpPort.IgnoredRefusal is { } refusal && Now - check.Turn.NextAt <= 3 * CycleOf(check))
                 yield return CheckWarnings.OfIgnoredRefusal(entry.Key, node, refusal);
             else
                 _ignored.TryRemove(entry);

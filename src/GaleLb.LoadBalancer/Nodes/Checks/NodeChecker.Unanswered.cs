@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.State.Nodes;
@@ -29,8 +28,8 @@ internal sealed partial class NodeChecker
         foreach (CheckedService service in used.Where(service => service.NewPort is null))
         {
             ServiceDefinition defined = own.First(record => record.Name == service.Service).Forwarded;
-            service.NewPortCheck = PlannedCheck.FindClientPortCheck(defined, node, service.Target);
-            service.PortCheckEndsAt = Now + PortCheckTime(service.Check, defined);
+            CheckTarget? clientPort = PlannedCheck.FindClientPortCheck(defined, node, service.Target);
+            service.PortTrial.AwaitClientPort(clientPort, until: Now + PortCheckTime(service.Check, defined));
         }
     }
 
@@ -47,14 +46,5 @@ internal sealed partial class NodeChecker
         if (spareMs > 0 && defined.Scheduler != Scheduler.First)
             waitMs = Math.Clamp(spareMs - ReturnMs, 0, waitMs);
         return TimeSpan.FromMilliseconds(waitMs);
-    }
-
-    private static void EndPortChecks(ImmutableArray<CheckedService> services, TimeSpan now)
-    {
-        foreach (CheckedService service in services)
-        {
-            if (now >= service.PortCheckEndsAt)
-                (service.NewPortCheck, service.PortCheckEndsAt) = (null, null);
-        }
     }
 }

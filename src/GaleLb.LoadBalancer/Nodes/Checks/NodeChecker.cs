@@ -23,14 +23,14 @@ namespace GaleLb.LoadBalancer.Nodes.Checks;
 /// <remarks>
 /// Each check is a <see cref="CheckedService"/>, which has the verdict. The checker moves it through these states:
 /// <list type="number">
-/// <item>Waiting: a round visits its node at <see cref="CheckedService.NextAt"/>.</item>
+/// <item>Waiting: a round visits its node at <see cref="CheckTurn.NextAt"/>.</item>
 /// <item>Queued: it is due, and waits until a round has time. Equal checks of one node share an entry.</item>
 /// <item>Running: it talks to the node, outside the lock. Then its result is counted, and it waits again.</item>
 /// </list>
 /// These invariants hold:
 /// <list type="bullet">
 /// <item>No check runs before the log has caught up.</item>
-/// <item><see cref="CheckedService.IsRunning"/> is set while a check is queued or running, so it is never queued twice.</item>
+/// <item><see cref="CheckTurn.IsRunning"/> is set while a check is queued or running, so it is never queued twice.</item>
 /// <item>A check that could not run does not count. Neither does a first timeout while this process is late.</item>
 /// <item>While this replica reaches no quorum, it discards failures of services that work in the log, except a wrong role.</item>
 /// <item>The checker only reports. It proposes no command, and changes no map.</item>
@@ -43,15 +43,6 @@ internal sealed partial class NodeChecker(
     CatchUp catchUp, TimeProvider time, ILogger<NodeChecker> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Checks)
 {
-    /// <summary>The time between checks whose success somebody waits for.</summary>
-    private static readonly TimeSpan AwaitedInterval = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>
-    /// For so long after a service has given a node weight, a check with a drain status is repeated quickly until it passes. The node may
-    /// learn of the change later than the replicas.
-    /// </summary>
-    private static readonly TimeSpan StartingTime = TimeSpan.FromSeconds(2);
-
     /// <summary>A node with more checks is reported once a round, and not after each change.</summary>
     private const int FewChecks = 16;
 
@@ -106,13 +97,13 @@ internal sealed partial class NodeChecker(
         CheckedNode node, CheckedService[] services, CheckResult result, CheckStart begun, CancellationToken stop)
     {
         bool isRefused = result.IsRefusal;
-        if (result.Outcome == CheckOutcome.Passed && services[0].NewPortCheck is { } newPort)
+        if (result.Outcome == CheckOutcome.Passed && services[0].PortTrial.Target is { } newPort)
         {
             // Silence proves nothing: a firewall may admit only the source addresses there.
             if (await RunAsync(newPort) is { Outcome: CheckOutcome.Failed } refusal)
                 result = refusal;
             else
-                Array.ForEach(services, service => service.NewPortCheck = null);
+                Array.ForEach(services, service => service.PortTrial.End());
         }
 
         if (isRefused || Array.Exists(services, service => IsFiltered(service, result)))
@@ -156,7 +147,7 @@ internal sealed partial class NodeChecker(
         bool Changes(CheckedService service)
         {
             (CheckOutcome? before, bool wasReached) = (service.State, IsReached(service));
-            Take(service, Judge(node, service, result, handshake));
+            service.TakeAtFirst(Judge(node, service, result, handshake), Now);
             if (wasReached != IsReached(service) && IsPresent(node) && node.Services.Contains(service))
                 _reached?[service.Service] = _reached.GetValueOrDefault(service.Service) + (wasReached ? -1 : 1);
             if (WasCutOffSince(begun.At))
@@ -215,16 +206,6 @@ internal sealed partial class NodeChecker(
     {
         using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs) + extra, Time);
         return await environment.RunAsync(target, timeout.Token);
-    }
-
-    private void Take(CheckedService service, CheckResult result)
-    {
-        bool isStarting = Now < service.StartsUntil;
-        service.Take(result, isStarting, Now);
-        if (service.State == CheckOutcome.Passed)
-            service.StartsUntil = TimeSpan.Zero;
-        else if (service.IsAwaited || (isStarting && result.Outcome != CheckOutcome.Unreached))
-            service.NextAt = Now + AwaitedInterval;
     }
 
     /// <summary>Writes one line for the services that share a check and have the same new state.</summary>
@@ -374,11 +355,11 @@ internal sealed partial class NodeChecker(
                     ReplacesCheck = isAwaited && service.Pending is { IsNew: false },
                     ExpectsHeader = planned.ExpectsHeader,
                     Role = planned.Role,
-                    IsUnproven = StateOf(record, service.Name) is not null,
+                    UdpPort = new(isInUse: StateOf(record, service.Name) is not null),
                     NewPort = planned.NewPort,
-                    NewPortCheck = planned.NewPort is { } port ? PlannedCheck.PortCheckOf(defined, port) : null,
-                    NextAt = now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs),
+                    PortTrial = new(planned.NewPort is { } port ? PlannedCheck.PortCheckOf(defined, port) : null),
                 };
+                one.Turn.MoveTo(now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs));
                 // Services that share the port of their check need not wait for a node that is known to work, or to be dead.
                 byTarget ??= running.Where(s => s is { Check.Port: not 0, State: not null, Last: not null }).ToLookup(s => s.Target);
                 if (check.Type != CheckType.Dns && byTarget[target].FirstOrDefault(planned.CanJoin) is { } equal)
@@ -386,15 +367,10 @@ internal sealed partial class NodeChecker(
                 NoteUseOfPort(one, one.Last);
             }
 
-            ushort weight = defined.BackupIndexOf(record.Name) < 0 ? service.WeightOf(record) : (ushort)0;
-            bool gainsWeight = known is not null && weight > one.Weight;
-            if (gainsWeight && check.DrainStatus != 0 && one.State != CheckOutcome.Passed)
-                (one.StartsUntil, one.NextAt) = (now + StartingTime, one.Last is null ? one.NextAt : now);
-            if (one.AwaitsClientPort && one.NewPortCheck != PlannedCheck.FindClientPortCheck(defined, record, one.Target))
-                one.NewPortCheck = null;
-            one.Weight = weight;
-            one.IsTcp = defined.Protocol == Protocol.Tcp;
-            one.IsTrial = planned.IsTrial;
+            one.Use(defined, planned.IsTrial);
+            one.Weigh(defined.BackupIndexOf(record.Name) < 0 ? service.WeightOf(record) : (ushort)0, isNewNode: known is null, now);
+            if (one.PortTrial.AwaitsClientPort && one.PortTrial.Target != PlannedCheck.FindClientPortCheck(defined, record, one.Target))
+                one.PortTrial.End();
             if (known is not null && !IsPending(one))
                 one.Follow(StateOf(record, service.Name));
             services.Add(one);

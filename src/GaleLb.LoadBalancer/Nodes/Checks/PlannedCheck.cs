@@ -53,7 +53,7 @@ internal sealed record PlannedCheck(
     {
         if (Service is not { Pending: null, Definition: { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4 } })
             return this;
-        IPEndPoint? closed = running.FirstOrDefault(s => s is { IsTrial: false, NewPortCheck: not null })?.NewPort;
+        IPEndPoint? closed = running.FirstOrDefault(s => s is { IsTrial: false, PortTrial.Target: not null })?.NewPort;
         return closed?.Equals(new IPEndPoint(Target.Address, Service.Definition.PortOn(node.Port))) == true
             ? this with { NewPort = closed }
             : this;
