@@ -18,13 +18,6 @@ internal sealed class ExpirySweep<T>
     private LogTime _nearest;
     private TimeSpan _retryAt = TimeSpan.MaxValue;
 
-    public void Forget()
-    {
-        _inFlight.Clear();
-        _walked = null;
-        _retryAt = TimeSpan.MaxValue;
-    }
-
     /// <param name="collection">Compared by reference.</param>
     /// <param name="items">Its items, in order.</param>
     /// <param name="until">When an item expires; null for never.</param>

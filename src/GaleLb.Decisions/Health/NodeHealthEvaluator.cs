@@ -3,8 +3,6 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
-using GaleLb.State.Services;
-using GaleLb.State.Settings;
 
 namespace GaleLb.Decisions.Health;
 
@@ -17,7 +15,7 @@ namespace GaleLb.Decisions.Health;
 /// Not thread-safe. <c>now</c> is the caller's monotonic clock; <c>logTimeNow</c> is the state's log time plus the time since the last
 /// entry was applied. Call <see cref="Observe"/> for each heartbeat and <see cref="Decide"/> about ten times a second, and propose the
 /// commands that it returns. Lost commands are proposed again, and a command that is committed twice takes effect once.
-/// The main decisions depend on the replicated <see cref="NodePhase"/>:
+/// The main decisions are made by <see cref="NodeDecider"/>, and depend on the replicated <see cref="NodePhase"/>:
 /// <list type="bullet">
 /// <item>No record: the first process that sends a heartbeat under the name is registered.</item>
 /// <item>Probing: the node becomes routable after checks_before_routing passes in a row, and goes down if it fails.</item>
@@ -29,47 +27,52 @@ namespace GaleLb.Decisions.Health;
 /// This class never changes a phase itself. Each <see cref="NodeDecision"/> names the version of the record on which it is based.
 /// docs/internals/node-transitions.md has a worked example and all transitions, and docs/internals/terms.md the terms.
 /// </remarks>
-public sealed partial class NodeHealthEvaluator
+public sealed class NodeHealthEvaluator
 {
     private const int TrackersMax = 2 * ForwardingTable.NodesMax;
 
-    // Never enumerated, since it has no defined order: loops use the state's nodes or the queue.
-    private readonly Dictionary<string, NodeHealthTracker> _trackers = new(StringComparer.Ordinal);
-    private readonly EffectiveChecksTimeout _timeout = new();
+    private readonly LeaderView _view = new();
+    private readonly StandingResults _standing = new();
     private readonly LoadShares _loadShares = new();
     private readonly MajorityNodes _majorityNodes;
+    private readonly HeartbeatCorrections _corrections;
+    private readonly PendingChecks _checks;
+    private readonly SparedNodes _spared;
+    private readonly NodeProbes _probes;
+    private readonly PortProbes _ports;
+    private readonly NodeDecider _decider;
 
     /// <summary>The static nodes whose checks may have different results on different replicas.</summary>
     private readonly SortedSet<string> _disputed = new(StringComparer.Ordinal);
-    private List<NodeHealthTracker> _queue = [];
-    private DeadlineWheel _wheel = new(TimeSpan.Zero);
-    private ClusterState _state = ClusterState.Empty;
+    private Expirations _expirations = new();
     private TimeSpan _electedAt;
 
-    public NodeHealthEvaluator() => _majorityNodes = new MajorityNodes(VotesOf);
+    public NodeHealthEvaluator()
+    {
+        _majorityNodes = new MajorityNodes(VotesOf);
+        _corrections = new HeartbeatCorrections(_view);
+        _checks = new PendingChecks(_view);
+        _spared = new SparedNodes(_view);
+        _probes = new NodeProbes(_view);
+        _ports = new PortProbes(_view, _spared);
+        _decider = new NodeDecider(_view, _checks, _spared, _probes, _ports);
+    }
 
     /// <summary>The number of replicas whose checks are needed to decide about a static node.</summary>
     public int Quorum { get; set; } = 1;
 
-    private NodeHealthSettings Settings => _state.NodeHealth;
-    private TimeSpan Timeout => _timeout.Timeout;
-    private TimeSpan Interval => _timeout.Interval;
-
     /// <summary>Notes the settings while another replica leads: a new leader must know when checks_timeout became shorter.</summary>
-    public void NoteSettings(ClusterState state, TimeSpan now) => _timeout.Note(state, now);
+    public void NoteSettings(ClusterState state, TimeSpan now) => _view.NoteTimeout(state, now);
 
     /// <summary>Forgets everything and grants every node a full checks_timeout from <paramref name="now"/>.</summary>
     public void BecomeLeader(ClusterState state, TimeSpan now)
     {
-        _trackers.Clear();
+        _view.Clear(now);
         _disputed.Clear();
         _standing.Clear();
-        _awaited = [];
-        _queue = [];
-        _wheel = new DeadlineWheel(now);
+        _checks.Clear();
+        _expirations = new Expirations();
         _electedAt = now;
-        _state = ClusterState.Empty;
-        ForgetExpirations();
         _loadShares.BecomeLeader(state, now);
         NoteChanges(state, now);
     }
@@ -93,11 +96,10 @@ public sealed partial class NodeHealthEvaluator
         foreach ((string node, (ulong instance, TimeSpan age)) in youngest)
         {
             // A heartbeat that has arrived since is more accurate.
-            if (_trackers.GetValueOrDefault(node) is not { } tracker || tracker.Find(instance) is not { Last: null } process)
+            if (_view.Find(node) is not { } tracker || tracker.Find(instance) is not { Last: null } process)
                 continue;
-            TimeSpan ageMax = TimeSpan.FromTicks(Timeout.Ticks / 2);
-            process.HeardAt = now - (age < ageMax ? age : ageMax);
-            Enqueue(tracker);
+            process.HeardAt = now - (age < _view.HalfTimeout ? age : _view.HalfTimeout);
+            _view.Enqueue(tracker);
         }
     }
 
@@ -113,8 +115,20 @@ public sealed partial class NodeHealthEvaluator
         if (NameRules.CheckNode(heartbeat.Node) is not null || HadExpiredAtElection(heartbeat, at))
             return;
         if (heartbeat.IsCheck)
-            KeepStanding(heartbeat, via ?? "");
+            _standing.Keep(heartbeat, via ?? "");
         Evaluate(heartbeat, at, order, via);
+    }
+
+    /// <summary>Has the effect of <see cref="Observe"/> for each last result of a replica's checks.</summary>
+    /// <param name="digest">The XOR of their serials, as the replica knows them.</param>
+    /// <returns>False if this leader has other results. It then confirms none, and the replica must send them all.</returns>
+    public bool ObserveUnchanged(string via, ulong digest, TimeSpan at, TimeSpan order)
+    {
+        if (_standing.Confirm(via, digest) is not { } results)
+            return false;
+        foreach (Heartbeat result in results)
+            Evaluate(result, at, order, via);
+        return true;
     }
 
     /// <summary>
@@ -122,20 +136,20 @@ public sealed partial class NodeHealthEvaluator
     /// stays true that a process has left. The results of checks are repeated, and <see cref="CheckVotes"/> knows their age.
     /// </summary>
     private bool HadExpiredAtElection(Heartbeat heartbeat, TimeSpan at) =>
-        heartbeat is { IsCheck: false, Status: not ServingStatus.Leaving } && _electedAt - at >= Timeout;
+        heartbeat is { IsCheck: false, Status: not ServingStatus.Leaving } && _electedAt - at >= _view.Timeout;
 
     /// <summary>Updates the process that a heartbeat is about, and queues its node if that may need a decision.</summary>
     private void Evaluate(Heartbeat heartbeat, TimeSpan at, TimeSpan? order, string? via)
     {
-        NodeHealthTracker? tracker = _trackers.GetValueOrDefault(heartbeat.Node);
+        NodeHealthTracker? tracker = _view.Find(heartbeat.Node);
         NodeRecord? staticNode = heartbeat.IsCheck ? tracker?.Record : null;
         if (heartbeat.IsCheck && (staticNode is not { IsStatic: true } || staticNode.Instance != heartbeat.Description.Instance))
             return; // The node was removed or changed after the check.
         if (tracker is null)
         {
-            if (_trackers.Count >= TrackersMax)
+            if (_view.Count >= TrackersMax)
                 return;
-            tracker = Watch(heartbeat.Node);
+            tracker = _view.Watch(heartbeat.Node);
         }
 
         NodeInstance? process = tracker.FindOrAdd(heartbeat.Description.Instance, at);
@@ -146,8 +160,9 @@ public sealed partial class NodeHealthEvaluator
         if (staticNode is not null)
         {
             order = process.Votes.Take(via ?? "", heartbeat, at, order ?? at);
-            TimeSpan since = at - TimeSpan.FromTicks(3 * Interval.Ticks);
-            Heartbeat? combined = process.Votes.Combine(staticNode, new VoteCount(_state, _checksIndex, Quorum, since, at, _majorityNodes));
+            TimeSpan since = at - TimeSpan.FromTicks(3 * _view.Interval.Ticks);
+            VoteCount count = new(_view.State, _checks.ChecksIndex, Quorum, since, at, _majorityNodes);
+            Heartbeat? combined = process.Votes.Combine(staticNode, count);
             if (process.Votes.HasDifferences)
                 _disputed.Add(staticNode.Name);
             if (combined is null)
@@ -156,64 +171,52 @@ public sealed partial class NodeHealthEvaluator
         }
 
         if (!heartbeat.Logins.IsEmpty && tracker.Record is { } known)
-            heartbeat = WithKeptVerdicts(heartbeat, known, at);
+            heartbeat = _corrections.WithKeptVerdicts(heartbeat, known, at);
         if (heartbeat is { Status: ServingStatus.NotServing, Silent.IsEmpty: true } && tracker.Record is { } answering)
-            heartbeat = FailByService(heartbeat, answering);
+            heartbeat = _corrections.FailByService(heartbeat, answering);
         if (tracker.Record is { InRing: true } record && record.Instance == heartbeat.Description.Instance)
             _loadShares.Observe(heartbeat);
-        bool isNew = process.Hear(heartbeat, at, order ?? at, via, Interval, Timeout, StaysUnanswered(tracker.Record, process, heartbeat));
+        bool staysUnanswered = _probes.StaysUnanswered(tracker.Record, process, heartbeat);
+        bool isNew = process.Hear(heartbeat, at, order ?? at, via, _view.Interval, _view.Timeout, staysUnanswered);
         if (isNew || !tracker.IsSteady)
-            Enqueue(tracker);
+            _view.Enqueue(tracker);
     }
 
-    /// <summary>
-    /// Records that no replica can connect to these nodes, although clients have tried. They leave the rings as if they had been silent for
-    /// checks_timeout, with the same guards. A node stays if one of its services would have no other node left, or if it has left all rings
-    /// meanwhile.
-    /// </summary>
-    /// <returns>The nodes that are to leave.</returns>
-    public ImmutableArray<string> Unanswered(IEnumerable<string> nodes)
-    {
-        ImmutableArray<string>.Builder leaving = ImmutableArray.CreateBuilder<string>();
-        foreach (string name in nodes)
-        {
-            if (_trackers.GetValueOrDefault(name) is not { Record: { InRing: true } record } tracker)
-                continue;
-            if (tracker.Find(record.Instance) is not { } process)
-                continue;
-            bool getsConnections = _state.Services.Values.Any(service => service.HasInRing(record));
-            if (!getsConnections || IsIndispensable(record))
-                continue;
+    /// <inheritdoc cref="NodeProbes.Unanswered"/>
+    public ImmutableArray<string> Unanswered(IEnumerable<string> nodes) => _probes.Unanswered(nodes);
 
-            process.NoteUnanswered();
-            Enqueue(tracker);
-            leaving.Add(name);
-        }
+    /// <inheritdoc cref="NodeProbes.FindNodesToProbe"/>
+    public ImmutableArray<NodeRecord> FindNodesToProbe(LogTime logTimeNow, TimeSpan now) => _probes.FindNodesToProbe(logTimeNow, now);
 
-        return leaving.DrainToImmutable();
-    }
+    /// <inheritdoc cref="NodeProbes.Probed"/>
+    public void Probed(NodeRecord record, bool isReached) => _probes.Probed(record, isReached);
+
+    /// <inheritdoc cref="PortProbes.FindPortsToProbe"/>
+    public ImmutableArray<NodeRecord> FindPortsToProbe(TimeSpan now) => _ports.FindPortsToProbe(now);
+
+    /// <inheritdoc cref="PortProbes.ProbedPorts"/>
+    public void ProbedPorts(NodeRecord record, IEnumerable<string> closed, NodeReach reach, TimeSpan now) =>
+        _ports.ProbedPorts(record, closed, reach, now);
 
     /// <summary>Returns the commands to propose now, mostly none.</summary>
     public ImmutableArray<Command> Decide(ClusterState state, LogTime logTimeNow, TimeSpan now)
     {
         NoteChanges(state, now);
-        _wheel.Advance(now, Enqueue);
+        _view.Advance(now);
         if (!state.IsBootstrapped)
             return [];
         ImmutableArray<Command>.Builder commands = ImmutableArray.CreateBuilder<Command>();
-        List<NodeHealthTracker> queue = _queue;
-        _queue = [];
-        _hasHealthyNode.Clear();
-        foreach (NodeHealthTracker tracker in queue)
+        _spared.BeginRound();
+        foreach (NodeHealthTracker tracker in _view.TakeQueue())
         {
             tracker.IsQueued = false;
-            if (DecideNode(tracker, logTimeNow, now) is { } command)
+            if (_decider.Decide(tracker, logTimeNow, now) is { } command)
                 commands.Add(command);
             tracker.Probe = null;
         }
 
-        ProposeCheckResults(commands, now);
-        ProposeExpirations(commands, logTimeNow, now);
+        _checks.Propose(commands, now);
+        _expirations.Propose(state, commands, logTimeNow, now);
         _loadShares.Decide(state, commands, now);
         return commands.DrainToImmutable();
     }
@@ -223,12 +226,12 @@ public sealed partial class NodeHealthEvaluator
     {
         foreach (Command command in commands)
         {
-            if (command is ServiceChecked results && _awaited.Find(awaited => awaited.Service == results.Service) is { } lost)
-                lost.InFlight = null;
-            if (command is not NodeDecision decision || _trackers.GetValueOrDefault(decision.Node) is not { } tracker)
+            if (command is ServiceChecked results)
+                _checks.Lost(results);
+            if (command is not NodeDecision decision || _view.Find(decision.Node) is not { } tracker)
                 continue;
             tracker.InFlight = null;
-            Enqueue(tracker);
+            _view.Enqueue(tracker);
         }
     }
 
@@ -237,15 +240,16 @@ public sealed partial class NodeHealthEvaluator
     {
         if (NameRules.CheckNode(node) is { } badName)
             return new HeartbeatVerdict(0, badName);
-        NodeHealthTracker? tracker = _trackers.GetValueOrDefault(node);
+        NodeHealthTracker? tracker = _view.Find(node);
         NodeInstance? process = tracker?.Find(instance);
         string? refusal = process?.Refusal;
-        if (tracker is null && _trackers.Count >= TrackersMax)
+        if (tracker is null && _view.Count >= TrackersMax)
             refusal = $"heartbeats arrive from {TrackersMax} node names, which is the maximum";
         else if (tracker is not null && process is null && tracker.IsFull)
             refusal = "too many processes claim this name";
-        string? notice = tracker is not null && tracker.NoticeAbout != process && now - tracker.NoticeAt < Timeout ? tracker.Notice : null;
-        int passes = refusal is null ? Math.Min(process?.Passes ?? 0, Settings.ChecksBeforeRouting) : 0;
+        bool hasNotice = tracker?.NoticeAbout != process && now - tracker?.NoticeAt < _view.Timeout;
+        string? notice = hasNotice ? tracker!.Notice : null;
+        int passes = refusal is null ? Math.Min(process?.Passes ?? 0, _view.Settings.ChecksBeforeRouting) : 0;
         return new HeartbeatVerdict(passes, refusal, notice);
     }
 
@@ -264,41 +268,33 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>The lasting disagreements of the replicas' checks, in the order of the nodes.</summary>
     public ImmutableArray<CheckDisagreement> Disagreements(TimeSpan now)
     {
-        _disputed.RemoveWhere(node => _state.FindNode(node) is not { } record || VotesOf(record) is not { HasDifferences: true });
-        return [.. _disputed.SelectMany(node => VotesOf(_state.Nodes[node])!.Disagreements(now))];
+        _disputed.RemoveWhere(node => _view.State.FindNode(node) is not { } record || VotesOf(record) is not { HasDifferences: true });
+        return [.. _disputed.SelectMany(node => VotesOf(_view.State.Nodes[node])!.Disagreements(now))];
     }
 
-    private CheckVotes? VotesOf(NodeRecord node) => _trackers.GetValueOrDefault(node.Name)?.Find(node.Instance)?.Votes;
+    private CheckVotes? VotesOf(NodeRecord node) => _view.ProcessOf(node)?.Votes;
 
     /// <summary>Consecutive passes of the node's registered process.</summary>
     public int Passes(string node) =>
-        _trackers.GetValueOrDefault(node) is { Record: { } record } tracker && tracker.Find(record.Instance) is { } process
-            ? Math.Min(process.Passes, Settings.ChecksBeforeRouting)
+        _view.Find(node) is { Record: { } record } tracker && tracker.Find(record.Instance) is { } process
+            ? Math.Min(process.Passes, _view.Settings.ChecksBeforeRouting)
             : 0;
-
-    /// <summary>Whether a service has only this node and others to which no replica can connect.</summary>
-    private bool IsIndispensable(NodeRecord record) =>
-        _state.Services.Values.Any(service => service.HasInRing(record) && !HasOtherNode(service, record));
-
-    private bool HasOtherNode(ServiceRecord service, NodeRecord record) =>
-        _state.Nodes.Values.Any(other => other.Name != record.Name && service.CanServe(other)
-            && _trackers.GetValueOrDefault(other.Name)?.Find(other.Instance) is not { IsUnanswered: true });
 
     /// <summary>Makes the leader evaluate further heartbeats by a newer state. <see cref="Decide"/> does that too.</summary>
     public void NoteChanges(ClusterState state, TimeSpan now)
     {
-        ImmutableSortedDictionary<string, NodeRecord> before = _state.Nodes;
+        ImmutableSortedDictionary<string, NodeRecord> before = _view.State.Nodes;
         bool sameNodes = ReferenceEquals(before, state.Nodes);
-        bool sameSettings = !_timeout.Note(state, now) && ReferenceEquals(_state.NodeHealth, state.NodeHealth);
-        sameSettings &= !NoteChecks(state, now);
-        _state = state;
+        bool sameSettings = !_view.NoteTimeout(state, now) && ReferenceEquals(_view.State.NodeHealth, state.NodeHealth);
+        sameSettings &= !_checks.Follow(state, now);
+        _view.Follow(state);
         if (sameNodes && sameSettings)
             return;
         int stillThere = 0;
         foreach (NodeRecord record in state.Nodes.Values)
         {
             stillThere += before.ContainsKey(record.Name) ? 1 : 0;
-            NodeHealthTracker tracker = _trackers.GetValueOrDefault(record.Name) ?? Watch(record.Name);
+            NodeHealthTracker tracker = _view.Find(record.Name) ?? _view.Watch(record.Name);
             // A spared node must leave a service as soon as another node has taken over its role.
             if (ReferenceEquals(tracker.Record, record) && sameSettings && !record.IsSpared)
                 continue;
@@ -314,14 +310,14 @@ public sealed partial class NodeHealthEvaluator
             tracker.Record = record;
             if (!record.InRing)
                 _loadShares.Forget(record.Name);
-            Enqueue(tracker);
+            _view.Enqueue(tracker);
         }
 
         if (stillThere == before.Count)
             return;
         foreach (string name in before.Keys)
         {
-            if (!state.Nodes.ContainsKey(name) && _trackers.TryGetValue(name, out NodeHealthTracker? tracker))
+            if (!state.Nodes.ContainsKey(name) && _view.Find(name) is { } tracker)
                 StartOver(tracker);
         }
     }
@@ -341,17 +337,16 @@ public sealed partial class NodeHealthEvaluator
     private void StartOver(NodeHealthTracker tracker)
     {
         tracker.Record = null;
-        foreach (SortedDictionary<string, Heartbeat> results in _standing.Values)
-            results.Remove(tracker.Name);
+        _standing.Forget(tracker.Name);
         _loadShares.Forget(tracker.Name);
         tracker.RemoveProcesses();
-        Enqueue(tracker);
+        _view.Enqueue(tracker);
     }
 
     private NodeInstance? LastHeard(string node)
     {
         NodeInstance? last = null;
-        if (_trackers.GetValueOrDefault(node) is { } tracker)
+        if (_view.Find(node) is { } tracker)
         {
             foreach (NodeInstance process in tracker.Processes)
             {
@@ -361,21 +356,5 @@ public sealed partial class NodeHealthEvaluator
         }
 
         return last;
-    }
-
-    /// <summary>Creates the tracker of a node name that has none.</summary>
-    private NodeHealthTracker Watch(string name)
-    {
-        NodeHealthTracker tracker = new(name);
-        _trackers.Add(name, tracker);
-        return tracker;
-    }
-
-    private void Enqueue(NodeHealthTracker tracker)
-    {
-        if (tracker.IsQueued)
-            return;
-        tracker.IsQueued = true;
-        _queue.Add(tracker);
     }
 }

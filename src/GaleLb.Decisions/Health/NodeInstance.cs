@@ -72,6 +72,23 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     public bool IsServing => Last?.Status == ServingStatus.Serving;
     public bool IsLeaving => Last?.Status == ServingStatus.Leaving;
 
+    /// <summary>
+    /// Whether the record is as the last heartbeat says; null without one. Results of checks do not change a static node.
+    /// </summary>
+    public bool? Describes(NodeRecord record)
+    {
+        if (Description is not { } description)
+            return null;
+        if (record.IsStatic)
+            return true;
+        bool hasSameEndpoint =
+            record.Place is not null && description.Address.Equals(record.Place.Address) && description.Port == record.Port;
+        if (!hasSameEndpoint)
+            return false;
+        bool hasSameCapacity = description.Weight == record.Weight && description.MaxConnections == record.MaxConnections;
+        return hasSameCapacity && description.Services.AsSpan().SequenceEqual(record.Services.AsSpan());
+    }
+
     public void RestartPasses()
     {
         Passes = 0;

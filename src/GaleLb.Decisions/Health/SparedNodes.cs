@@ -6,19 +6,23 @@ using GaleLb.State.Services;
 
 namespace GaleLb.Decisions.Health;
 
-// Keeps missing heartbeats from emptying a service whose servers answer. A silent node stays in each service that has no healthy node,
-// until the probes of its ports fail. It leaves its other services, because nobody checks its role any more.
-public sealed partial class NodeHealthEvaluator
+/// <summary>
+/// Keeps missing heartbeats from emptying a service whose servers answer. A silent node stays in each service that has no healthy node,
+/// until the probes of its ports fail. It leaves its other services, because nobody checks its role any more.
+/// </summary>
+internal sealed class SparedNodes(LeaderView view)
 {
     /// <summary>The results of <see cref="HasHealthyNode"/> in this round, so that many silent nodes share one search.</summary>
     private readonly Dictionary<string, bool> _hasHealthyNode = new(StringComparer.Ordinal);
 
+    public void BeginRound() => _hasHealthyNode.Clear();
+
     /// <summary>Returns the services that keep a node whose heartbeats have timed out, in order.</summary>
-    private ImmutableArray<string> FindServicesInNeed(NodeHealthTracker tracker, NodeRecord record, NodeInstance process, TimeSpan now)
+    public ImmutableArray<string> FindServicesInNeed(NodeHealthTracker tracker, NodeRecord record, NodeInstance process, TimeSpan now)
     {
-        if (_state.StateVersion < StateVersions.SafeDefaults || record.IsStatic)
+        if (view.State.StateVersion < StateVersions.SafeDefaults || record.IsStatic)
             return [];
-        return NodeDescription.Canonical([.. _state.ServicesOf(record).Where(IsInNeed).Select(service => service.Name)]);
+        return NodeDescription.Canonical([.. view.State.ServicesOf(record).Where(IsInNeed).Select(service => service.Name)]);
 
         bool IsInNeed(ServiceRecord service)
         {
@@ -32,9 +36,9 @@ public sealed partial class NodeHealthEvaluator
     }
 
     /// <summary>Returns the command that spares a node for these services; null if it would change nothing.</summary>
-    private NodeSpared? DecideSpared(NodeHealthTracker tracker, NodeRecord record, ImmutableArray<string> services, LogTime logTimeNow)
+    public NodeSpared? Decide(NodeHealthTracker tracker, NodeRecord record, ImmutableArray<string> services, LogTime logTimeNow)
     {
-        if (record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow, FailureEvidence.Silence) is not null)
+        if (record.IsSuspect && EjectionGuard.Hold(view.State, record, logTimeNow, FailureEvidence.Silence) is not null)
             return null;
         if (!record.IsSpared)
             tracker.SparedPorts = new SparedPorts(wasReached: false);
@@ -43,16 +47,16 @@ public sealed partial class NodeHealthEvaluator
         return new NodeSpared(record.Name, record.LastChange, services);
     }
 
-    private void NoteSparedPorts(NodeHealthTracker tracker, NodeRecord probed, ImmutableArray<string> closed, bool isReached, TimeSpan now)
+    public void NotePorts(NodeHealthTracker tracker, NodeRecord probed, ImmutableArray<string> closed, bool isReached, TimeSpan now)
     {
         if (!probed.IsSpared || tracker.Record?.SuspectSince != probed.SuspectSince)
             return;
         string[] missed = [.. PassedServices(probed).Where(service => !isReached || closed.Contains(service))];
-        (tracker.SparedPorts ??= new SparedPorts(wasReached: true)).Note(missed, closed, now, Timeout);
+        (tracker.SparedPorts ??= new SparedPorts(wasReached: true)).Note(missed, closed, now, view.Timeout);
     }
 
     private IEnumerable<string> PassedServices(NodeRecord record) =>
-        _state.ServicesOf(record).Select(service => service.Name).Where(record.Passes);
+        view.State.ServicesOf(record).Select(service => service.Name).Where(record.Passes);
 
     /// <summary>
     /// Whether a node that sends heartbeats can take the clients. Nodes fall silent and return one after the other, so one that may be
@@ -61,16 +65,16 @@ public sealed partial class NodeHealthEvaluator
     private bool HasHealthyNode(ServiceRecord service, TimeSpan now)
     {
         if (!_hasHealthyNode.TryGetValue(service.Name, out bool found))
-            _hasHealthyNode[service.Name] = found = _state.Nodes.Values.Any(IsHealthy);
+            _hasHealthyNode[service.Name] = found = view.State.Nodes.Values.Any(IsHealthy);
         return found;
 
         bool IsHealthy(NodeRecord node)
         {
             if (node.IsSuspect || !(service.HasAsRegular(node) || service.HasAsBackup(node)))
                 return false;
-            if (_trackers[node.Name].Find(node.Instance) is not { IsUnanswered: false } process || !HasLastPassed(process, service))
+            if (view.ProcessOf(node) is not { IsUnanswered: false } process || !HasLastPassed(process, service))
                 return false;
-            return node.IsStatic || (now - process.HeardAt < HalfTimeout && !(now - process.ReturnedAt < HalfTimeout));
+            return node.IsStatic || (now - process.HeardAt < view.HalfTimeout && !(now - process.ReturnedAt < view.HalfTimeout));
         }
     }
 

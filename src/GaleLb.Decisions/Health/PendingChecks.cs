@@ -4,32 +4,48 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Rules;
 using GaleLb.State.Services;
 
 namespace GaleLb.Decisions.Health;
 
-// Collects the first results of the checks of new and changed services.
-public sealed partial class NodeHealthEvaluator
+/// <summary>
+/// Collects the first results of the checks of new and changed services, and decides when a held change gets another attempt.
+/// </summary>
+internal sealed class PendingChecks(LeaderView view)
 {
     /// <summary>
     /// A node that does not say which checks its results are for learns of a change within an interval. Then it gets this time for them.
     /// </summary>
     private static readonly TimeSpan UnnamedChecksTime = TimeSpan.FromSeconds(3);
 
+    /// <summary>
+    /// The limits of the delay between attempts. The former check removes no node during an attempt, so attempts that fail become rarer.
+    /// </summary>
+    private static readonly TimeSpan RetryDelayMin = TimeSpan.FromSeconds(1), RetryDelayMax = TimeSpan.FromSeconds(30);
+
     /// <summary>The services with a <see cref="ServiceRecord.Pending"/> check.</summary>
     private List<AwaitedCheck> _awaited = [];
-    private ulong _checksIndex;
 
-    /// <summary>For <see cref="KeptVerdicts"/>, which verifies each item before it uses it.</summary>
-    private readonly Dictionary<string, string> _passing = new(StringComparer.Ordinal);
+    /// <summary>The index of the last change of any check.</summary>
+    public ulong ChecksIndex { get; private set; }
 
-    /// <summary>Updates the list of services with a pending check. Returns true if other results count now.</summary>
-    private bool NoteChecks(ClusterState state, TimeSpan now)
+    public void Clear() => _awaited = [];
+
+    /// <summary>Lets results that were not committed be proposed again at once.</summary>
+    public void Lost(ServiceChecked results)
     {
-        if (ReferenceEquals(_state.Services, state.Services))
+        if (_awaited.Find(awaited => awaited.Service == results.Service) is { } lost)
+            lost.InFlight = null;
+    }
+
+    /// <summary>Lists the pending checks of a state before the view follows it. Returns true if other results count now.</summary>
+    public bool Follow(ClusterState state, TimeSpan now)
+    {
+        if (ReferenceEquals(view.State.Services, state.Services))
             return false;
         List<AwaitedCheck> before = _awaited;
-        _checksIndex = state.FindChecksIndex().Value;
+        ChecksIndex = state.FindChecksIndex().Value;
         _awaited = [.. state.Services.Values.Where(service => service.Pending is not null).Select(Continue)];
         return !before.SequenceEqual(_awaited);
 
@@ -47,20 +63,20 @@ public sealed partial class NodeHealthEvaluator
     /// Returns the last heartbeat as far as it counts. A service keeps its nodes while its changed check is pending, because it still
     /// forwards as before. The result of a former check brings no node into a ring.
     /// </summary>
-    private Heartbeat? Counted(NodeInstance process, NodeRecord record)
+    public Heartbeat? Counted(NodeInstance process, NodeRecord record)
     {
-        if (process.Last is not { } last || (_awaited.Count == 0 && !(last.ChecksIndex < _checksIndex)))
+        if (process.Last is not { } last || (_awaited.Count == 0 && !(last.ChecksIndex < ChecksIndex)))
             return process.Last;
         string[] frozen =
         [
-            .. _state.ServicesOf(record)
+            .. view.State.ServicesOf(record)
                 .Where(s => MayBeOfPendingCheck(last, s) || (last.ChecksIndex < s.CheckChange.Value && !IsIn(s.Name)))
                 .Select(s => s.Name),
         ];
         bool isServing = last.Status == ServingStatus.Serving;
         if (frozen.Length == 0 || (!isServing && !frozen.Any(IsUsed)))
             return last;
-        IEnumerable<string> failing = isServing ? last.NotServing : _state.ServicesOf(record).Select(service => service.Name);
+        IEnumerable<string> failing = isServing ? last.NotServing : view.State.ServicesOf(record).Select(service => service.Name);
         IEnumerable<string> frozenAsFailing = frozen.Where(service => !IsUsed(service) || !record.Passes(service));
         return last with
         {
@@ -76,41 +92,6 @@ public sealed partial class NodeHealthEvaluator
             record.Phase == NodePhase.Routable && (record.Passes(service) || record.DrainRequests.Contains(service));
     }
 
-    /// <summary>
-    /// Applies <see cref="KeptVerdicts"/> to a heartbeat. A result for a change that this leader does not know yet may be that of another
-    /// check, and stays as it is.
-    /// </summary>
-    private Heartbeat WithKeptVerdicts(Heartbeat heartbeat, NodeRecord node, TimeSpan now)
-    {
-        bool isUnknown = heartbeat.ChecksIndex > _state.AppliedIndex.Value;
-        return isUnknown ? heartbeat : new KeptVerdicts(_state, _passing, LastOf).Apply(heartbeat, node);
-
-        Heartbeat? LastOf(NodeRecord other) =>
-            _trackers[other.Name].Find(other.Instance) is { } process && !IsSilent(process, now) ? process.Last : null;
-    }
-
-    /// <summary>
-    /// Keeps a node up whose machine answers, but which fails all its checks, if one of its services still wants it. The node then fails
-    /// in each service that is not independent, as if it had a further one that passes.
-    /// </summary>
-    private Heartbeat FailByService(Heartbeat failed, NodeRecord node)
-    {
-        ServiceDefinition[] services = [.. _state.ServicesOf(node).Select(service => service.Definition)];
-        // A drained server may stop without failing. Only a wrong answer shows that it runs again.
-        bool hasStopped = (IsDrained(node) || node.DownReason == DownReason.Drained) && failed.MayBeOtherRole != true;
-        if (!Array.Exists(services, service => Stays(service) || (service.KeepsFailedNodes && !hasStopped)))
-            return failed;
-        return failed with
-        {
-            Status = ServingStatus.Serving,
-            NotServing = NodeDescription.Canonical([.. services.Where(service => !Stays(service)).Select(service => service.Name)]),
-        };
-
-        // A node with gale-node names the default checks that fail. With a check of its own, it runs none.
-        bool Stays(ServiceDefinition service) => service.IsIndependent
-            && !(node.IsStatic ? service.HasDefaultUdpCheckIn(_state.StateVersion) : failed.NotServing.Contains(service.Name));
-    }
-
     private bool MayBeOfPendingCheck(Heartbeat result, ServiceRecord service)
     {
         if (!service.IsHeld)
@@ -120,7 +101,7 @@ public sealed partial class NodeHealthEvaluator
             : !_awaited.Exists(awaited => awaited.Service == service.Name && awaited.CountsUnnamed);
     }
 
-    private void ProposeCheckResults(ImmutableArray<Command>.Builder commands, TimeSpan now)
+    public void Propose(ImmutableArray<Command>.Builder commands, TimeSpan now)
     {
         foreach (AwaitedCheck awaited in _awaited)
         {
@@ -133,7 +114,7 @@ public sealed partial class NodeHealthEvaluator
 
     private Command? DecideCheck(AwaitedCheck awaited, TimeSpan now)
     {
-        if (_state.Services[awaited.Service] is { IsHeld: true } held)
+        if (view.State.Services[awaited.Service] is { IsHeld: true } held)
             return DecideRetry(awaited, held, now);
         return FindPassed(awaited, now) is { } passed ? new ServiceChecked(awaited.Service, awaited.Change, passed) : null;
     }
@@ -145,22 +126,22 @@ public sealed partial class NodeHealthEvaluator
     /// </summary>
     private ImmutableArray<NodeIndex>? FindPassed(AwaitedCheck awaited, TimeSpan now)
     {
-        ServiceRecord service = _state.Services[awaited.Service];
+        ServiceRecord service = view.State.Services[awaited.Service];
         TimeSpan waited = now - awaited.Since;
         bool choosesWriter = service.AwaitsFirstChoice;
-        if (choosesWriter && waited < Timeout && _state.SourcesOf(service.Definition.Group).Any(HasNoNode))
+        if (choosesWriter && waited < view.Timeout && view.State.SourcesOf(service.Definition.Group).Any(HasNoNode))
             return null;
-        ServiceCheck? check = service.Definition.CheckIn(_state.StateVersion);
+        ServiceCheck? check = service.Definition.CheckIn(view.State.StateVersion);
         TimeSpan checkTime = TimeSpan.FromMilliseconds(check is null ? 0 : check.Rise * check.TimeoutMs);
-        bool isLate = waited >= Timeout + Timeout + (choosesWriter ? checkTime : TimeSpan.Zero);
-        bool takesUnnamed = waited >= Interval + UnnamedChecksTime;
+        bool isLate = waited >= view.Timeout + view.Timeout + (choosesWriter ? checkTime : TimeSpan.Zero);
+        bool takesUnnamed = waited >= view.Interval + UnnamedChecksTime;
         bool isComplete = true, isServed = false;
         List<NodeIndex> passed = [];
-        foreach (NodeRecord node in _state.Nodes.Values.Where(service.Definition.Includes))
+        foreach (NodeRecord node in view.State.Nodes.Values.Where(service.Definition.Includes))
         {
-            if (node.Place is null || _trackers.GetValueOrDefault(node.Name)?.Find(node.Instance) is not { IsLeaving: false } process)
+            if (node.Place is null || view.ProcessOf(node) is not { IsLeaving: false } process)
                 continue;
-            if (IsSilent(process, now))
+            if (view.IsSilent(process, now))
             {
                 // A guard keeps it, because the fault may be that of this leader. A static node is silent until its first checks end.
                 isComplete &= !node.InRing && !(choosesWriter && node is { IsStatic: true, Phase: NodePhase.Probing });
@@ -183,11 +164,11 @@ public sealed partial class NodeHealthEvaluator
         }
 
         // The former check must not pause for ever because a result is missing.
-        bool givesUp = service.Pending!.Former is not null && waited >= Timeout + Timeout + UnnamedChecksTime + checkTime;
+        bool givesUp = service.Pending!.Former is not null && waited >= view.Timeout + view.Timeout + UnnamedChecksTime + checkTime;
         return isComplete || isServed || givesUp ? [.. passed] : null;
     }
 
-    private bool HasNoNode(NodeSource source) => !_state.Nodes.Values.Any(
+    private bool HasNoNode(NodeSource source) => !view.State.Nodes.Values.Any(
         node => node.Name.StartsWith(source.Name, StringComparison.Ordinal)
             && node.Definition is { } definition && source.Owns(definition));
 
@@ -202,6 +183,34 @@ public sealed partial class NodeHealthEvaluator
         if (!last.NotServing.Contains(service))
             return true;
         return last.Draining.Contains(service) && node.Passes(service);
+    }
+
+    private RetryCheck? DecideRetry(AwaitedCheck awaited, ServiceRecord service, TimeSpan now)
+    {
+        if (!awaited.CountsUnnamed && now - awaited.Since >= view.Interval + UnnamedChecksTime)
+        {
+            awaited.CountsUnnamed = true;
+            foreach (NodeRecord node in view.State.Nodes.Values.Where(service.Includes))
+                view.Enqueue(view[node.Name]);
+        }
+
+        long delay = Math.Min(RetryDelayMin.Ticks << Math.Min(awaited.Retries, 8), RetryDelayMax.Ticks);
+        if ((now - awaited.Since).Ticks < (service.HasUsableNodes ? delay : RetryDelayMin.Ticks))
+            return null;
+        return HeldChangeRules.Deciding(service, view.State).Any(node => MayPass(awaited, service, node, now))
+            ? new RetryCheck(service.Name, awaited.Change, Force: false)
+            : null;
+    }
+
+    /// <summary>Whether a node that could get connections passes the trial, or cannot run one.</summary>
+    private bool MayPass(AwaitedCheck awaited, ServiceRecord service, NodeRecord node, TimeSpan now)
+    {
+        bool isWanted = node is { Draining: false, EffectiveWeight: > 0, Phase: not NodePhase.Blacklisted };
+        if (!isWanted || service.WeightOf(node) == 0)
+            return false;
+        if (view.ProcessOf(node) is not { Last: { } last, IsLeaving: false } process || view.IsSilent(process, now))
+            return false;
+        return !MayBeOfPendingCheck(last, service) && (last.PassedTrials?.Contains(service.Name) ?? awaited.CountsUnnamed);
     }
 
     /// <param name="since">When this leader first saw the change.</param>

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
@@ -6,20 +5,26 @@ using GaleLb.State.Nodes;
 
 namespace GaleLb.Decisions.Health;
 
-// Turns what is known about one node into a command. NodeHealthEvaluator.cs has the overview, and records the heartbeats.
-public sealed partial class NodeHealthEvaluator
+/// <summary>Turns what is known about one node into a command. <see cref="NodeHealthEvaluator"/> has the overview.</summary>
+internal sealed class NodeDecider(LeaderView view, PendingChecks checks, SparedNodes spared, NodeProbes probes, PortProbes ports)
 {
+    private readonly NameClaims _claims = new(view);
+    private readonly Writers _writers = new(view);
+    private readonly ServiceHealth _services = new(view, checks);
+
+    public static bool IsDrained(NodeRecord record) => record.Draining || record.EffectiveWeight == 0 || !record.DrainRequests.IsEmpty;
+
     /// <summary>Decides about one node and sets its next deadline.</summary>
-    private Command? DecideNode(NodeHealthTracker tracker, LogTime logTimeNow, TimeSpan now)
+    public Command? Decide(NodeHealthTracker tracker, LogTime logTimeNow, TimeSpan now)
     {
-        if (!ReferenceEquals(_trackers.GetValueOrDefault(tracker.Name), tracker))
+        if (!ReferenceEquals(view.Find(tracker.Name), tracker))
             return null;
-        NodeRecord? record = _state.FindNode(tracker.Name);
+        NodeRecord? record = view.State.FindNode(tracker.Name);
         tracker.Record = record;
-        tracker.RemoveRivalsSilentSince(now - Timeout, record?.Instance);
+        tracker.RemoveRivalsSilentSince(now - view.Timeout, record?.Instance);
         if (record is null && tracker.Processes.Count == 0)
         {
-            _trackers.Remove(tracker.Name);
+            view.Remove(tracker.Name);
             return null;
         }
 
@@ -29,18 +34,18 @@ public sealed partial class NodeHealthEvaluator
         if (tracker.InFlight is { } waiting && now < waiting.RetryAt)
         {
             tracker.IsSteady = false;
-            _wheel.Schedule(tracker, waiting.RetryAt);
+            view.Schedule(tracker, waiting.RetryAt);
             return null;
         }
 
-        Command? command = record is null ? DecideUnregistered(tracker, now) : DecideRegistered(tracker, record, logTimeNow, now);
+        Command? command = record is null ? _claims.DecideUnregistered(tracker, now) : DecideRegistered(tracker, record, logTimeNow, now);
         if (command is NodeDecision decision && decision.Node == tracker.Name)
             tracker.InFlight = InFlight.After(tracker.InFlight, seen, now);
         bool isHealthy = record is { Phase: NodePhase.Routable, IsSuspect: false, DrainRequests.IsEmpty: true };
         bool hasOneStableProcess =
-            tracker.Processes is [{ Refusal: null } only] && only.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
+            tracker.Processes is [{ Refusal: null } only] && only.PassesSinceNotServingChanged >= view.Settings.ChecksBeforeRouting;
         tracker.IsSteady = command is null && isHealthy && hasOneStableProcess;
-        _wheel.Schedule(tracker, NextDeadline(tracker, record, logTimeNow, now));
+        view.Schedule(tracker, NextDeadline(tracker, record, logTimeNow, now));
         return command;
     }
 
@@ -50,15 +55,15 @@ public sealed partial class NodeHealthEvaluator
         NodeInstance process = tracker.Registered(record.Instance, now);
         if (process.IsLeaving && record.Phase is (NodePhase.Routable or NodePhase.Probing))
             return new NodeDown(record.Name, record.LastChange, DownReason.Leaving);
-        if (DecideRivals(tracker, record, process, now) is { } takeover)
+        if (_claims.DecideRivals(tracker, record, process, now) is { } takeover)
             return takeover;
         if (tracker.IsReached)
             process.NoteAnswered();
-        bool silent = process.IsUnanswered || IsSilent(process, now);
+        bool silent = process.IsUnanswered || view.IsSilent(process, now);
         return record.Phase switch
         {
             NodePhase.Routable or NodePhase.Probing =>
-                DecideUp(tracker, record, process, silent, logTimeNow, now) ?? DecideClosedPorts(tracker, record),
+                DecideUp(tracker, record, process, silent, logTimeNow, now) ?? ports.DecideClosedPorts(tracker, record),
             NodePhase.Down => DecideDown(tracker, record, process, silent, logTimeNow, now),
             _ => (silent ? null : DecideBlacklisted(tracker, record, process, now)) ?? DecideFlows(record, logTimeNow),
         };
@@ -70,13 +75,12 @@ public sealed partial class NodeHealthEvaluator
     /// </summary>
     private Command? DecideBlacklisted(NodeHealthTracker tracker, NodeRecord record, NodeInstance process, TimeSpan now)
     {
-        if (!process.IsServing || IsBanned(record))
+        if (!process.IsServing || _claims.IsBanned(record))
             return null;
-        return Describes(process, record) is false ? Claim(tracker, process, record.LastChange, now) : DecideServices(record, process);
+        return process.Describes(record) is false
+            ? _claims.Claim(tracker, process, record.LastChange, now)
+            : _services.DecideServices(record, process);
     }
-
-    /// <summary>Whether an operator has banned the node.</summary>
-    private bool IsBanned(NodeRecord record) => _state.Blacklist.GetValueOrDefault(record.Name) is { Ordered: true };
 
     /// <summary>
     /// Decides about a routable or probing node. A failure goes before a changed description, and that before a promotion.
@@ -84,34 +88,34 @@ public sealed partial class NodeHealthEvaluator
     private Command? DecideUp(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance process, bool silent, LogTime logTimeNow, TimeSpan now)
     {
-        if (silent || Counted(process, record) is { Status: not ServingStatus.Serving })
+        if (silent || checks.Counted(process, record) is { Status: not ServingStatus.Serving })
         {
             // A node that was put on probation without a heartbeat has not failed again.
             bool neverHeard = record.Phase == NodePhase.Probing && (process.Last is null || process.HeardAt <= tracker.ProbationAt);
             if (silent && neverHeard && record.IsStatic)
                 return null; // The replicas have not finished its first checks.
             bool hasTimedOut = silent && !process.IsUnanswered;
-            if (hasTimedOut && IsWriter(record) && AreOthersTimingOut(record, now))
+            if (hasTimedOut && _writers.IsWriter(record) && _writers.AreOthersTimingOut(record, now))
                 return null;
             DownReason reason = silent ? ReasonOfSilence(process, neverHeard) : ReasonOfFailedCheck(record, process);
             FailureEvidence evidence = EvidenceOf(tracker, process, reason);
             bool isOnlySilent = hasTimedOut && evidence == FailureEvidence.Silence;
-            return isOnlySilent && FindServicesInNeed(tracker, record, process, now) is [_, ..] services
-                ? DecideSpared(tracker, record, services, logTimeNow)
+            return isOnlySilent && spared.FindServicesInNeed(tracker, record, process, now) is [_, ..] services
+                ? spared.Decide(tracker, record, services, logTimeNow)
                 : DecideFailure(record, reason, evidence, logTimeNow);
         }
 
         if (process.Last is null)
             return null;
         if (record.IsSuspect)
-            return AwaitsWriter(record, process, now) ? null : new NodeSuspectCleared(record.Name, record.LastChange);
-        if (Describes(process, record) is false)
-            return Claim(tracker, process, record.LastChange, now);
-        if (DecideBothAddresses(record, process, process.Last) is { } health)
+            return _writers.AwaitsWriter(record, process, now) ? null : new NodeSuspectCleared(record.Name, record.LastChange);
+        if (process.Describes(record) is false)
+            return _claims.Claim(tracker, process, record.LastChange, now);
+        if (_services.DecideBothAddresses(record, process, process.Last) is { } health)
             return health;
         if (record.Phase == NodePhase.Probing)
-            return process.Passes >= Settings.ChecksBeforeRouting ? new NodeRoutable(record.Name, record.LastChange) : null;
-        return record.Fails > 0 && logTimeNow.Since(record.PhaseSince) >= Settings.BlackListExpiryMs
+            return process.Passes >= view.Settings.ChecksBeforeRouting ? new NodeRoutable(record.Name, record.LastChange) : null;
+        return record.Fails > 0 && logTimeNow.Since(record.PhaseSince) >= view.Settings.BlackListExpiryMs
             ? new NodeFailsReset(record.Name, record.LastChange)
             : null;
     }
@@ -122,7 +126,7 @@ public sealed partial class NodeHealthEvaluator
     /// </summary>
     private NodeDecision? DecideFailure(NodeRecord record, DownReason reason, FailureEvidence evidence, LogTime logTimeNow)
     {
-        if (record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow, evidence) is not null)
+        if (record.IsSuspect && EjectionGuard.Hold(view.State, record, logTimeNow, evidence) is not null)
             return null;
         return evidence switch
         {
@@ -159,16 +163,14 @@ public sealed partial class NodeHealthEvaluator
         return record.DrainRequests.IsEmpty ? DownReason.NotServing : DownReason.Leaving;
     }
 
-    private static bool IsDrained(NodeRecord record) => record.Draining || record.EffectiveWeight == 0 || !record.DrainRequests.IsEmpty;
-
     /// <summary>Decides whether a node that is down returns, gets another reason, loses its open connections, or is forgotten.</summary>
     private Command? DecideDown(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance process, bool silent, LogTime logTimeNow, TimeSpan now)
     {
-        if (!silent && process.IsServing && !MayPredateFailedClients(tracker, record, process))
+        if (!silent && process.IsServing && !probes.MayPredateFailedClients(tracker, record, process))
         {
-            return record.Place is null || Describes(process, record) is false
-                ? Claim(tracker, process, record.LastChange, now)
+            return record.Place is null || process.Describes(record) is false
+                ? _claims.Claim(tracker, process, record.LastChange, now)
                 : new NodeReturned(record.Name, record.LastChange);
         }
 
@@ -180,19 +182,8 @@ public sealed partial class NodeHealthEvaluator
             return refused;
         if (!silent || record.IsStatic)
             return null;
-        bool isDownForLong = logTimeNow.Since(record.PhaseSince) >= Settings.ForgetAfterMs;
+        bool isDownForLong = logTimeNow.Since(record.PhaseSince) >= view.Settings.ForgetAfterMs;
         return isDownForLong && IsSilentForLong(record, process, now) ? new NodeForget(record.Name, record.LastChange) : null;
-    }
-
-    /// <summary>
-    /// Whether a passed check may be from before the clients failed. The node would then return, and its next check would count as a second
-    /// failure.
-    /// </summary>
-    private bool MayPredateFailedClients(NodeHealthTracker tracker, NodeRecord record, NodeInstance process)
-    {
-        if (record.DownReason != DownReason.Unanswered)
-            return false;
-        return record.IsStatic ? process.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, process, process.Last!);
     }
 
     /// <summary>
@@ -202,56 +193,13 @@ public sealed partial class NodeHealthEvaluator
     /// </summary>
     private bool IsSilentForLong(NodeRecord record, NodeInstance process, TimeSpan now) =>
         (process.Last is null && record.DownReason is not (DownReason.NotServing or DownReason.Drained))
-        || now - process.HeardAt >= TimeSpan.FromMilliseconds(Settings.ForgetAfterMs);
+        || now - process.HeardAt >= TimeSpan.FromMilliseconds(view.Settings.ForgetAfterMs);
 
     /// <summary>Returns the command that ends the connections of a down or blacklisted node, once their grace period is over.</summary>
     private NodeFlowsRefused? DecideFlows(NodeRecord record, LogTime logTimeNow) =>
-        !record.FlowsRefused && logTimeNow.Since(record.PhaseSince) >= Settings.FlowGraceMs
+        !record.FlowsRefused && logTimeNow.Since(record.PhaseSince) >= view.Settings.FlowGraceMs
             ? new NodeFlowsRefused(record.Name, record.LastChange)
             : null;
-
-    /// <summary>
-    /// Removes a service as soon as its check fails or asks for a drain, and restores it after checks_before_routing passes.
-    /// </summary>
-    private NodeDecision? DecideServices(NodeRecord record, NodeInstance process)
-    {
-        Heartbeat last = Counted(process, record)!;
-        // gale-node also checks services whose lists leave it out.
-        ImmutableArray<string> reported =
-            last.NotServing.RemoveAll(name => _state.FindService(name)?.Lists(record.Name) == false);
-        if (last.Draining.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
-            return null;
-        bool calm = process.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
-        ImmutableArray<string> next = calm ? reported : NodeDescription.Canonical(reported.AddRange(record.NotServing));
-        ImmutableArray<string> draining = [.. next.Where(s => (reported.Contains(s) ? last.Draining : record.DrainRequests).Contains(s))];
-        bool isSame = next.AsSpan().SequenceEqual(record.NotServing.AsSpan())
-            && draining.AsSpan().SequenceEqual(record.DrainRequests.AsSpan())
-            && record.IsDrainRequested == _state.AsksForDrain(record);
-        if (isSame)
-            return null;
-        return draining.IsEmpty && record.DrainRequests.IsEmpty
-            ? new NodeServiceHealth(record.Name, record.LastChange, next)
-            : new NodeDrainRequests(record.Name, record.LastChange, next, draining);
-    }
-
-    /// <summary>
-    /// Whether the record is as the last heartbeat says; null without one. Results of checks do not change a static node.
-    /// </summary>
-    private static bool? Describes(NodeInstance process, NodeRecord record)
-    {
-        if (process.Description is not { } description)
-            return null;
-        if (record.IsStatic)
-            return true;
-        bool hasSameEndpoint =
-            record.Place is not null && description.Address.Equals(record.Place.Address) && description.Port == record.Port;
-        if (!hasSameEndpoint)
-            return false;
-        bool hasSameCapacity = description.Weight == record.Weight && description.MaxConnections == record.MaxConnections;
-        return hasSameCapacity && description.Services.AsSpan().SequenceEqual(record.Services.AsSpan());
-    }
-
-    private bool IsSilent(NodeInstance process, TimeSpan now) => now - process.HeardAt >= Timeout;
 
     /// <summary>Returns when the node needs its next decision if no heartbeat arrives.</summary>
     private TimeSpan NextDeadline(NodeHealthTracker tracker, NodeRecord? record, LogTime logTimeNow, TimeSpan now)
@@ -261,8 +209,8 @@ public sealed partial class NodeHealthEvaluator
             next = inFlight.RetryAt;
         foreach (NodeInstance process in tracker.Processes)
         {
-            if (!IsSilent(process, now))
-                Earlier(process.HeardAt + Timeout);
+            if (!view.IsSilent(process, now))
+                Earlier(process.HeardAt + view.Timeout);
             else if (record is { InRing: true, IsSuspect: false })
                 Earlier(now); // Writers that wait for other nodes to time out must follow them with one entry.
         }
@@ -270,18 +218,18 @@ public sealed partial class NodeHealthEvaluator
         if (record is not null)
         {
             if (record.SuspectSince is { } suspect)
-                EarlierInLog(suspect.Plus(Settings.ChecksTimeoutMs), orAfter: Settings.ChecksTimeoutMs);
+                EarlierInLog(suspect.Plus(view.Settings.ChecksTimeoutMs), orAfter: view.Settings.ChecksTimeoutMs);
             if (record.IsSpared)
-                Earlier(now + Interval); // Another node may become healthy.
+                Earlier(now + view.Interval); // Another node may become healthy.
             if (record.Phase is NodePhase.Down or NodePhase.Blacklisted && !record.FlowsRefused)
-                EarlierInLog(record.PhaseSince.Plus(Settings.FlowGraceMs), orAfter: Settings.ChecksTimeoutMs);
+                EarlierInLog(record.PhaseSince.Plus(view.Settings.FlowGraceMs), orAfter: view.Settings.ChecksTimeoutMs);
             if (record.Phase == NodePhase.Down)
-                EarlierInLog(record.PhaseSince.Plus(Settings.ForgetAfterMs), orAfter: Settings.ChecksTimeoutMs);
+                EarlierInLog(record.PhaseSince.Plus(view.Settings.ForgetAfterMs), orAfter: view.Settings.ChecksTimeoutMs);
             if (record is { Phase: NodePhase.Routable, Fails: > 0 })
-                EarlierInLog(record.PhaseSince.Plus(Settings.BlackListExpiryMs), orAfter: Settings.ChecksTimeoutMs);
+                EarlierInLog(record.PhaseSince.Plus(view.Settings.BlackListExpiryMs), orAfter: view.Settings.ChecksTimeoutMs);
         }
 
-        return next == TimeSpan.MaxValue ? now + Timeout : next;
+        return next == TimeSpan.MaxValue ? now + view.Timeout : next;
 
         void Earlier(TimeSpan deadline) => next = deadline < next ? deadline : next;
 

@@ -6,10 +6,11 @@ using GaleLb.State.Nodes;
 
 namespace GaleLb.Decisions.Health;
 
-public sealed partial class NodeHealthEvaluator
+/// <summary>Decides which process gets the name and the address of a node.</summary>
+internal sealed class NameClaims(LeaderView view)
 {
     /// <summary>Registers the first process that uses a name without a record, and rejects the others.</summary>
-    private Command? DecideUnregistered(NodeHealthTracker tracker, TimeSpan now)
+    public Command? DecideUnregistered(NodeHealthTracker tracker, TimeSpan now)
     {
         Command? command = null;
         NodeInstance? first = null;
@@ -35,7 +36,7 @@ public sealed partial class NodeHealthEvaluator
     /// name until it leaves or is silent for checks_timeout. A process at the same address is its restart and waits only until one
     /// heartbeat is missing. Without that wait, two processes that run at the same time would take the name from each other in turns.
     /// </summary>
-    private Command? DecideRivals(NodeHealthTracker tracker, NodeRecord record, NodeInstance registered, TimeSpan now)
+    public Command? DecideRivals(NodeHealthTracker tracker, NodeRecord record, NodeInstance registered, TimeSpan now)
     {
         registered.Refusal = null;
         if (tracker.Processes.Count == 1)
@@ -47,7 +48,7 @@ public sealed partial class NodeHealthEvaluator
             bool samePlace = record.Place is not null && description.Address.Equals(record.Place.Address);
             TimeSpan silence = now - registered.HeardAt;
             bool hasRestarted = samePlace && HasMissedHeartbeat(registered, now);
-            bool isNameFree = registered.IsLeaving || silence >= Timeout || hasRestarted;
+            bool isNameFree = registered.IsLeaving || silence >= view.Timeout || hasRestarted;
             if (record.IsStatic || !isNameFree)
                 RefuseName(tracker, rival, registered, now);
             else if (rival.HeardAt < registered.HeardAt)
@@ -65,28 +66,28 @@ public sealed partial class NodeHealthEvaluator
     /// Registers a process with its own description, unless another node has the same address and is static or not silent. The silence of
     /// a static node only means that results of the replicas are missing.
     /// </summary>
-    private Command? Claim(NodeHealthTracker tracker, NodeInstance process, LogIndex seen, TimeSpan now)
+    public Command? Claim(NodeHealthTracker tracker, NodeInstance process, LogIndex seen, TimeSpan now)
     {
         NodeDescription description = process.Description!;
         process.Refusal = description.Check() is { } wrong
             ? $"{wrong.Field}: {wrong.Message}"
-            : StateSize.FindExcess(_state, tracker.Name, description);
+            : StateSize.FindExcess(view.State, tracker.Name, description);
         if (process.Refusal is not null)
             return null;
-        if (seen == LogIndex.Zero && _state.Nodes.Count >= ForwardingTable.NodesMax - 1)
+        if (seen == LogIndex.Zero && view.State.Nodes.Count >= ForwardingTable.NodesMax - 1)
         {
             process.Refusal = $"{ForwardingTable.NodesMax - 1} nodes are registered, which is the maximum";
             return null;
         }
 
         NodeRecord? occupant =
-            _state.NodesAt(description.Address).FirstOrDefault(n => n.Name != tracker.Name && !n.Yields(description.Address));
+            view.State.NodesAt(description.Address).FirstOrDefault(n => n.Name != tracker.Name && !n.Yields(description.Address));
         if (occupant is null)
             return new NodeRegister(tracker.Name, seen, description, process.IsServing);
 
-        NodeHealthTracker occupantTracker = _trackers[occupant.Name];
+        NodeHealthTracker occupantTracker = view[occupant.Name];
         TimeSpan silence = now - (occupantTracker.Find(occupant.Instance)?.HeardAt ?? now);
-        if (occupant.IsStatic || silence < Timeout)
+        if (occupant.IsStatic || silence < view.Timeout)
         {
             process.Refusal = $"address {description.Address} is held by node '{occupant.Name}'";
             Notify(occupantTracker, process, $"node '{tracker.Name}' claims this node's address {description.Address} and is refused", now);
@@ -116,7 +117,7 @@ public sealed partial class NodeHealthEvaluator
     }
 
     private bool HasMissedHeartbeat(NodeInstance process, TimeSpan now) =>
-        now - process.HeardAt >= Interval + TimeSpan.FromTicks(Interval.Ticks / 2);
+        now - process.HeardAt >= view.Interval + TimeSpan.FromTicks(view.Interval.Ticks / 2);
 
     private static void Notify(NodeHealthTracker tracker, NodeInstance rival, string notice, TimeSpan now)
     {
@@ -124,4 +125,7 @@ public sealed partial class NodeHealthEvaluator
         tracker.NoticeAt = now;
         tracker.NoticeAbout = rival;
     }
+
+    /// <summary>Whether an operator has banned the node.</summary>
+    public bool IsBanned(NodeRecord record) => view.State.Blacklist.GetValueOrDefault(record.Name) is { Ordered: true };
 }

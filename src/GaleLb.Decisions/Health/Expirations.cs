@@ -9,7 +9,8 @@ using GaleLb.State.Services;
 
 namespace GaleLb.Decisions.Health;
 
-public sealed partial class NodeHealthEvaluator
+/// <summary>Proposes the end of everything that lasts for a fixed time. Each leader begins with a new one.</summary>
+internal sealed class Expirations
 {
     /// <summary>Above this many nodes, records whose address was taken over are removed without waiting for forget_after.</summary>
     private const int CrowdedFrom = ForwardingTable.NodesMax / 4 * 3;
@@ -25,9 +26,8 @@ public sealed partial class NodeHealthEvaluator
     /// Ends blacklistings, retired slots, departures and blocks whose time is over, raises the weights of starting nodes, and removes
     /// replaced nodes if the cluster is nearly full.
     /// </summary>
-    private void ProposeExpirations(ImmutableArray<Command>.Builder commands, LogTime logTimeNow, TimeSpan now)
+    public void Propose(ClusterState state, ImmutableArray<Command>.Builder commands, LogTime logTimeNow, TimeSpan now)
     {
-        ClusterState state = _state;
         // Machines that return at their old addresses under new names could otherwise fill the cluster within forget_after.
         if (state.Nodes.Count >= CrowdedFrom)
         {
@@ -40,7 +40,7 @@ public sealed partial class NodeHealthEvaluator
         _blacklist.Collect(
             state.Blacklist, state.Blacklist.Values, e => e.Until, e => new BlacklistExpired(e.Node, e.LastChange), commands, logTimeNow,
             now);
-        long grace = Settings.FlowGraceMs;
+        long grace = state.NodeHealth.FlowGraceMs;
         _retired.Collect(
             state.Retired, state.Retired.Values, r => r.Since.Plus(grace), r => new PlaceReleased(r.Place.Index, r.Place.Generation),
             commands, logTimeNow, now);
@@ -52,15 +52,5 @@ public sealed partial class NodeHealthEvaluator
         _starts.Collect(
             state.Services, state.Services.Values, s => s.SlowStart.NextStepAt(s.Definition.SlowStartMs), s => new AdvanceSlowStart(s.Name),
             commands, logTimeNow, now);
-    }
-
-    private void ForgetExpirations()
-    {
-        _displaced.Forget();
-        _departures.Forget();
-        _blacklist.Forget();
-        _retired.Forget();
-        _blocks.Forget();
-        _starts.Forget();
     }
 }
