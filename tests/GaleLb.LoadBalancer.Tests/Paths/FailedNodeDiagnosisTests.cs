@@ -92,6 +92,16 @@ public sealed class FailedNodeDiagnosisTests
     }
 
     [Fact]
+    public async Task Run_Suspect_IsComparedNeitherWithSuspectsNorWithNodesThatAreDown()
+    {
+        await using NodeSide side = Start("tcp");
+        _ports.Finds = (_, node) => node == "down" ? PortState.Open : PortState.Absent;
+
+        (await RunAsync(side, "suspect")).Should().Be(NodeReach.Unknown);
+        _ports.Probed.Should().BeEquivalentTo("suspect", "suspect", "healthy");
+    }
+
+    [Fact]
     public async Task Run_UnansweredSuspect_IsNotReachedByTheServiceOfWhichItIsAStandby()
     {
         await using NodeSide side = Start("tcp backup", suspicion: DownReason.Unanswered);

@@ -46,6 +46,22 @@ public sealed class NodeChecksTests : IDisposable
         _reports.Should().HaveCount(reports);
     }
 
+    [Theory]
+    [InlineData("/bin/true", false, ServingStatus.Serving)]
+    [InlineData("/bin/false", false, ServingStatus.NotServing)]
+    [InlineData("/bin/true", true, ServingStatus.NotServing)]
+    public async Task UseAsync_OwnCheckAndAClosedPort_TriesThePortOnlyIfTheServiceRequiresIt(
+        string program, bool requiresCheck, ServingStatus expected)
+    {
+        await using NodeChecks checks = Create(_options.HealthCheck with { Exec = [program] });
+        ServiceConfig web = new(Web) { RequiresCheck = requiresCheck, Check = requiresCheck ? new() { Type = "tcp" } : null };
+
+        ServiceReport report = await checks.UseAsync([web], IPAddress.Loopback, CancellationToken.None);
+
+        report.Status.Should().Be(expected);
+        report.NotServing.Should().BeEmpty();
+    }
+
     [Fact]
     public async Task UseAsync_ProgramFailsOnceWhileTheCheckRestarts_StaysServing()
     {

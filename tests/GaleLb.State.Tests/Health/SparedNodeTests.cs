@@ -53,6 +53,29 @@ public sealed class SparedNodeTests
         simulation.Run(5).Ring("web").Should().Equal("n1");
     }
 
+    [Theory]
+    [InlineData(true, "n2")]
+    [InlineData(false, "n1")]
+    public void Silence_BesideABackupOrADrainedNode_YieldsOnlyToTheBackup(bool isBackup, string ring)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        Command change = isBackup ? new ReplaceService(Cluster.Web with { BackupNodes = ["n2"] }) : new DrainNode("n2", Force: false);
+        simulation.Apply(change).IsOk.Should().BeTrue();
+
+        Block(simulation.Run(5), "n1").Run(60).Ring("web").Should().Equal(ring);
+    }
+
+    [Fact]
+    public void SparedNode_AnotherIsHeardButStillASuspect_Stays()
+    {
+        HealthSimulation simulation = SilentPair();
+        simulation.Losing = command => command is NodeSuspectCleared;
+
+        simulation["n2"].Silent = false;
+
+        simulation.Run(30).Ring("web").Should().Equal("n1", "n2");
+    }
+
     [Fact]
     public void Silence_OfOneServiceInALargerCluster_KeepsItsNodesOnlyThere()
     {

@@ -67,6 +67,18 @@ public sealed class DefaultUdpCheckTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Ring_TheOnlySilentPortIsOnAMachineWithoutSignsOfLife_KeepsTheNodeThatRefuses()
+    {
+        await StartAsync(ForwardingMode.L2, isUpgrade: false, "open", "open");
+        _side.Checks.Listen = (_, _, _) => Task.FromResult(new MachineSigns(LifeSigns.None));
+        await RunAsync("open", "open", seconds: 10);
+
+        await RunAsync("closed", "open", seconds: 20);
+
+        Ring().Should().Be("a b");
+    }
+
+    [Fact]
     public async Task Findings_NodesWithAnIgnoredRefusalAreRemoved_End()
     {
         await StartAsync(ForwardingMode.L3, isUpgrade: false, "closed", "closed");
