@@ -1,6 +1,5 @@
 using System.Net;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;

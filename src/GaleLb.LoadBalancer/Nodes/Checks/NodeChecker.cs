@@ -10,7 +10,6 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 

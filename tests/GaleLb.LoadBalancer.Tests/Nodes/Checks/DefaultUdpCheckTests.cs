@@ -7,7 +7,6 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
-using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes.Checks;
 
