@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
- * Moves flows to a new table: from one of another size, or from that of an earlier release. Loaded only by a start that finds such a
- * table, and not attached: user space runs one of the programs (BPF_PROG_TEST_RUN) over the whole former table while packets use the old
- * or the new one.
+ * Moves flows to a table of another size. Loaded only by a start that changes the size, and not attached: user space runs the program
+ * (BPF_PROG_TEST_RUN) over the whole former table while packets use the old or the new one.
  */
 #include <linux/bpf.h>
 #include <bpf/bpf_helpers.h>
@@ -60,32 +59,6 @@ struct {
 	__type(key, __u32);
 	__type(value, struct gale_cookie_flows);
 } former_cookies SEC(".maps");
-
-/* The table of earlier releases: each flow had an entry for each direction. */
-enum { ENTRIES = 31 };
-
-struct gale_entry {
-	struct gale_flow_key key;
-	struct gale_flow flow;
-	__u32 version; /* odd while key and flow are being replaced */
-	__u32 zero[5];
-};
-
-struct gale_entry_set {
-	struct gale_entry entry[ENTRIES];
-	__u16 tag[ENTRIES + 1]; /* 0: the entry is free */
-	__u16 rank[ENTRIES + 1];
-};
-
-_Static_assert(sizeof(struct gale_entry_set) == 4096, "as earlier releases have it");
-
-struct {
-	__uint(type, BPF_MAP_TYPE_ARRAY);
-	__uint(max_entries, 1);
-	__uint(map_flags, BPF_F_MMAPABLE);
-	__type(key, __u32);
-	__type(value, struct gale_entry_set);
-} former_entries SEC(".maps");
 
 /* Updates a flow that has already been moved, with what its packets have changed in the former table since then. */
 static __always_inline void move_changes(const struct flow_args *args)
@@ -171,46 +144,6 @@ int gale_move(struct xdp_md *ctx)
 	memory_fence();
 	if (!(version & 1) && version == *(volatile __u32 *)&slot->version)
 		move_flow(counts, args, cookies);
-	return XDP_DROP;
-}
-
-SEC("xdp")
-int gale_move_entries(struct xdp_md *ctx)
-{
-	struct flow_args *args = flow_args(FLOW_ARGS_SWEEP);
-	__u32 zero = 0, number, version;
-	struct gale_entry_set *set;
-	struct gale_entry *entry;
-	struct gale_move *counts;
-	__u64 index;
-
-	counts = bpf_map_lookup_elem(&move, &zero);
-	if (!counts || !args)
-		return XDP_DROP;
-	number = counts->next >> SLOT_BITS;
-	index = counts->next & SLOT_MASK;
-	set = bpf_map_lookup_elem(&former_entries, &number);
-	if (!set)
-		return XDP_DROP;
-	counts->next++;
-	if (index >= ENTRIES || !*mark_at(set->tag, index))
-		return XDP_DROP;
-	asm volatile("" : "+r"(index));
-	entry = (struct gale_entry *)set + (index & SLOT_MASK);
-	version = *(volatile __u32 *)&entry->version;
-	memory_fence();
-	args->key = entry->key;
-	args->flow = entry->flow;
-	memory_fence();
-	if (version & 1 || version != *(volatile __u32 *)&entry->version || args->flow.direction != GALE_FLOW_FORWARD)
-		return XDP_DROP;
-	/*
-	 * The node may have sent packets since the client's last one: their time is in the other entry. A flow in TIME_WAIT may have lost
-	 * that entry and its port to another flow.
-	 */
-	if (!state_is_evictable(args->flow.state))
-		args->flow.last_seen_ms = bpf_ktime_get_ns() / 1000000;
-	move_flow(counts, args, false);
 	return XDP_DROP;
 }
 

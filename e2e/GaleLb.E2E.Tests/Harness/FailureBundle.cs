@@ -62,10 +62,8 @@ public static class FailureBundle
         foreach (var pin in Directory.Exists(Topology.Pins) ? Directory.EnumerateFiles(Topology.Pins, "*", SearchOption.AllDirectories)
             : [])
         {
-            // Skip the flow table, also that of the last release: its elements are tens of megabytes long. The list of connections contains
-            // the same information.
-            if (Path.GetFileName(pin) is "flow_table" or "flow_addresses" or "flow_ports" or "proxy_checks" or "flows" or "cookie_flows"
-                or "floods")
+            // Skip the flow table: its elements are tens of megabytes long. The list of connections contains the same information.
+            if (Path.GetFileName(pin) is "flow_table" or "flow_addresses" or "flow_ports" or "proxy_checks" or "cookie_flows" or "floods")
             {
                 continue;
             }

@@ -173,7 +173,6 @@ public sealed partial class KernelDataPlane
         _prompter.Start();
         _attachments.DetachUnused(_setup.Pins);
         _linkWriter.WriteFirstMac();
-        _setup.Pins.RemoveFormerMaps();
         if (_leased.Moving is null)
             _leased.ForgetLeases();
         _machine.ShareMachine(_setup.IsSharedAtStart);
@@ -200,9 +199,6 @@ public sealed partial class KernelDataPlane
         }
 
         _leased.Moving?.ReleaseAll(_host.AnswersForLoopback);
-        using Rollback opened = new();
-        if (PinDirectory.Has(_setup.Pins.TcPrivateProgram))
-            ProgramOrder.LeaveFilters(_machine.Placements(opened), _machineRequests);
     }
 
     private MachineFilters CreateMachineFilters(NetworkSnapshot network) => new(

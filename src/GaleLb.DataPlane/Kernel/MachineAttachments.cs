@@ -101,7 +101,7 @@ internal sealed class MachineAttachments(
     }
 
     /// <summary>Lists all TC programs of this replica with their places. The caller holds the main lock.</summary>
-    public TcPlacement[] Placements(Rollback opened) =>
+    private TcPlacement[] Placements(Rollback opened) =>
         [.. attachments.Placements(opened), .. filters.Placements(_shouldShare, _shouldFence)];
 
     public void Dispose() => _groups.Dispose();

@@ -32,9 +32,6 @@ public static class GaleObject
     /// </summary>
     public const string Move = "gale_move";
 
-    /// <summary>Like <see cref="Move"/>, for the flow table of an earlier release.</summary>
-    public const string MoveEntries = "gale_move_entries";
-
     /// <summary>In <see cref="OpenCopies"/>: inserts one copy of another replica's flow per run. It is not attached.</summary>
     public const string Copy = "gale_copy";
 
@@ -44,7 +41,7 @@ public static class GaleObject
     /// <summary>Maps that each load of the programs has for itself. They are not pinned.</summary>
     public static IReadOnlyList<string> OwnMaps { get; } =
         ["cpu_memories", "former_table", "former_addresses", "former_starts", "former_cookies",
-            "former_entries", "move", "copies", "copying", "node_ports", "closings", "datagram_parts"];
+            "move", "copies", "copying", "node_ports", "closings", "datagram_parts"];
 
     /// <summary>Opens the object without loading it.</summary>
     public static BpfObject Open(PublicHook hook) => EmbeddedObject.Open(hook == PublicHook.Xdp ? "galelb" : "galelb_tc");
@@ -52,7 +49,7 @@ public static class GaleObject
     /// <summary>Opens the same programs, compiled with tracing.</summary>
     public static BpfObject OpenTraced(PublicHook hook) => EmbeddedObject.Open(hook == PublicHook.Xdp ? "galelb_trace" : "galelb_tc_trace");
 
-    /// <summary>Opens the programs that move flows to a new table.</summary>
+    /// <summary>Opens the program that moves flows to a new table.</summary>
     public static BpfObject OpenMove() => EmbeddedObject.Open("flow_migration");
 
     /// <summary>Opens the program that inserts copies of other replicas' flows.</summary>

@@ -374,26 +374,12 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
         }
     }
 
-    /// <summary>An earlier version used the same index for all ranges. Give each its own.</summary>
     private void ReadBlocks(MapImage image)
     {
-        HashSet<uint> indexes = [];
-        List<GaleBlockKey> shared = [];
         foreach (GaleBlockKey key in Blocks.Keys<GaleBlockKey>())
         {
-            if (Blocks.TryLookUp(key, out uint index) && index < GaleLimit.BlocksMax && indexes.Add(index))
+            if (Blocks.TryLookUp(key, out uint index))
                 image.Blocks[key] = new BlockIndex((int)index);
-            else
-                shared.Add(key);
-        }
-
-        uint next = 0;
-        foreach (GaleBlockKey key in shared)
-        {
-            while (!indexes.Add(next))
-                next++;
-            image.Blocks[key] = new BlockIndex((int)next);
-            Write(new WriteBlock(key, image.Blocks[key]));
         }
     }
 

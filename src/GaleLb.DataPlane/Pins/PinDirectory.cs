@@ -17,13 +17,6 @@ internal sealed class PinDirectory(string path)
     /// </summary>
     private const string NamespacePrefix = "namespace-";
 
-    /// <summary>Maps that earlier releases pinned and that are no longer used.</summary>
-    private static readonly string[] FormerMaps =
-    [
-        "recent", "fragment_ids", "flows", "stats", "more_stats", "node_stats", "service_stats", "block_stats", "datagram_ids",
-        "control_ports", "source_ports", "service_ports",
-    ];
-
     public string Root { get; } = path;
 
     /// <summary>Keeps the status from missing a program while it moves to another TCX link.</summary>
@@ -74,7 +67,7 @@ internal sealed class PinDirectory(string path)
             ? [.. Directory.GetDirectories(path).Where(IsMember).Order(StringComparer.Ordinal).Select(d => new PinDirectory(d))]
             : [];
 
-    /// <summary>Whether the pins belong to the current network namespace. Also true if there is no mark, as in earlier releases.</summary>
+    /// <summary>Whether the pins belong to the current network namespace. Also true if there is no mark yet.</summary>
     public bool IsOfThisNamespace =>
         HasMark(NamespacePrefix + ThisNamespace.ReadNumber()) || Directory.GetDirectories(Root, NamespacePrefix + "*").Length == 0;
 
@@ -115,19 +108,6 @@ internal sealed class PinDirectory(string path)
         {
             // It was not set, or another process has removed it.
         }
-    }
-
-    /// <summary>If an earlier release has run since the pages of counters were pinned, their numbers may have other owners now.</summary>
-    public void RemoveStaleCounters()
-    {
-        if (Has(Path("node_stats")))
-            Array.ForEach([.. Directory.GetFiles(Root, "*_pages*"), Path("reason_stats")], Remove);
-    }
-
-    public void RemoveFormerMaps()
-    {
-        foreach (string map in FormerMaps)
-            Remove(Path(map));
     }
 
     /// <summary>Removes all pins and the directory, and also the parent directory if it is empty.</summary>

@@ -7,8 +7,7 @@ using GaleLb.DataPlane.Pins;
 namespace GaleLb.DataPlane.Programs;
 
 /// <summary>
-/// Moves the flows of an earlier process to a new table, because that process had another size or was an earlier release. Packets are
-/// forwarded meanwhile:
+/// Moves the flows of an earlier process to a new table, because that process had another size. Packets are forwarded meanwhile:
 /// <list type="number">
 /// <item>
 /// The maps of the flow table and config, which together tell where a flow is, are created beside the pinned ones. Attached programs
@@ -26,9 +25,6 @@ internal sealed class FlowMigration
 {
     private const string Config = "config";
     private const string New = "_new";
-
-    /// <summary>The flow table of earlier releases.</summary>
-    private const string Entries = "flows";
 
     private readonly PinDirectory _pins;
     private readonly KernelMaps _maps;
@@ -48,10 +44,7 @@ internal sealed class FlowMigration
         foreach (BpfMapDefinition map in ProgramSet.Pinned(obj).Where(m => m.Name != FlowTable.Changes))
             map.SetPinPath(Pin(pins, map.Name));
         FlowTable.SetSizes(obj, maps.Flows.Info.MaxEntries);
-        bool isRelease = HasEntries(pins);
-        obj.SkipProgram(isRelease ? GaleObject.Move : GaleObject.MoveEntries);
-        foreach ((string name, string former) in isRelease ? [("former_entries", Entries)]
-            : new[] { ("former_table", FlowTable.Buckets), ("former_addresses", FlowTable.Addresses) })
+        foreach ((string name, string former) in new[] { ("former_table", FlowTable.Buckets), ("former_addresses", FlowTable.Addresses) })
         {
             using BpfMap pinned = BpfMap.OpenPinned(pins.Path(former));
             _formerSets = pinned.Info.MaxEntries;
@@ -59,10 +52,10 @@ internal sealed class FlowMigration
             obj.Map(name).SetPinPath(pins.Path(former));
         }
 
-        // Not all earlier releases have these maps.
+        // A missing map has nothing to move, and must not stop the start.
         foreach ((string name, string former) in new[] { ("former_starts", FlowTable.ProxyStarts), ("former_cookies", FlowTable.Cookies) })
         {
-            if (isRelease || !PinDirectory.Has(pins.Path(former)))
+            if (!PinDirectory.Has(pins.Path(former)))
                 continue;
             using BpfMap pinned = BpfMap.OpenPinned(pins.Path(former));
             obj.Map(name).SetMaxEntries(pinned.Info.MaxEntries);
@@ -70,25 +63,18 @@ internal sealed class FlowMigration
         }
 
         obj.Load();
-        rollback.DisposeAfter(_program = obj.OpenProgram(isRelease ? GaleObject.MoveEntries : GaleObject.Move));
+        rollback.DisposeAfter(_program = obj.OpenProgram(GaleObject.Move));
         rollback.DisposeAfter(_counts = obj.OpenMap("move"));
     }
 
-    /// <summary>Whether an earlier process left a flow table that has another size or layout.</summary>
+    /// <summary>Whether an earlier process left a flow table that has another size.</summary>
     public static bool IsNeeded(PinDirectory pins, uint sets)
     {
-        if (!PinDirectory.Has(pins.Path(Config)))
-            return false;
-        if (HasEntries(pins))
-            return true;
-        if (!PinDirectory.Has(pins.Path(FlowTable.Buckets)))
+        if (!PinDirectory.Has(pins.Path(Config)) || !PinDirectory.Has(pins.Path(FlowTable.Buckets)))
             return false;
         using BpfMap pinned = BpfMap.OpenPinned(pins.Path(FlowTable.Buckets));
         return pinned.Info.MaxEntries != sets;
     }
-
-    /// <summary>Whether an earlier release left its flow table.</summary>
-    private static bool HasEntries(PinDirectory pins) => PinDirectory.Has(pins.Path(Entries));
 
     /// <summary>Where a map is pinned until the migration has ended.</summary>
     public static string Pin(PinDirectory pins, string map) => pins.Path(IsMoved(map) ? map + New : map);
@@ -116,10 +102,6 @@ internal sealed class FlowMigration
             KeepOnFailure(name, rollback);
             File.Move(_pins.Path(name + New), _pins.Path(name), overwrite: true);
         }
-
-        // If this process is killed from now on, the next start must continue with the new table.
-        KeepOnFailure(Entries, rollback);
-        PinDirectory.Remove(_pins.Path(Entries));
 
         ulong lost = Move();
         _maps.Config.Update(0u, _config);

@@ -14,17 +14,6 @@ internal sealed class ProgramOrder
     /// <summary>Each is overtaken only once, so that two programs do not take turns for ever.</summary>
     private readonly HashSet<(TcHook Hook, uint Id)> _overtaken = [];
 
-    /// <summary>Adds filters behind the links. They forward while an earlier release starts, which first removes the links.</summary>
-    public static void LeaveFilters(IEnumerable<TcPlacement> placements, NetlinkSocket netlink)
-    {
-        foreach ((Link device, TcSlot slot, BpfProgram program) in placements.Where(one => one.Slot.QueryLink() is not null))
-        {
-            ClsactQdisc.Make(slot.Pins, device);
-            if (slot.Hook.Point == TcAttachPoint.Ingress || ClsactQdisc.HasEgress(device, netlink))
-                slot.Hook.Attach(program, slot.Handle, slot.Priority);
-        }
-    }
-
     /// <summary>Moves the attached programs of one hook if necessary, and returns the names of the programs that still run ahead.</summary>
     public IEnumerable<string> Arrange(TcHook hook, IEnumerable<TcPlacement> placements, NetlinkSocket netlink)
     {

@@ -16,6 +16,12 @@ internal sealed class ProgramSet(
     /// <summary>The template of the inner maps. It is not pinned, because the kernel keeps it inside rings.</summary>
     private const string RingShape = "ring_shape";
 
+    /// <summary>A map that only releases before 0.3.0 pin. Later ones have removed it at their start.</summary>
+    private const string OutdatedMap = "node_stats";
+
+    private const string DetachAdvice =
+        "run `gale-lb --config FILE --detach`, which ends the connections through this replica, then restart gale-lb";
+
     public KernelMaps Maps { get; } = maps;
 
     /// <summary>The program for clients' packets, in XDP or TC (see <see cref="DataPlaneOptions.PublicHook"/>).</summary>
@@ -40,7 +46,7 @@ internal sealed class ProgramSet(
     public GaleConfig? Former { get; } = former;
 
     /// <summary>
-    /// The flow table of the earlier process has another size or layout. The maps of the flow table and config are new, and pinned where
+    /// The flow table of the earlier process has another size. The maps of the flow table and config are new, and pinned where
     /// <see cref="FlowMigration"/> needs them.
     /// </summary>
     public bool MovesFlows { get; } = movesFlows;
@@ -50,17 +56,15 @@ internal sealed class ProgramSet(
     /// verifier's log.</exception>
     public static ProgramSet Load(DataPlaneOptions options, PinDirectory pins, bool tcBehind, Rollback rollback)
     {
+        RefuseOutdated(pins);
         using BpfObject obj = Prepare(GaleObject.Open(options.PublicHook), options, explain: false, tcBehind);
         FlowMigration.RemoveLeft(pins);
-        pins.RemoveStaleCounters();
         bool movesFlows = FlowMigration.IsNeeded(pins, obj.Map(FlowTable.Buckets).MaxEntries);
         List<string> created = [];
         foreach (BpfMapDefinition map in Pinned(obj))
         {
             string path = pins.Path(map.Name), wanted = PinOf(map);
-            // An earlier release that resizes the flow table leaves proxy_checks and cookie_flows as they are.
-            bool mayBeLeftOver = map.Name is FlowTable.ProxyChecks or FlowTable.Cookies;
-            if (map.Name == FlowTable.Changes || (mayBeLeftOver && !movesFlows))
+            if (map.Name == FlowTable.Changes)
                 RemoveOther(map, path);
             if (PinDirectory.Has(path))
                 CheckPinned(map, path, anySize: wanted != path);
@@ -216,7 +220,17 @@ internal sealed class ProgramSet(
             $"the pinned map {path} belongs to another version of gale-lb "
             + $"({Shape(have.Type, have.KeySize, have.ValueSize, have.MaxEntries)}; "
             + $"this one needs {Shape(wanted.Type, wanted.KeySize, wanted.ValueSize, wanted.MaxEntries)}) and cannot be reused: "
-            + "run `gale-lb --config FILE --detach`, which ends the connections through this replica, then restart gale-lb");
+            + DetachAdvice);
+    }
+
+    private static void RefuseOutdated(PinDirectory pins)
+    {
+        if (PinDirectory.Has(pins.Path(OutdatedMap)))
+        {
+            throw new DataPlaneException(
+                $"the maps in {pins.Root} belong to a gale-lb before 0.3.0 and cannot be reused: "
+                + $"upgrade to 0.5.0 first, or {DetachAdvice}");
+        }
     }
 
     private static string Shape(BpfMapType type, int keySize, int valueSize, uint entries) =>

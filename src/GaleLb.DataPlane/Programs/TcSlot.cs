@@ -6,7 +6,7 @@ namespace GaleLb.DataPlane.Programs;
 /// <summary>The place of one program in TC: a filter, or a pinned TCX link once <see cref="ProgramOrder"/> has moved it.</summary>
 internal sealed record TcSlot(PinDirectory Pins, TcHook Hook, uint Handle, uint Priority)
 {
-    /// <summary>0.2.0 knows no TCX, but removes unknown pins with the prefix of kept programs at its start. That detaches links.</summary>
+    /// <summary>Other releases find the links by this prefix, so it never changes.</summary>
     public const string LinkPrefix = KeptPrograms.Prefix + "tcx-";
 
     private string Pin => Pins.Path($"{LinkPrefix}{Hook.Ifindex}-{(int)Hook.Point}-{Priority}-{Handle}");

@@ -63,32 +63,6 @@ public sealed class BlockTests
         lab.Balancer.Do(() => plane.Apply(Blocked)).Operations.Should().Be(0, "the maps hold the table already");
     }
 
-    [RootFact]
-    public void Blocks_PinnedByAVersionWithoutPlaces_AreCountedEachForItself()
-    {
-        using Lab lab = new();
-        lab.StartServers();
-        ForwardingTable two = Blocked with
-        {
-            Blocks = [new ClientPrefix(IPAddress.Parse("10.71.0.0"), 24), new ClientPrefix(IPAddress.Parse("10.72.0.0"), 24)],
-        };
-        KernelDataPlane earlier = Start(lab);
-        lab.Balancer.Do(() => earlier.Apply(two));
-        earlier.Dispose();
-        using (BpfMap pinned = BpfMap.OpenPinned($"{lab.PinDirectory}/blocks"))
-        {
-            foreach (ClientPrefix prefix in two.Blocks)
-                pinned.Update(GaleBlockKey.From(prefix), 1u);
-        }
-
-        using KernelDataPlane plane = lab.StartDataPlane();
-
-        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimedOut");
-        plane.ReadBlock(two.Blocks[0]).Packets.Should().BeGreaterThan(0);
-        plane.ReadBlock(two.Blocks[1]).Packets.Should().Be(0, "nobody there has asked");
-        lab.Balancer.Do(() => plane.Apply(two)).Operations.Should().Be(0, "the maps hold the table already");
-    }
-
     private static KernelDataPlane Start(Lab lab)
     {
         KernelDataPlane plane = lab.StartDataPlane();

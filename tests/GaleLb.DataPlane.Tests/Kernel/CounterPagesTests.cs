@@ -69,28 +69,6 @@ public sealed class CounterPagesTests
     }
 
     [RootFact]
-    public void Start_AfterAnEarlierRelease_CountsItsTableFromZeroAndFreesItsCounters()
-    {
-        using Lab lab = new();
-        lab.StartServers();
-        ForwardingTable blocking = Highest with { Blocks = [Client] };
-        using (KernelDataPlane first = Start(lab, Highest))
-        {
-            lab.Connect(Lab.VipOne, 3);
-            lab.Balancer.Do(() => first.Apply(blocking));
-        }
-
-        using (BpfMap released = BpfMap.Create(BpfMapType.PerCpuArray, "node_stats", sizeof(uint), 48, 1, flags: 0))
-            released.Pin($"{lab.PinDirectory}/node_stats");
-
-        using KernelDataPlane plane = Start(lab, blocking);
-
-        Connections(plane).Should().Be((0, 0));
-        WaitForBlocked(lab, plane);
-        File.Exists($"{lab.PinDirectory}/node_stats").Should().BeFalse();
-    }
-
-    [RootFact]
     public void Page_PinnedButUnknownToThePrograms_IsReplaced()
     {
         using Lab lab = new();

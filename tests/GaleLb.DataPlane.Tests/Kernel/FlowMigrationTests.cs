@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
@@ -173,46 +171,6 @@ public sealed class FlowMigrationTests
     }
 
     [RootFact]
-    public void Start_AfterAnEarlierRelease_TakesItsFlowsOver()
-    {
-        const int Buckets = 64;
-        using Lab lab = new();
-        StartAndApply(lab, lab.Options()).Dispose();
-        PutFormer(lab, Buckets, BothEntries);
-
-        using KernelDataPlane plane = lab.StartDataPlane();
-
-        File.Exists($"{lab.PinDirectory}/flows").Should().BeFalse();
-        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().BeEmpty();
-        lab.Balancer.Do(() => plane.ListFlows(FlowFilter.Everything, 100)).Should().HaveCount(Buckets);
-        using FlowTable table = Open(lab);
-        table.TryLookUpReverse(NodeKey(ClientKey(7)), out GaleFlowKey found, out GaleFlow flow).Should().BeTrue();
-        (found, flow.State, flow.OtherDirection(Tcp)).Should().Be((ClientKey(7), GaleFlowState.Established, NodeKey(ClientKey(7))));
-    }
-
-    /// <summary>
-    /// When ports are short, a new connection takes the port of one in TIME_WAIT. Earlier releases then kept the client's entry of the
-    /// former one until its timeout.
-    /// </summary>
-    [RootFact]
-    public void Start_AfterAnEarlierReleaseThatReusedAPort_KeepsTheLaterConnection()
-    {
-        GaleFlowKey ended = ClientKey(0), next = ClientKey(1), node = NodeKey(ended);
-        using Lab lab = new();
-        StartAndApply(lab, lab.Options()).Dispose();
-        PutFormer(lab, 2, (number, now) => number == 0
-            ? [(ended, Flow(node, GaleFlowDirection.Forward, GaleFlowState.TimeWait, now - ReuseMs))]
-            : [(next, Flow(node, GaleFlowDirection.Forward, GaleFlowState.Established, now)), (node, Flow(
-                next, GaleFlowDirection.Reverse, GaleFlowState.Established, now))]);
-
-        using KernelDataPlane plane = lab.StartDataPlane();
-
-        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().BeEmpty();
-        using FlowTable table = Open(lab);
-        ShouldBeOpen(table, next, node);
-    }
-
-    [RootFact]
     public void Restart_WithOtherSizesAfterPortsWereReused_KeepsTheLaterConnectionsAsTheyAre()
     {
         const int Flows = 20, Later = 100; // each flow moves before or after the one that had its port
@@ -240,12 +198,13 @@ public sealed class FlowMigrationTests
     [RootTheory]
     [InlineData(true)]
     [InlineData(false)]
-    public void End_AfterAnEarlierRelease_LeavesItsTableOnlyToAStartThatFails(bool fails)
+    public void End_OfAStart_LeavesTheFormerTableOnlyIfItFails(bool fails)
     {
-        const int Buckets = 5;
+        const int Flows = 5;
         using Lab lab = new();
         StartAndApply(lab, lab.Options()).Dispose();
-        PutFormer(lab, Buckets, BothEntries);
+        Put(lab, 0, Flows);
+        int sets = SetsOf(lab);
         using (Rollback rollback = new())
         {
             (FlowMigration migration, ProgramSet programs) = Load(lab, rollback);
@@ -256,11 +215,16 @@ public sealed class FlowMigrationTests
                 rollback.Keep(); // as if it was killed now
         }
 
-        File.Exists($"{lab.PinDirectory}/flows").Should().Be(fails);
-        if (!fails)
-            Put(lab, Buckets, 1);
+        (SetsOf(lab) == sets).Should().Be(fails);
+        Put(lab, Flows, 1);
         using KernelDataPlane plane = lab.StartDataPlane();
-        lab.Balancer.Do(() => plane.ListFlows(FlowFilter.Everything, 100)).Should().HaveCount(fails ? Buckets : Buckets + 1);
+        lab.Balancer.Do(() => plane.ListFlows(FlowFilter.Everything, 100)).Should().HaveCount(Flows + 1);
+    }
+
+    private static int SetsOf(Lab lab)
+    {
+        using FlowTable table = Open(lab);
+        return table.Sets;
     }
 
     /// <summary>Returns the names of all pinned maps and programs. Before a program's name there is a digest, which is left out.</summary>
@@ -276,42 +240,6 @@ public sealed class FlowMigrationTests
         uint sets = programs.Maps.Flows.Info.MaxEntries;
         GaleConfig config = programs.Former!.Value with { FlowSets = sets, FlowPortBits = FlowTable.PortBitsFor(sets) };
         return (new FlowMigration(pins, programs.Maps, config, rollback), programs);
-    }
-
-    /// <summary>
-    /// Replaces the flow table by that of an earlier release: the map flows, with one entry for each direction of a flow.
-    /// </summary>
-    /// <param name="entriesOf">Returns the entries of a bucket. Its arguments are the bucket's number and the time.</param>
-    private static void PutFormer(Lab lab, int buckets, Func<int, uint, (GaleFlowKey Key, GaleFlow Flow)[]> entriesOf)
-    {
-        foreach (string name in FlowTable.Maps)
-            File.Delete($"{lab.PinDirectory}/{name}");
-        using BpfMap former = BpfMap.Create(
-            BpfMapType.Array, "flows", sizeof(uint), Unsafe.SizeOf<FormerFlowSet>(), (uint)buckets, BpfMap.Mmapable);
-        former.Pin($"{lab.PinDirectory}/flows");
-        using BpfMappedArray memory = former.MapMemory();
-        uint now = MonotonicClock.Milliseconds(TimeProvider.System);
-        for (int number = 0; number < buckets; number++)
-        {
-            ref FormerFlowSet set = ref MemoryMarshal.AsRef<FormerFlowSet>(memory.Element(number));
-            int slot = number;
-            foreach ((GaleFlowKey key, GaleFlow flow) in entriesOf(number, now))
-            {
-                set.Entry[slot % 31] = new FormerFlowEntry { Key = key, Flow = flow };
-                set.Tag[slot++ % 31] = 1;
-            }
-        }
-    }
-
-    /// <summary>The entries of an established flow, as an earlier release had them.</summary>
-    private static (GaleFlowKey Key, GaleFlow Flow)[] BothEntries(int number, uint now)
-    {
-        GaleFlowKey client = ClientKey(number), node = NodeKey(client);
-        return
-        [
-            (client, Flow(node, GaleFlowDirection.Forward, GaleFlowState.Established, now)),
-            (node, Flow(client, GaleFlowDirection.Reverse, GaleFlowState.Established, now)),
-        ];
     }
 
     /// <summary>Asserts that a flow is established, has its port, and that neither side has closed it.</summary>
@@ -390,32 +318,6 @@ public sealed class FlowMigrationTests
         lab.Balancer.Do(() => plane.Apply(Tables.TwoNodes()));
         Wait.Until(() => lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "both nodes resolved");
         return plane;
-    }
-
-    [StructLayout(LayoutKind.Explicit, Size = 128)]
-    private struct FormerFlowEntry
-    {
-        [FieldOffset(0)] public GaleFlowKey Key;
-        [FieldOffset(40)] public GaleFlow Flow;
-    }
-
-    [StructLayout(LayoutKind.Explicit, Size = 4096)]
-    private struct FormerFlowSet
-    {
-        [FieldOffset(0)] public FormerFlowEntries Entry;
-        [FieldOffset(3968)] public FormerTags Tag;
-    }
-
-    [InlineArray(31)]
-    private struct FormerFlowEntries
-    {
-        private FormerFlowEntry _first;
-    }
-
-    [InlineArray(32)]
-    private struct FormerTags
-    {
-        private ushort _first;
     }
 
     /// <param name="read">Called each time the clock is read.</param>

@@ -55,7 +55,7 @@ public sealed class RestartTests
         using Rollback rollback = new();
         PinDirectory pins = PinDirectory.Open(lab.PinDirectory, rollback);
         PinDirectory.Remove(pins.Path("blocks"));
-        // An earlier release replaces maps, too, but knows nothing of pinned programs.
+        // This creates the map again, and leaves the pinned programs as they are.
         ProgramSet.LoadTraced(lab.Options(XdpMode.Native), pins, explain: false).Dispose();
         lab.StartAndApply(lab.Options(XdpMode.Native)).Dispose();
         string second = PublicProgramOf(lab);

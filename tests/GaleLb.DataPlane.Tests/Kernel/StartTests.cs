@@ -66,18 +66,18 @@ public sealed class StartTests
     }
 
     [RootFact]
-    public void Start_AfterAnEarlierRelease_RemovesTheMapsThatItAloneHad()
+    public void Start_WithThePinsOfAnOutdatedRelease_NamesTheStepsAndChangesNothing()
     {
         using Lab lab = new() { SharesPrograms = false };
         lab.StartAndApply(lab.Options()).Dispose();
-        string pin = $"{lab.PinDirectory}/recent";
-        using (BpfMap recent = BpfMap.Create(BpfMapType.Array, "recent", sizeof(uint), sizeof(uint), 1, 0))
-            recent.Pin(pin);
+        using (BpfMap counters = BpfMap.Create(BpfMapType.PerCpuArray, "node_stats", sizeof(uint), 48, 1, 0))
+            counters.Pin($"{lab.PinDirectory}/node_stats");
+        string before = Footprint.Of(lab);
 
-        lab.StartDataPlane().Dispose();
+        Action start = () => lab.StartDataPlane();
 
-        File.Exists(pin).Should().BeFalse();
-        File.Exists($"{lab.PinDirectory}/flow_table").Should().BeTrue();
+        start.Should().Throw<DataPlaneException>().WithMessage("*before 0.3.0*upgrade to 0.5.0 first, or run `gale-lb *--detach`*");
+        Footprint.Of(lab).Should().Be(before);
     }
 
     [RootFact]

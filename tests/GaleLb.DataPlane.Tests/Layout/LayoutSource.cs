@@ -24,8 +24,6 @@ internal sealed partial class LayoutSource
         ["gale_refusal"] = nameof(State.Forwarding.RefusalPolicy),
         ["gale_ring"] = null,
         ["gale_enums"] = null,
-        ["gale_entry"] = null,
-        ["gale_entry_set"] = null,
         ["galenode_enums"] = null,
     };
 

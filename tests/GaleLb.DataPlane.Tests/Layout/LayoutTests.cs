@@ -65,7 +65,7 @@ public sealed class LayoutTests : IDisposable
     {
         using BpfObject move = GaleObject.OpenMove(), copies = GaleObject.OpenCopies();
         _obj.Programs.Should().Contain([GaleObject.XdpPublic, GaleObject.XdpPass, GaleObject.TcPrivate, GaleObject.Sweep, GaleObject.End]);
-        move.Programs.Should().Equal(GaleObject.Move, GaleObject.MoveEntries);
+        move.Programs.Should().Equal(GaleObject.Move);
         copies.Programs.Should().Equal(GaleObject.Copy);
         copies.Map("copies").MaxEntries.Should().Be(FlowCopier.StepSize);
     }
