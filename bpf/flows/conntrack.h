@@ -4,6 +4,7 @@
 #define GALELB_CONNTRACK_H
 
 #include "flows/flow_change.h"
+#include "flows/flow_seen.h"
 #include "flows/flow_end.h"
 
 /* Returns the key of packets of the other direction. */
