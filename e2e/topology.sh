@@ -48,7 +48,7 @@
 #   GALE_CHECKS_TIMEOUT (1s)  GALE_BLACK_LIST_AFTER_FAILS (5)  GALE_BLACK_LIST_EXPIRY (5m)
 #   GALE_CHECKS_BEFORE_ROUTING (3)  GALE_MAX_EJECT_SHARE (its default)  GALE_ELECTION_TIMEOUT (its default)
 #   GALE_NODE_CHECK_INTERVAL (250ms)  GALE_NODE_CHECK_TIMEOUT (200ms)  GALE_NODE_CHECK_FALL (the default of fall)
-#   GALE_CONSENSUS (the default of consensus)  GALE_ENFORCE_SINGLE_CONFIGURATION (false)  GALE_XDP_MODE (auto)  GALE_DECAPSULATION (auto)
+#   GALE_ENFORCE_SINGLE_CONFIGURATION (false)  GALE_XDP_MODE (auto)  GALE_DECAPSULATION (auto)
 #   GALE_ON_EXIT (the default of on_exit)  GALE_LEASE_READS (the default of lease_reads)  GALE_FAILOVER_TIME (its default)
 #   GALE_JOIN_ONLY (the default of join_only)  GALE_LISTED (how many replicas the file lists: all)
 #   GALE_FAILOVER            failover, with the service addresses .50 to .52 of both families: with "bgp" of the service network, otherwise

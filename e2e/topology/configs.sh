@@ -36,7 +36,6 @@ ${GALE_MAX_EJECT_SHARE:+max_eject_share = $GALE_MAX_EJECT_SHARE}
 $role
 enforce_single_configuration = ${GALE_ENFORCE_SINGLE_CONFIGURATION:-false}
 data_directory = "$2/lb-$1/data"
-${GALE_CONSENSUS:+consensus = \"$GALE_CONSENSUS\"}
 ${GALE_FAILOVER_TIME:+failover_time = \"$GALE_FAILOVER_TIME\"}
 ${GALE_ELECTION_TIMEOUT:+election_timeout = \"$GALE_ELECTION_TIMEOUT\"}
 ${GALE_LEASE_READS:+lease_reads = $GALE_LEASE_READS}

@@ -244,12 +244,7 @@ verb_demo() {
 		case $1 in
 		--once) once=(--once) ;;
 		--kubernetes) demo=(e2e/kubernetes/run.sh demo) ;;
-		--consensus)
-			[[ ${2:-} == builtin || ${2:-} == dotnext ]] || die 2 "demo: --consensus ${2:-}: builtin or dotnext expected"
-			[[ $2 == dotnext ]] || echo "build.sh: demo: --consensus builtin has no effect: the only engine is dotnext" >&2
-			shift
-			;;
-		*) die 2 "demo: unknown argument $1; --once, --kubernetes and --consensus are known" ;;
+		*) die 2 "demo: unknown argument $1; --once and --kubernetes are known" ;;
 		esac
 		shift
 	done

@@ -64,7 +64,7 @@ public sealed class CommandReferenceTests
     }
 
     private static IEnumerable<Command> WithDescendants(Command command) =>
-        command.Hidden ? [] : command.Subcommands.SelectMany(WithDescendants).Prepend(command);
+        command.Subcommands.SelectMany(WithDescendants).Prepend(command);
 
     private static IEnumerable<Option> OptionsOf(Command command) => command.Options.Where(option => !option.Hidden);
 

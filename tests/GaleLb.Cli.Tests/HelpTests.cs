@@ -31,7 +31,7 @@ public sealed class HelpTests
 
         run.Output.Should().Contain("\nManage nodes (example: galectl nodes --state down):\n  nodes ");
         run.Lines.Should().Contain("-o, --output json|table|wide Output format");
-        _root.Subcommands.Select(command => command.Name).Except(run.Lines.Select(line => line.Split(' ')[0])).Should().Equal("export");
+        _root.Subcommands.Select(command => command.Name).Except(run.Lines.Select(line => line.Split(' ')[0])).Should().BeEmpty();
     }
 
     private static IEnumerable<(string[] Path, Command Command)> Descendants(Command parent, string[] path) =>

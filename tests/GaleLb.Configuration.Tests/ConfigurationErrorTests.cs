@@ -115,7 +115,6 @@ public sealed class ConfigurationErrorTests
         { "load_balancer_quorum", "machine_only", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "join_only", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "lease_reads", "1", "1 is an integer; expected true or false" },
-        { "load_balancer_quorum", "consensus", "\"paxos\"", "\"paxos\" is not known; expected \"builtin\" or \"dotnext\"" },
         { "connection_log", "output", "'file'", "\"file\" is not known; expected \"auto\" or \"journal\" or \"stdout\" or \"none\"" },
         { "connection_log", "format", "'csv'", "\"csv\" is not known; expected \"text\" or \"json\"" },
         { "connection_log", "recent_records", "1e6", "1000000 is a float; expected an integer from 1024 to 1000000" },

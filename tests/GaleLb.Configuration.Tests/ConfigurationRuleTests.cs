@@ -334,14 +334,13 @@ public sealed class ConfigurationRuleTests
     }
 
     [Fact]
-    public void ReadLoadBalancer_BuiltInEngine_IsValidAndWarns()
+    public void ReadLoadBalancer_RemovedKey_SaysToDeleteIt()
     {
         ConfigurationResult<LoadBalancerOptions> result =
-            ConfigurationErrorTests.ReadLoadBalancer($"{Interfaces}{Quorum}consensus = 'builtin'");
+            ConfigurationErrorTests.ReadLoadBalancer($"{Interfaces}{Quorum}consensus = 'dotnext'");
 
-        result.Options.Should().NotBeNull();
-        result.Warnings.Select(w => $"{w.Key} {w.Detail}").Should().Equal(
-            "load_balancer_quorum.consensus \"builtin\" has no effect: the only engine is \"dotnext\"; remove the key");
+        result.Errors.Select(e => $"{e.Key} {e.Detail}").Should().Equal(
+            "load_balancer_quorum.consensus unknown key; it had no effect and was removed, so delete this line");
     }
 
     [Theory]

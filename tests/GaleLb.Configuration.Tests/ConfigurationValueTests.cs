@@ -184,7 +184,6 @@ public sealed class ConfigurationValueTests
             join_only = true
             auto_join = true
             auto_reload = true
-            consensus = "dotnext"
             [data_plane]
             xdp_mode = "generic"
             established_flows = 2048

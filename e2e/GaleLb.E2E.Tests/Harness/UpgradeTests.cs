@@ -8,9 +8,6 @@ namespace GaleLb.E2E.Tests.Harness;
 /// <summary>A cluster of a release that refuses different settings, and whose kernels keep forwarding while replicas restart.</summary>
 public class ReleasedClusterFixture : ClusterFixture
 {
-    /// <summary>The value of the key consensus; empty for a file without it.</summary>
-    public virtual string Engine => "";
-
     /// <summary>Whether service addresses and connections move between replicas. The cluster then also has lease_reads.</summary>
     public virtual bool HasFailover => false;
 
@@ -19,7 +16,7 @@ public class ReleasedClusterFixture : ClusterFixture
 
     protected override string[] Settings =>
     [
-        "GALE_ENFORCE_SINGLE_CONFIGURATION=true", "GALE_ON_EXIT=keep", $"GALE_CONSENSUS={Engine}",
+        "GALE_ENFORCE_SINGLE_CONFIGURATION=true", "GALE_ON_EXIT=keep",
         .. HasFailover ? ["GALE_FAILOVER=arp", "GALE_MOVING_SOURCES=true", "GALE_LEASE_READS=true"] : Array.Empty<string>(),
         $"GALE_WITNESS={(HasWitness ? Topology.Replicas : "")}",
     ];

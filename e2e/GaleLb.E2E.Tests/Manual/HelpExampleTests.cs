@@ -39,8 +39,7 @@ public abstract class HelpExamples(HelpExampleFixture fixture) : ClusterTests(fi
     private static readonly string[] First = ["health", "services add", "node add"];
 
     /// <summary>These examples need stopped or empty replicas.</summary>
-    private static readonly string[] Last =
-        ["cluster replace", "replay", "cluster remove", "cluster add", "cluster recover", "export", "restore"];
+    private static readonly string[] Last = ["cluster replace", "replay", "cluster remove", "cluster add", "cluster recover", "restore"];
 
     protected async Task ShouldSucceedAsync(string galectl, IReadOnlyList<string> examples)
     {
@@ -91,9 +90,6 @@ public abstract class HelpExamples(HelpExampleFixture fixture) : ClusterTests(fi
                 break;
             case [_, "cluster", "recover"]:
                 await StopAsync(2, 3);
-                break;
-            case [_, "export", ..]:
-                await StopAsync(1);
                 break;
             case [_, "restore", _, "--wait" or "--keep-addresses"]:
                 await StartEmptyAsync(1, 2, 3);

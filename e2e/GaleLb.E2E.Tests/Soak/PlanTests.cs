@@ -10,7 +10,7 @@ public sealed class PlanTests
     private static readonly Dictionary<string, string> LeftOut = new(StringComparer.Ordinal)
     {
         ["they are other spellings of drawn keys, or have no effect"] = "local. public_interface.clients_port public_interface.addresses "
-            + "public_interface.forwarding public_interface.protocols load_balancer_quorum.consensus services.target_port_set "
+            + "public_interface.forwarding public_interface.protocols services.target_port_set "
             + "nodes.services nodes.other_services",
         ["they are drawn in the list of replicas, or follow from failover_time"] = "load_balancer_quorum.role data_plane.source_addresses "
             + "load_balancer_quorum.election_timeout load_balancer_quorum.heartbeat_interval",

@@ -27,15 +27,6 @@ public sealed class WitnessReleaseFixture : ReleasedClusterFixture
 public sealed class WitnessReleaseTests(WitnessReleaseFixture fixture, ITestOutputHelper output)
     : UpgradeTests(fixture, output, isLeaderFirst: false), IClassFixture<WitnessReleaseFixture>;
 
-public sealed class BuiltInReleaseFixture : ReleasedClusterFixture
-{
-    public override string Engine => "builtin";
-}
-
-/// <summary>An upgrade of a cluster whose files still name the built-in engine. Only releases up to 1058177e then use it.</summary>
-public sealed class BuiltInReleaseTests(BuiltInReleaseFixture fixture, ITestOutputHelper output)
-    : UpgradeTests(fixture, output, isLeaderFirst: true), IClassFixture<BuiltInReleaseFixture>;
-
 /// <summary>A machine may be replaced during an upgrade.</summary>
 /// <remarks>As <see cref="UpgradeTests"/>.</remarks>
 [Trait("Category", "Release")]

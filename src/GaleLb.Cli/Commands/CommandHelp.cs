@@ -22,8 +22,6 @@ internal sealed class CommandHelp(HelpAction standard, CommandGroup[] groups) : 
             return ExitCode.Fine;
         }
 
-        // The library prints nothing for a hidden command.
-        command.Hidden = false;
         standard.Invoke(parseResult);
         output.WriteLine($"Examples:\n  {string.Join("\n  ", ExamplesOf(command))}");
         return ExitCode.Fine;

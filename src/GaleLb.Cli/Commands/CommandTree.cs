@@ -46,10 +46,7 @@ internal static class CommandTree
                 Report.ReportCommand.Create(globals)]),
             new("Set up galectl", CompletionCommand.Create(environment), version),
         ];
-        // It serves only those who go back to a release with the former consensus engine.
-        Command export = ExportCommand.Create(globals);
-        export.Hidden = true;
-        AddAll(root, [.. groups.SelectMany(group => group.Commands), export]);
+        AddAll(root, groups.SelectMany(group => group.Commands));
         HelpOption help = root.Options.OfType<HelpOption>().Single();
         help.Action = new CommandHelp((HelpAction)help.Action!, groups);
         ValueErrors.AddTo(root);

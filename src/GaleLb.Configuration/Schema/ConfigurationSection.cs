@@ -13,6 +13,9 @@ internal class ConfigurationSection(string name, string description)
 
     public IReadOnlyList<ConfigurationKey> Keys => _keys;
 
+    /// <summary>Keys of earlier releases that had no effect. Their error says to delete them.</summary>
+    public IReadOnlyList<string> RemovedKeys { get; init; } = [];
+
     /// <summary>Whether the section can occur several times, as <c>[[name]]</c>.</summary>
     public bool Repeated { get; init; }
 

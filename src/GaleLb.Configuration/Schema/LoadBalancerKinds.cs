@@ -1,6 +1,5 @@
 using GaleLb.Configuration.Options;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Log;
 
 namespace GaleLb.Configuration.Schema;
 
@@ -24,7 +23,4 @@ internal static class LoadBalancerKinds
 
     public static readonly ValueKind<QuorumLoss> WithoutQuorum =
         ValueKinds.Choice(("stop", QuorumLoss.Stop), ("keep", QuorumLoss.Keep));
-
-    public static readonly ValueKind<ConsensusKind> Consensus =
-        ValueKinds.Choice((ConsensusKind.BuiltIn.Name(), ConsensusKind.BuiltIn), (ConsensusKind.DotNext.Name(), ConsensusKind.DotNext));
 }

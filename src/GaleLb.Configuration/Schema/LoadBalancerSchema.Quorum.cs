@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Options;
-using GaleLb.State.Log;
 
 namespace GaleLb.Configuration.Schema;
 
@@ -10,7 +9,10 @@ internal static partial class LoadBalancerSchema
     public static class Quorum
     {
         public static readonly ConfigurationSection<LoadBalancerQuorumOptions> Section = new("load_balancer_quorum",
-            "The Raft cluster of the replicas.");
+            "The Raft cluster of the replicas.")
+        {
+            RemovedKeys = ["consensus"],
+        };
 
         public static readonly ConfigurationKey<bool> EnforceSingleConfiguration = Section.Key("enforce_single_configuration",
             ValueKinds.Boolean, "false", (o, v) => o with { EnforceSingleConfiguration = v },
@@ -75,10 +77,6 @@ internal static partial class LoadBalancerSchema
             "Whether the leader answers reads without asking other replicas first. This is safe only if clocks run at the same speed "
             + "to within 10 %. A paused or migrated virtual machine violates that. Use the same value and the same election_timeout on "
             + "all replicas. Set this to false before you change election_timeout.");
-
-        public static readonly ConfigurationKey<ConsensusKind> Consensus = Section.Key("consensus", LoadBalancerKinds.Consensus,
-            "\"dotnext\"",
-            "Has no effect: \"dotnext\" is the only consensus engine. \"builtin\" is accepted with a warning.");
     }
 
     public static class Security

@@ -131,6 +131,8 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
 
     private static string Hint(string written, ConfigurationSection section, IReadOnlyList<ConfigurationSection> all)
     {
+        if (section.RemovedKeys.Contains(written))
+            return "it had no effect and was removed, so delete this line";
         ConfigurationSection? home = all.FirstOrDefault(s => s.Keys.Any(k => string.Equals(k.Name, written, StringComparison.Ordinal)));
         return home is null ? UnknownKey.Hint(written, [.. section.Keys.Select(k => k.Name)]) : $"it belongs in {home.Header}";
     }
