@@ -77,7 +77,7 @@ internal sealed class ImportSource(Func<Stream> input, ImportedSetup setup)
             Path.GetExtension(file) is ".cfg" or ".conf" or ".stream" or ".rules" or ".yaml" or ".yml" or ".json";
     }
 
-    /// <summary>Reads a text file in UTF-8, or in UTF-16 with a byte order mark.</summary>
+    /// <summary>Reads a text file in UTF-8, or in UTF-16 as Windows writes it.</summary>
     /// <exception cref="ImportException">The file cannot be read, or exceeds a limit.</exception>
     public string[] ReadLines(string path)
     {
@@ -100,8 +100,6 @@ internal sealed class ImportSource(Func<Stream> input, ImportedSetup setup)
                 + "expected a configuration");
         }
 
-        if (FindUnpacker(_content.AsSpan(0, length)) is { } command)
-            throw new ImportException($"{NameOf(path)}: is packed; unpack it first, as with {command}");
         return Decode(_content.AsSpan(0, length)).TrimStart('\uFEFF').ReplaceLineEndings("\n").Split('\n');
     }
 
@@ -127,24 +125,9 @@ internal sealed class ImportSource(Func<Stream> input, ImportedSetup setup)
         _open.RemoveAt(_open.Count - 1);
     }
 
-    private static string Decode(ReadOnlySpan<byte> content) => content switch
-    {
-        [0xFF, 0xFE, 0, 0, ..] => Encoding.UTF32.GetString(content),
-        [0xFF, 0xFE, ..] => Encoding.Unicode.GetString(content),
-        [0xFE, 0xFF, ..] => Encoding.BigEndianUnicode.GetString(content),
-        _ => FileBytes.Decode(content),
-    };
-
-    private static string? FindUnpacker(ReadOnlySpan<byte> content) => content switch
-    {
-        [0x1F, 0x8B, ..] => "zcat FILE | galectl import -",
-        [0xFD, 0x37, 0x7A, 0x58, ..] => "xzcat FILE | galectl import -",
-        [0x28, 0xB5, 0x2F, 0xFD, ..] => "zstdcat FILE | galectl import -",
-        [0x42, 0x5A, 0x68, ..] => "bzcat FILE | galectl import -",
-        [0x50, 0x4B, 3, 4, ..] => "unzip FILE",
-        { Length: >= 512 } when content[256..].StartsWith("\0ustar"u8) => "tar -xf FILE",
-        _ => null,
-    };
+    /// <summary>Windows PowerShell saves the output of kubectl or ssh in UTF-16.</summary>
+    private static string Decode(ReadOnlySpan<byte> content) =>
+        content.StartsWith(Encoding.Unicode.Preamble) ? Encoding.Unicode.GetString(content) : FileBytes.Decode(content);
 
     private static bool IsHidden(string path) => Path.GetFileName(path).StartsWith('.');
 
