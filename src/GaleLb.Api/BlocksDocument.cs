@@ -33,10 +33,10 @@ public sealed record BlockDocument
     public ulong Bytes { get; set; }
 
     /// <summary>Packets that all replicas have dropped, as far as they answer.</summary>
-    public ulong? ClusterPackets { get; set; }
+    public ulong ClusterPackets { get; set; }
 
     /// <summary>Bytes that all replicas have dropped, as far as they answer.</summary>
-    public ulong? ClusterBytes { get; set; }
+    public ulong ClusterBytes { get; set; }
 
     /// <summary>The log index of the last change.</summary>
     public ulong Index { get; set; }

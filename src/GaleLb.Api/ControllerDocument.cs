@@ -9,7 +9,7 @@ public sealed record ControllerDocument
     /// <summary>The reason of one instance; null unless the state is "failing".</summary>
     public string? Problem { get; set; }
 
-    /// <summary>The nodes that working instances report as "silent" or "cordoned". Absent if the replica takes no such reports.</summary>
+    /// <summary>The nodes that working instances report as "silent" or "cordoned".</summary>
     public IReadOnlyDictionary<string, string>? Nodes { get; set; }
 }
 

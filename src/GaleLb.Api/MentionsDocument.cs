@@ -2,10 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace GaleLb.Api;
 
-/// <summary>
-/// The parts of messages that a client may show in its own way. Each occurs in a message exactly as it is given here. Releases before
-/// 0.5.0 send no mentions.
-/// </summary>
+/// <summary>The parts of messages that a client may show in its own way. Each occurs in a message exactly as it is given here.</summary>
 public sealed record MentionsDocument
 {
     /// <summary>The suggested commands, which should stay in one line. They are for people, and may contain placeholders.</summary>

@@ -13,8 +13,7 @@ public sealed record StatusDocument : AnswerDocument
     /// <summary>What this replica waits for, such as being added to a cluster.</summary>
     public string? Waiting { get; set; }
 
-    /// <summary>Releases before 0.3.0 leave it out.</summary>
-    public HealthDocument? Health { get; set; }
+    public HealthDocument Health { get; set; } = new();
 
     /// <summary>The texts of some findings of this replica. Prefer health.</summary>
     public IReadOnlyList<string> Warnings { get; set; } = [];
@@ -44,7 +43,7 @@ public sealed record ReplicaDocument
     /// <summary>An operator has taken the replica out of service. It keeps its vote.</summary>
     public bool Drained { get; set; }
 
-    /// <summary>The state version that is in force. Replicas that support only version 7 or less leave it out.</summary>
+    /// <summary>The state version that is in force.</summary>
     public uint? StateVersion { get; set; }
 }
 

@@ -21,7 +21,7 @@ public sealed record TrafficReplicaDocument
     /// <summary>Why the replica's current traffic is not included; null if it is.</summary>
     public string? Missing { get; set; }
 
-    /// <summary>Null if the replica is missing, forwards nothing, or runs an earlier release.</summary>
+    /// <summary>Null if the replica is missing, or forwards nothing.</summary>
     public CapacityDocument? Capacity { get; set; }
 }
 
@@ -77,7 +77,7 @@ public sealed record TrafficRatesDocument
     public ServiceTotalsDocument? Totals { get; set; }
 }
 
-/// <summary>The sums of the replicas' last known counters. A restart can lower them. Replicas of 0.3.0 add nothing.</summary>
+/// <summary>The sums of the replicas' last known counters. A restart can lower them.</summary>
 public sealed record ServiceTotalsDocument
 {
     public ulong Connections { get; set; }

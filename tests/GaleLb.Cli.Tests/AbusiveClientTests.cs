@@ -14,13 +14,12 @@ public sealed class AbusiveClientTests
     {
         const string top = """
             {"recent":{"connections":5000,"clients":[{"name":"203.0.113.9","connections":4000}],
-                       "services":[{"name":"web","connections":5000}],"without_replicas":["10.0.0.2:9090"]}}
+                       "services":[{"name":"web","connections":5000}]}}
             """;
 
         (await GalectlRun.WithAnswerAsync("conntrack --top", "GET connections/top", top)).Lines.Should().Equal(
             "no open connections", "CLIENT RECENT SHARE", "203.0.113.9 4000 80.00 %", "SERVICE RECENT SHARE", "web 5000 100.00 %",
-            "recent connections, ended or half-open: 5000",
-            "yellow(without the recent connections of replica 10.0.0.2:9090, which runs an earlier release)");
+            "recent connections, ended or half-open: 5000");
     }
 
     [Fact]
@@ -39,9 +38,4 @@ public sealed class AbusiveClientTests
         (await GalectlRun.OnATerminalAsync("blocks", "blocks", Blocks, columns: 80)).Lines.Should().Equal(
             "CIDR TIME LEFT PACKETS BYTES REASON", "203.0.113.9/32 10m 32 2.0 KiB flood",
             "without replica 10.0.0.2:9090, which does not answer");
-
-    [Fact]
-    public async Task Blocks_OfAnEarlierRelease_CountItsOwnPackets() =>
-        (await GalectlRun.OnATerminalAsync("blocks", "blocks", """{"blocks":[{"cidr":"::/0","packets":3,"bytes":180}]}""")).Lines
-            .Should().Contain("::/0 - 3 180 B -");
 }

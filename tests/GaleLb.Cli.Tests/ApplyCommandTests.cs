@@ -82,7 +82,9 @@ public sealed class ApplyCommandTests : IDisposable
     public async Task Apply_Refused_NamesTheOptionThatHelps(string option, string parameter)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
-            .Refuse("PUT /api/v1/config", 409, "Refused", $"no; set {parameter} to do it anyway", "force")
+            .Refuse(
+                "PUT /api/v1/config", 409, "Refused", $"no; set {parameter} to do it anyway", "force",
+                $$"""{"parameters":[{"name":"{{parameter}}","text":"set {{parameter}}"}]}""")
             .Answer($"PUT /api/v1/config?{parameter}=true", """{"index":43}""");
 
         (await GalectlRun.OfAsync("--api", replica.Url, "apply", "-f", _file))

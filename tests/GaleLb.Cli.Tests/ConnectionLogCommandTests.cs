@@ -7,7 +7,7 @@ public sealed class ConnectionLogCommandTests
         "service_address":"192.0.2.1:1","source":"10.0.0.1:7","end":"ended","reason":"node_failed","replica":"10.0.0.1:9090"}
         """;
 
-    private const string Released = """ "replicas":[{"address":"10.0.0.2:9090","missing":"runs an earlier release"}] """;
+    private const string OneMissing = """ "replicas":[{"address":"10.0.0.2:9090","missing":"does not answer"}] """;
 
     [Theory]
     [InlineData("", "")]
@@ -71,18 +71,10 @@ public sealed class ConnectionLogCommandTests
     public async Task Connections_AsJsonWithAMissingReplica_PrintsTheRecordsAndFails()
     {
         GalectlRun run = await GalectlRun.WithAnswerAsync(
-            "connections -o json", "GET connections/log", $$"""{"records":[{{Record}}],{{Released}}}""");
+            "connections -o json", "GET connections/log", $$"""{"records":[{{Record}}],{{OneMissing}}}""");
 
         (run.ExitCode, run.Output).Should().Be((1, Record.ReplaceLineEndings(" ") + "\n"));
-        run.Error.Should().Contain("10.0.0.2:9090 runs an earlier release");
-    }
-
-    [Fact]
-    public async Task Connections_AskingAnEarlierRelease_SaysSo()
-    {
-        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Refuse("GET /api/v1/connections/log", 404, "Not found", "");
-
-        (await GalectlRun.OfAsync("--api", replica.Url, "connections")).Error.Should().Contain("earlier release");
+        run.Error.Should().Contain("10.0.0.2:9090 does not answer");
     }
 
     [Fact]
@@ -90,8 +82,8 @@ public sealed class ConnectionLogCommandTests
     {
         const string next = "GET /api/v1/connections/log?limit=5000&after=";
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
-            .Answer("GET /api/v1/connections/log", $$"""{"records":[{{Record}}],"omitted":8,"cursor":"a",{{Released}}}""")
-            .Answer($"{next}a", $$"""{"records":[{{Record}}],"omitted":3,"cursor":"b",{{Released}}}""")
+            .Answer("GET /api/v1/connections/log", $$"""{"records":[{{Record}}],"omitted":8,"cursor":"a",{{OneMissing}}}""")
+            .Answer($"{next}a", $$"""{"records":[{{Record}}],"omitted":3,"cursor":"b",{{OneMissing}}}""")
             .Refuse($"{next}b", 503, "Stopping", "");
         using StringWriter output = new(), error = new();
         int pauses = 0;
@@ -104,7 +96,7 @@ public sealed class ConnectionLogCommandTests
 
         (run.ExitCode, run.Lines.Count, replica.Received.Count).Should().Be((0, 2, 4));
         run.Error.Split('\n').Where(line => line.StartsWith("galectl:", StringComparison.Ordinal)).Should().Equal(
-            "galectl: without replica 10.0.0.2:9090, which runs an earlier release",
+            "galectl: without replica 10.0.0.2:9090, which does not answer",
             "galectl: records that came too fast to be shown: up to 3", "galectl: retrying: no replica could answer");
     }
 }

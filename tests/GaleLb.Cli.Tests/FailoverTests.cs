@@ -53,7 +53,7 @@ public sealed class FailoverTests
     public async Task Read_WithoutALeader_SuggestsTheOptionIfTheCommandHasIt(string command, string advice)
     {
         await using ReplicaDouble lonely = (await ReplicaDouble.StartAsync())
-            .Refuse($"GET /api/v1/{command}", 503, "No leader", "With ?consistency=local, it answers.");
+            .RefuseRead($"GET /api/v1/{command}");
 
         GalectlRun run = await GalectlRun.OfAsync("--api", lonely.Url, command);
 

@@ -7,12 +7,12 @@ public sealed class FindingTextTests
     {
         string both = string.Join(',', Enumerable.Range(1, 7).Select(node => $"{Silent(node, "a")},{Silent(node, "b")}"));
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
-            .Answer("GET /api/v1/status", $$"""{"findings":[{{both}},{{Silent(8, "b")}}],"findings_omitted":3}""");
+            .Answer("GET /api/v1/status", $$"""{"health":{"findings":[{{both}},{{Silent(8, "b")}}],"findings_omitted":3} }""");
 
         (await GalectlRun.OfAsync("--api", replica.Url, "status")).Lines.TakeLast(3).Should().Equal(
-            "warning node_silent, service web, nodes n1 n2 n3 n4 n5 and 2 more, replicas a b: why",
-            "warning node_silent, service web, node n8, replica b: why",
-            "warning further findings that are not shown: 3");
+            "warning risk: node_silent, service web, nodes n1 n2 n3 n4 n5 and 2 more, replicas a b: why",
+            "warning risk: node_silent, service web, node n8, replica b: why",
+            "note further findings that are not shown: 3");
     }
 
     [Fact]
@@ -26,5 +26,5 @@ public sealed class FindingTextTests
     }
 
     private static string Silent(int node, string replica) =>
-        $$"""{"code":"node_silent","service":"web","node":"n{{node}}","replica":"{{replica}}","message":"why"}""";
+        $$"""{"code":"node_silent","severity":"risk","service":"web","node":"n{{node}}","replica":"{{replica}}","message":"why"}""";
 }

@@ -13,7 +13,7 @@ public sealed class ForeignTextTests
     [Theory]
     [InlineData(
         "events",
-        """{"events":[{"index":7,"log_time_ms":1,"time":null,"kind":"clients_blocked","subject":"192.0.2.0/24","origin":"rest","cause":FORGED}]}""", 1)]
+        """{"events":[{"index":7,"log_time_ms":1,"time":null,"kind":"clients_blocked","subject":"192.0.2.0/24","origin":"rest","text":FORGED}]}""", 1)]
     [InlineData("blocks", """{"total":1,"blocks":[{"cidr":"192.0.2.0/24","reason":FORGED,"packets":1}]}""", 4)]
     [InlineData("nodes", """{"nodes":[{"id":"node-1","state":"down","reason":FORGED}]}""", 2)]
     [InlineData("nodes node-1", """{"id":"node-1","state":"down","reason":FORGED}""", 14)]

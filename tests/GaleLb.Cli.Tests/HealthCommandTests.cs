@@ -21,10 +21,10 @@ public sealed class HealthCommandTests
     }
 
     [Theory]
-    [InlineData("table", "UNKNOWN: *before 0.3.0*")]
+    [InlineData("table", "UNKNOWN: *reports no health*")]
     [InlineData("json", "")]
     [InlineData("wrong", "")]
-    public async Task Health_EarlierReleaseOrWrongUsage_IsUnknown(string format, string output)
+    public async Task Health_EmptyAnswerOrWrongUsage_IsUnknown(string format, string output)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/status", "{}");
 

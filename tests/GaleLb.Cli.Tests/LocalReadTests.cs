@@ -22,7 +22,7 @@ public sealed class LocalReadTests
     public async Task Read_WithoutALeader_AdvisesAnOptionThatWorks(string command, string usual, string local)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
-            .Refuse($"GET /api/v1/{usual}", 503, "No leader", "With ?consistency=local, it answers.").Answer($"GET /api/v1/{local}", "{}");
+            .RefuseRead($"GET /api/v1/{usual}").Answer($"GET /api/v1/{local}", "{}");
         string[] args = ["--api", replica.Url, .. command.Split(' ')];
 
         GalectlRun refused = await GalectlRun.OfAsync(args), answered = await GalectlRun.OfAsync([.. args, "--local"]);

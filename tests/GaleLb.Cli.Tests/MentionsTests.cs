@@ -28,7 +28,6 @@ public sealed class MentionsTests
     [InlineData("""{"parameters":[{"name":"force","text":"pass force=true"}]}""", "use --force, or set force")]
     [InlineData("""{"parameters":[{"name":"other","text":"pass force=true"}]}""", "pass force=true, or set force")]
     [InlineData("{}", "pass force=true, or set force")]
-    [InlineData("null", "pass force=true, or use --force")]
     public async Task Refusal_NamesTheOptionOfAMentionedParameter(string mentions, string expected)
     {
         string problem = $$"""{"title":"Refused","field":"force","detail":"pass force=true, or set force","mentions":{{mentions}} }""";

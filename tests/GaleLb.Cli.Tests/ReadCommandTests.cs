@@ -35,7 +35,7 @@ public sealed class ReadCommandTests
             "table 0123456789ab at index 42",
             "public side eth1, native",
             "machine not shared",
-            "warning no [security]: orders are taken from loopback only");
+            "warning risk: disk_low: free some");
     }
 
     [Fact]

@@ -171,8 +171,8 @@ public sealed class ReadOutputTests
     [InlineData("config", "config", "{}", "REPLICA ITS FILE IS DIGEST")]
     [InlineData("pools a", "pools/a", """{"assignments":[]}""", "no address is assigned")]
     [InlineData("conntrack --top", "connections/top", """{"note":"only NAT"}""", "only NAT")]
-    [InlineData("events", "events?after=0", """{"events":[{"index":5,"cause":"why","origin":"leader"}]}""", "- 5 why")]
-    [InlineData("events -o wide", "events?after=0", """{"events":[{"index":5,"cause":"why"}]}""", "- 5 why")]
+    [InlineData("events", "events?after=0", """{"events":[{"index":5,"text":"why","origin":"leader"}]}""", "- 5 why")]
+    [InlineData("events -o wide", "events?after=0", """{"events":[{"index":5,"text":"why"}]}""", "- 5 why")]
     public async Task Command_OptionalPart_IsPrintedOnlyIfItApplies(string command, string path, string answer, string lastLine) =>
         (await LinesAsync(command, path, answer))[^1].Should().Be(lastLine);
 

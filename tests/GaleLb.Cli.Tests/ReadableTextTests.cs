@@ -76,7 +76,9 @@ public sealed class ReadableTextTests
         const string id = "e4b294e72bc12d03";
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
             .Answer("GET /api/v1/cluster", $$"""{"members":[{"id":"{{id}}","address":"10.0.0.2:9090"}]}""")
-            .Refuse("POST /api/v1/cluster/transfer-leadership", 409, "Conflict", $"{id} at 10.0.0.2:9090 has no vote", "to");
+            .Refuse(
+                "POST /api/v1/cluster/transfer-leadership", 409, "Conflict", $"{id} at 10.0.0.2:9090 has no vote", "to",
+                $$"""{"replica_ids":["{{id}}"]}""");
         using StringWriter output = new(), error = new();
         GalectlEnvironment environment = GalectlRun.EnvironmentOf(new Dictionary<string, string>(), false, output, error);
 

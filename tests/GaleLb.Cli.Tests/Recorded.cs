@@ -12,7 +12,8 @@ internal static class Recorded
                        "table_digest":"0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef",
                        "interfaces":[{"name":"eth1","side":"public","mode":"native"},{"name":"eth0","side":"private","mode":"native"}],
                        "unresolved_nodes":[],"error":null},
-         "waiting":null,"warnings":["no [security]: orders are taken from loopback only"]}
+         "waiting":null,
+         "health":{"state":"risk","summary":"clients are served","findings":[{"code":"disk_low","severity":"risk","message":"free some"}]}}
         """;
 
     public const string Config = """
@@ -60,6 +61,6 @@ internal static class Recorded
 
     public const string Services = """
         {"applied_index":42,"table_digest":"0123456789abcdef","age_ms":1,"services":[
-          {"name":"default","addresses":[],"port":8080,"protocol":"tcp","forwarding":"l4","scheduler":"maglev","hash":"five_tuple","target_port":8080,"nodes":3,"index":1}]}
+          {"name":"default","addresses":[],"port":8080,"last_port":8080,"protocol":"tcp","forwarding":"l4","scheduler":"maglev","hash":"five_tuple","target_port":8080,"nodes":3,"index":1}]}
         """;
 }

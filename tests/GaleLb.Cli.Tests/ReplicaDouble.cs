@@ -90,10 +90,18 @@ internal sealed class ReplicaDouble : IAsyncDisposable
         "retry: 1000\n\n: still here\n\n"
             + string.Concat(messages.Select(m => $"event: {m.Name}\n{(m.Id is { } id ? $"id: {id}\n" : "")}data: {m.Data}\n\n")));
 
-    public ReplicaDouble Refuse(string request, int status, string title, string detail, string? field = null) =>
+    public ReplicaDouble Refuse(string request, int status, string title, string detail, string? field = null, string mentions = "{}") =>
         Answer(
             request,
-            $$"""{"type":"about:blank","title":"{{title}}","status":{{status}},"detail":"{{detail}}"{{(field is null ? "" : $",\"field\":\"{field}\"")}}}""", status);
+            $$"""
+            {"type":"about:blank","title":"{{title}}","status":{{status}},"detail":"{{detail}}",
+             "field":{{(field is null ? "null" : $"\"{field}\"")}},"mentions":{{mentions}} }
+            """, status);
+
+    /// <summary>Refuses a read as a replica without a leader does.</summary>
+    public ReplicaDouble RefuseRead(string request) => Refuse(
+        request, 503, "No leader", "With ?consistency=local, it answers.",
+        mentions: """{"parameters":[{"name":"consistency","text":"?consistency=local"}]}""");
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 

@@ -22,7 +22,6 @@ public sealed class ServicesSetTests
     [InlineData("""{"port":80,"last_port":80,"target_port":80,"forwarding":"l4"}""", "81-82", null)]
     [InlineData("""{"port":80,"last_port":80,"target_port":80,"forwarding":"l2"}""", "81", null)]
     [InlineData("""{"port":80,"last_port":80,"target_port":90,"forwarding":"l4","target_port_set":true}""", "81-82", 90)]
-    [InlineData("""{"port":80,"target_port":80,"forwarding":"l2"}""", "81", 80)]
     public async Task Set_Port_ResetsOnlyATargetPortThatMustFollowIt(string service, string port, int? target) =>
         ((int?)(await SentAsync(service, $"--port {port}"))["target_port"]).Should().Be(target);
 

@@ -9,7 +9,8 @@ public sealed class TerminalTests
     private const string Status = $$"""
         {"replica":{"id":"{{One}}","address":"10.0.0.1:9090"},
          "health":{"state":"ok","summary":"{{Sentence}}","findings":[
-           {"code":"replica_drained","severity":"note","message":"{{Sentence}} To put it back: galectl cluster undrain {{Two}}"}]},
+           {"code":"replica_drained","severity":"note","message":"{{Sentence}} To put it back: galectl cluster undrain {{Two}}",
+            "mentions":{"commands":["galectl cluster undrain {{Two}}"],"replica_ids":["{{Two}}"]} }]},
          "raft":{"role":"leader","leader_contact":true} }
         """;
 
@@ -91,18 +92,11 @@ public sealed class TerminalTests
 
     [Theory]
     [InlineData("galectl backup lost.backup --directory /var/lib/gale-lb/former && galectl restore lost.backup --force --dry-run")]
-    [InlineData("sudo galectl tokens local")]
-    [InlineData("systemctl reload gale-lb")]
-    [InlineData("kubectl -n kube-system logs galelb-x7k2p --previous")]
-    [InlineData("ip route add 10.0.0.0/24 dev eth0")]
     [InlineData("/var/lib/gale-lb/" + One)]
-    [InlineData("former-" + One)]
-    [InlineData(One + ".backup")]
     public async Task Health_WithACommandOrPath_ShowsItUnchangedInOneLine(string text)
     {
-        string message = $"Use {text}. {Sentence}";
-
-        GalectlRun run = await RunAsync("health", 30, body => body.Replace("To put it back:", message, StringComparison.Ordinal));
+        GalectlRun run = await RunAsync(
+            "health", 30, body => body.Replace($"galectl cluster undrain {Two}", text, StringComparison.Ordinal));
 
         run.Output.Should().Contain(text).And.NotContain(Sentence);
     }
@@ -113,12 +107,13 @@ public sealed class TerminalTests
     public async Task Cluster_WithASuccessor_AdvisesTheAddressOnlyOnATerminal(int? columns, string name)
     {
         const string refused = $$"""
-            "refused":[{"id":"d4","reason":"it belongs to member {{Two}}; run: galectl cluster replace {{Two}}"}],"members":
+            "refused":[{"id":"d4","reason":"a member has its address; run: galectl cluster replace {{Two}}"}],
+            "mentions":{"commands":["galectl cluster replace {{Two}}"],"replica_ids":["{{Two}}"]},"members":
             """;
 
         GalectlRun run = await RunAsync("cluster", columns, body => body.Replace("\"members\":", refused, StringComparison.Ordinal));
 
-        run.Output.Should().Contain($"belongs to member {Two}").And.Contain($"galectl cluster replace {name}\n");
+        run.Output.Should().Contain($"galectl cluster replace {name}\n");
     }
 
     [Theory]
@@ -149,7 +144,10 @@ public sealed class TerminalTests
 
     private static async Task<GalectlRun> RunAsync(string command, int? columns, Func<string, string>? change = null)
     {
-        const string transferred = $$"""{"index":9,"outcome":"transferred","detail":"{{Two}} at 10.0.0.2:9090 follows {{One}}"}""";
+        const string transferred = $$"""
+            {"index":9,"outcome":"transferred","detail":"{{Two}} at 10.0.0.2:9090 follows {{One}}",
+             "mentions":{"replica_ids":["{{Two}}","{{One}}"]} }
+            """;
         change ??= body => body;
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
             .Answer("GET /api/v1/status", change(Status)).Answer("GET /api/v1/cluster", change(Cluster))

@@ -7,8 +7,8 @@ public sealed class WatchCommandTests
 {
     private const string FirstEvents = """
         {"applied_index":8,"events":[
-          {"index":5,"log_time_ms":100,"time":"2026-11-22T02:30:00+00:00","kind":"node_registered","subject":"node-1","origin":"leader","cause":"first heartbeat"},
-          {"index":8,"log_time_ms":900,"time":null,"kind":"node_routable","subject":"node-1","origin":"leader","cause":"3 passes"}]}
+          {"index":5,"log_time_ms":100,"time":"2026-11-22T02:30:00+00:00","kind":"node_registered","subject":"node-1","origin":"leader","text":"first heartbeat"},
+          {"index":8,"log_time_ms":900,"time":null,"kind":"node_routable","subject":"node-1","origin":"leader","text":"3 passes"}]}
         """;
 
     [Fact]
@@ -161,8 +161,7 @@ public sealed class WatchCommandTests
         run.ExitCode.Should().Be(0);
         run.Lines.Should().Contain("node-1 routable 100 412ms 17 - - 0 B").And.Contain("node-1 routable 100 412ms 27 5 1000 1.0 MiB");
         run.Lines.Should().Contain("default 3 60 10 100 0 B")
-            .And.Contain("10.0.0.2:9090 unreachable 40 fedcba987654").And.Contain(
-                "warning: no [security]: orders are taken from loopback only");
+            .And.Contain("10.0.0.2:9090 unreachable 40 fedcba987654").And.Contain("warning: risk: disk_low: free some");
         run.Output.Should().NotContain("\e");
     }
 
@@ -255,7 +254,7 @@ public sealed class WatchCommandTests
     }
 
     private static string Change(ulong index, string kind) =>
-        $$"""{"applied_index":{{index}},"events":[{"index":{{index}},"kind":"{{kind}}","subject":"node-1","cause":"why"}]}""";
+        $$"""{"applied_index":{{index}},"events":[{"index":{{index}},"kind":"{{kind}}","subject":"node-1","text":"why"}]}""";
 
     private static IEnumerable<string> Kinds(GalectlRun run) =>
         run.Lines.Select(l => l.Split(' ').First(w => w.StartsWith("node_", StringComparison.Ordinal)));

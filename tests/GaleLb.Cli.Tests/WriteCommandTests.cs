@@ -333,35 +333,34 @@ public sealed class WriteCommandTests
         ReceivedRequest put = replica.Received[^1];
         put.IfMatch.Should().Be("\"1\"");
         put.Body.Should().Be(
-            """{"name":"default","addresses":[],"port":8080,"protocol":"tcp","forwarding":"l4","hash":"source","target_port":8080,"scheduler":"maglev"}""");
+            """{"name":"default","addresses":[],"port":8080,"last_port":8080,"protocol":"tcp","forwarding":"l4","hash":"source","target_port":8080,"target_port_set":false,"scheduler":"maglev","proxy_protocol":false}""");
     }
 
-    /// <summary>A replica of the previous release returns neither field and rejects requests that contain them.</summary>
     [Theory]
     [InlineData(
         "--hash source", "\"port\":10000,\"last_port\":10999",
-        "\"hash\":\"source\",\"target_port\":10000,\"target_port_set\":false,\"scheduler\":\"maglev\"}")]
+        "\"hash\":\"source\",\"target_port\":10000,\"target_port_set\":false,\"scheduler\":\"maglev\",")]
     [InlineData(
         "--target-port 20000", "\"port\":10000,\"last_port\":10999",
-        "\"target_port\":20000,\"target_port_set\":true,\"scheduler\":\"maglev\"}")]
+        "\"target_port\":20000,\"target_port_set\":true,\"scheduler\":\"maglev\",")]
     [InlineData(
-        "--port 443", "\"port\":443,\"last_port\":443", "\"hash\":\"five_tuple\",\"target_port_set\":false,\"scheduler\":\"maglev\"}")]
+        "--port 443", "\"port\":443,\"last_port\":443", "\"hash\":\"five_tuple\",\"target_port_set\":false,\"scheduler\":\"maglev\",")]
     [InlineData(
         "--port 20000-20999", "\"port\":20000,\"last_port\":20999",
-        "\"hash\":\"five_tuple\",\"target_port_set\":false,\"scheduler\":\"maglev\"}")]
+        "\"hash\":\"five_tuple\",\"target_port_set\":false,\"scheduler\":\"maglev\",")]
     public async Task ServicesSet_OneFieldOfARange_KeepsWhatElseWasSet(string change, string port, string end)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
             .Answer(
                 "GET /api/v1/services",
-                Recorded.Services.Replace("\"port\":8080", "\"port\":10000,\"last_port\":10999", StringComparison.Ordinal)
+                Recorded.Services.Replace("8080,\"last_port\":8080", "10000,\"last_port\":10999", StringComparison.Ordinal)
                 .Replace("\"target_port\":8080", "\"target_port\":10000,\"target_port_set\":false", StringComparison.Ordinal))
             .Answer("PUT /api/v1/services/default", Committed);
 
         GalectlRun run = await GalectlRun.OfAsync(["--api", replica.Url, "services", "set", "default", .. change.Split(' ')]);
 
         run.ExitCode.Should().Be(0);
-        replica.Received[^1].Body.Should().Contain(port).And.EndWith(end);
+        replica.Received[^1].Body.Should().Contain(port).And.EndWith(end + "\"proxy_protocol\":false}");
     }
 
     [Fact]

@@ -19,7 +19,7 @@ internal sealed class ProblemText(IReadOnlyCollection<string> options)
     private string WithOptions(ProblemDocument problem)
     {
         string detail = problem.Detail;
-        foreach (ParameterMentionDocument parameter in (problem.Mentions ?? FormerMentions.In(detail)).Parameters ?? [])
+        foreach (ParameterMentionDocument parameter in problem.Mentions?.Parameters ?? [])
         {
             bool isLocal = parameter.Name == "consistency";
             string option = isLocal ? "--local" : $"--{parameter.Name.Replace('_', '-')}";

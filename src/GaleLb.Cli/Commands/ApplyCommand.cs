@@ -117,6 +117,6 @@ internal static class ApplyCommand
     /// <summary>The replica checks the content: it knows the keys that the file leaves out.</summary>
     private static byte[] Read(string path) =>
         ConfigurationFile.LoadApplied(path, out byte[] content) is { } unreadable
-            ? throw new UsageException(unreadable.ToString().Replace(" (--config FILE)", "", StringComparison.Ordinal))
+            ? throw new UsageException(unreadable.ToString())
             : content;
 }

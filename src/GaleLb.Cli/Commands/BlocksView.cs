@@ -6,7 +6,7 @@ using GaleLb.Cli.Output;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary>The output of <c>galectl blocks</c>. A replica of an earlier release counts only its own dropped packets.</summary>
+/// <summary>The output of <c>galectl blocks</c>.</summary>
 internal static class BlocksView
 {
     public static void Write(BlocksDocument list, ApiCall call)
@@ -31,7 +31,11 @@ internal static class BlocksView
 
         TextTable table = new("CIDR", "#TIME LEFT", "#PACKETS", "#BYTES", "REASON");
         foreach (BlockDocument block in blocks)
-            table.Add(block.Cidr, TimeLeft(block), $"{Packets(block)}", Quantity.Bytes(Bytes(block)), Quantity.OrDash(block.Reason));
+        {
+            table.Add(
+                block.Cidr, TimeLeft(block), $"{block.ClusterPackets}", Quantity.Bytes(block.ClusterBytes), Quantity.OrDash(block.Reason));
+        }
+
         table.WriteFitted(output);
     }
 
@@ -43,7 +47,7 @@ internal static class BlocksView
             ["applied_index"] = list.AppliedIndex,
             ["table_digest"] = list.TableDigest,
             ["age_ms"] = list.AgeMs,
-            ["total"] = Math.Max(list.Total, list.Blocks.Count),
+            ["total"] = list.Total,
             ["blocks"] = new JsonArray([.. list.Blocks.Select(Row)]),
         };
         DocumentView.Write(JsonSerializer.SerializeToUtf8Bytes(shown, CliJson.Default.JsonObject), output);
@@ -55,14 +59,10 @@ internal static class BlocksView
         ["reason"] = block.Reason,
         ["time_left"] = TimeLeft(block),
         ["until"] = block.Until,
-        ["packets"] = Packets(block),
-        ["bytes"] = Bytes(block),
+        ["packets"] = block.ClusterPackets,
+        ["bytes"] = block.ClusterBytes,
         ["index"] = block.Index,
     };
 
     private static string TimeLeft(BlockDocument block) => block.MsLeft is { } ms ? Quantity.Milliseconds(ms) : "-";
-
-    private static ulong Packets(BlockDocument block) => block.ClusterPackets ?? block.Packets;
-
-    private static ulong Bytes(BlockDocument block) => block.ClusterBytes ?? block.Bytes;
 }

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using GaleLb.Api;
 using GaleLb.Configuration.Toml;
-using GaleLb.State;
 using GaleLb.State.Keys;
 using GaleLb.State.Services;
 
@@ -48,8 +47,8 @@ internal static class CheckOption
 
     private static object? Convert(Key<ServiceCheck> key, string field, string value) => key.Kind switch
     {
-        // Replicas of earlier releases refuse these fields, even if they are empty.
-        _ when value.Length == 0 && key.Since >= StateVersions.ExtendedChecks => null,
+        // An empty value resets a field. Without its type, a check could have no field left, which removes it.
+        _ when value.Length == 0 && key != CheckKeys.Type => null,
         NumberKind => Number(field, value),
         FlagKind => bool.TryParse(value, out bool flag) ? flag : throw new UsageException($"--check: {field}; expected true or false"),
         ListKind<CheckStep> => Steps(value).ToList(),

@@ -192,11 +192,6 @@ internal static class ConnectionCommands
             WriteCounts("SERVICE", recent.Services, recent.Connections, output, "#RECENT");
             output.WriteLine($"recent connections, ended or half-open: {recent.Connections}");
         }
-
-        foreach (string replica in recent.WithoutReplicas.ByAddress(address => address))
-        {
-            output.WriteWrapped($"without the recent connections of replica {replica}, which runs an earlier release", Tone.Attention);
-        }
     }
 
     public static void WriteMissing(IEnumerable<ReplicaConnectionsDocument> replicas, TextOutput output)

@@ -48,7 +48,7 @@ internal static class ConnectionLogCommand
             }
 
             ConnectionLogView view = new(call);
-            byte[] first = await GetAsync(call.Api, PathOf(parsed.GetValue(limit), null), cancellation);
+            byte[] first = await call.Api.GetAsync(PathOf(parsed.GetValue(limit), null), cancellation);
             if (!parsed.GetValue(follow))
             {
                 view.ShowOnce(first);
@@ -93,24 +93,12 @@ internal static class ConnectionLogCommand
     {
         try
         {
-            return view.ShowNext(await GetAsync(api, path, cancellation));
+            return view.ShowNext(await api.GetAsync(path, cancellation));
         }
         catch (ApiException error) when (error.Problem is null)
         {
             view.ShowNotes([$"retrying: {error.Message}"]);
             return null;
-        }
-    }
-
-    private static async Task<byte[]> GetAsync(ApiClient api, string path, CancellationToken cancellation)
-    {
-        try
-        {
-            return await api.GetAsync(path, cancellation);
-        }
-        catch (ApiException error) when (error.Problem?.Status == 404)
-        {
-            throw new ApiException("the replica that answered runs an earlier release, which has no connection log");
         }
     }
 }

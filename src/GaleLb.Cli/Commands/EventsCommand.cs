@@ -95,9 +95,7 @@ internal static class EventsCommand
         string time = Quantity.Time(e.Time).PadRight(output.IsTerminal ? TimeWidth : 0);
         string start = $"{time}  {e.Index,8}  ", kind = $"{e.Kind,-24} ";
         output.Write(start, Tone.Faint);
-        // The sentence names the subject. A replica of release 0.3.0 sends none.
-        bool hasSentence = e.Text.Length > 0;
-        if (call.IsBrief && hasSentence)
+        if (call.IsBrief)
         {
             kind = output.Columns < ColumnsForKinds ? "" : kind;
             int indent = start.Length + kind.Length;
@@ -105,7 +103,7 @@ internal static class EventsCommand
             return;
         }
 
-        output.Write($"{kind}{e.Subject,-20} {(hasSentence ? e.Text : e.Cause)}");
+        output.Write($"{kind}{e.Subject,-20} {e.Text}");
         string machine = e.Machine is null ? "" : $" on {e.Machine}";
         output.WriteLine(call.IsWide && e.Origin.Length > 0 ? $"  [{e.Origin}{machine}]" : "", Tone.Faint);
     }

@@ -16,15 +16,11 @@ internal static class FindingText
         _ => Tone.Attention,
     };
 
-    /// <summary>Labels each line as a warning or a note. Releases before 0.3.0 have no severities.</summary>
-    public static IEnumerable<(string Label, string Text, Tone Tone)> Lines(StatusDocument status) => status.Health is { } health
-        ? Lines(health).Select(line => line.Severity == "note"
+    /// <summary>Labels each line as a warning or a note.</summary>
+    public static IEnumerable<(string Label, string Text, Tone Tone)> LabeledLines(HealthDocument health) =>
+        Lines(health).Select(line => line.Severity == "note"
             ? ("note", line.Text, Tone.Plain)
-            : ("warning", $"{line.Severity}: {line.Text}", ToneOf(line.Severity)))
-        : WarningsOf(status).Select(t => ("warning", t, Tone.Attention));
-
-    private static IEnumerable<string> WarningsOf(StatusDocument status) =>
-        status.Warnings.Concat(Lines(status.Findings)).Concat(Rest(status.FindingsOmitted));
+            : ("warning", $"{line.Severity}: {line.Text}", ToneOf(line.Severity)));
 
     public static IEnumerable<(string Severity, string Text)> Lines(HealthDocument health)
     {

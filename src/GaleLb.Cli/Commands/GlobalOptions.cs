@@ -98,7 +98,7 @@ internal sealed class GlobalOptions
             }
             catch (ApiException error) when (error.Problem is { } problem)
             {
-                IEnumerable<string> ids = ReplicaMessages.IdsIn(problem.Detail, problem.Mentions);
+                IEnumerable<string> ids = ReplicaMessages.IdsIn(problem.Mentions);
                 ReplicaMessages messages = await ReplicaMessages.ReadAsync(call, ids, cancellation);
                 throw new ApiException(messages.Prepare(error.Message, problem.Mentions)) { Problem = problem };
             }

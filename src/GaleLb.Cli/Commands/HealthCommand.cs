@@ -39,8 +39,8 @@ internal static class HealthCommand
             {
                 byte[] body = await api.SendAsync(new ApiRequest(HttpMethod.Get, "status") { Address = address }, cancellation);
                 StatusDocument status = ApiClient.Parse(body, CliJson.Default.StatusDocument);
-                if (status.Health is null)
-                    failures.Add($"{address.Authority} runs a release before 0.3.0; use galectl status there");
+                if (status.Health.State.Length == 0)
+                    failures.Add($"{address.Authority} reports no health");
                 else if (status.Raft.LeaderContact)
                     return body;
                 else
@@ -58,7 +58,7 @@ internal static class HealthCommand
     private static async Task<int> WriteAsync(byte[] status, ApiCall call, CancellationToken cancellation)
     {
         StatusDocument parsed = ApiClient.Parse(status, CliJson.Default.StatusDocument);
-        HealthDocument health = parsed.Health!;
+        HealthDocument health = parsed.Health;
         (string word, int code) = health.State switch
         {
             "ok" => ("OK", 0),
@@ -75,7 +75,7 @@ internal static class HealthCommand
 
         call.Output.WriteWrapped(Plain($"{word}: {health.Summary}"), FindingText.ToneOf(health.State));
         ReplicaMessages messages = await ReplicaMessages.ReadAsync(call, ReplicaMessages.IdsIn(parsed), cancellation);
-        foreach ((string severity, string line) in FindingText.Lines(messages.Prepare(parsed).Health!))
+        foreach ((string severity, string line) in FindingText.Lines(messages.Prepare(health)))
         {
             string label = Plain($"{severity,-7} "), text = call.Output.Wrap(Plain(line), label.Length);
             call.Output.WriteLines(label + text, label.Length, FindingText.ToneOf(severity));

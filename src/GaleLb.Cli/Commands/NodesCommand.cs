@@ -173,7 +173,7 @@ internal static class NodesCommand
 
     private static Cell NextHop(NodeDocument n) => n.Resolved ? new Cell("known") : new Cell("unresolved", Tone.Bad);
 
-    /// <summary>The open connections of the whole cluster. A replica of an earlier release does not report them.</summary>
+    /// <summary>The open connections of the whole cluster.</summary>
     private static string Open(NodeDocument n) => n.ClusterOpenConnections is { } open ? $"{open}" : "-";
 
     /// <summary>The open connections of the replica that answers and their limit, for nodes that have one.</summary>

@@ -10,11 +10,9 @@ namespace GaleLb.Cli.Commands;
 /// </summary>
 internal sealed class ReplicaMessages(ApiCall call, IReadOnlyList<MemberDocument> members)
 {
-    public static IEnumerable<string> IdsIn(string? message, MentionsDocument? mentions) =>
-        (mentions ?? FormerMentions.In(message ?? "")).ReplicaIds ?? [];
+    public static IEnumerable<string> IdsIn(MentionsDocument? mentions) => mentions?.ReplicaIds ?? [];
 
-    public static IEnumerable<string> IdsIn(StatusDocument status) =>
-        (status.Health?.Findings ?? status.Findings).SelectMany(finding => IdsIn(finding.Message, finding.Mentions));
+    public static IEnumerable<string> IdsIn(StatusDocument status) => status.Health.Findings.SelectMany(finding => IdsIn(finding.Mentions));
 
     /// <summary>Asks for the members if the output is brief, and there are ids to replace.</summary>
     public static async Task<ReplicaMessages> ReadAsync(ApiCall call, IEnumerable<string?> ids, CancellationToken cancellation)
@@ -35,24 +33,16 @@ internal sealed class ReplicaMessages(ApiCall call, IReadOnlyList<MemberDocument
     }
 
     /// <summary>Returns the message to show, and tells the output not to wrap its commands.</summary>
-    /// <param name="mentions">Null if the replica runs a release before 0.5.0.</param>
     public string Prepare(string message, MentionsDocument? mentions)
     {
-        foreach (string command in (mentions ?? FormerMentions.In(message)).Commands ?? [])
+        foreach (string command in mentions?.Commands ?? [])
             call.Output.KeepWhole(WithLabels(command, mentions));
         return WithLabels(message, mentions);
     }
 
     public FindingDocument Prepare(FindingDocument finding) => finding with { Message = Prepare(finding.Message, finding.Mentions) };
 
-    /// <summary>Returns the status with prepared findings and warnings.</summary>
-    public StatusDocument Prepare(StatusDocument status) => status.Health is { } health
-        ? status with { Health = health with { Findings = [.. health.Findings.Select(Prepare)] } }
-        : status with
-        {
-            Findings = [.. status.Findings.Select(Prepare)],
-            Warnings = [.. status.Warnings.Select(warning => Prepare(warning, mentions: null))],
-        };
+    public HealthDocument Prepare(HealthDocument health) => health with { Findings = [.. health.Findings.Select(Prepare)] };
 
     /// <summary>Returns the shortest address that commands accept for a member.</summary>
     public string LabelOf(string id)
@@ -69,11 +59,9 @@ internal sealed class ReplicaMessages(ApiCall call, IReadOnlyList<MemberDocument
 
     private string WithLabels(string text, MentionsDocument? mentions)
     {
-        MemberDocument[] named = [.. IdsIn(text, mentions).Select(Find).OfType<MemberDocument>()];
+        MemberDocument[] named = [.. IdsIn(mentions).Select(Find).OfType<MemberDocument>()];
         foreach (MemberDocument member in named)
             text = text.Replace($"{member.Id} at {member.Address}", member.Address, StringComparison.Ordinal);
-        return mentions is null
-            ? FormerMentions.ReplaceIds(text, LabelOf)
-            : named.Aggregate(text, (shown, member) => shown.Replace(member.Id, LabelOf(member.Id), StringComparison.Ordinal));
+        return named.Aggregate(text, (shown, member) => shown.Replace(member.Id, LabelOf(member.Id), StringComparison.Ordinal));
     }
 }

@@ -77,7 +77,7 @@ internal sealed class ServiceWriteCommands
 
     private ServiceRequest Request(ParseResult parsed, string name, ServiceDocument? present)
     {
-        // gale-lb keeps the other fields by itself. Earlier releases do not accept scheduler and proxy_protocol.
+        // gale-lb keeps the other fields by itself.
         ServiceRequest request = new()
         {
             Name = name,
@@ -85,8 +85,8 @@ internal sealed class ServiceWriteCommands
             Protocol = present?.Protocol,
             Forwarding = present?.Forwarding,
             Hash = present?.Hash,
-            Scheduler = present?.Scheduler is { Length: > 0 } scheduler ? scheduler : null,
-            ProxyProtocol = present is { ProxyProtocol: true } ? true : null,
+            Scheduler = present?.Scheduler,
+            ProxyProtocol = present?.ProxyProtocol,
         };
         _keys.Fill(request, parsed, present);
         foreach (string address in request.Addresses ?? [])
@@ -102,10 +102,8 @@ internal sealed class ServiceWriteCommands
 
     private static ServiceRequest WithPorts(ServiceRequest request, ServicePorts? ports, ServiceDocument? present)
     {
-        // An earlier release neither returns nor accepts last_port and target_port_set.
-        bool knowsRanges = present is { LastPort: > 0 };
         bool getsRange = ports is { } given && given.Last != given.First;
-        bool follows = ports is { } after && present is { LastPort: > 0, TargetPortSet: false }
+        bool follows = ports is { } after && present is { TargetPortSet: false }
             && ServicePorts.MovesTargetPort(ShownPorts.Of(present), after, present.Forwarding == "l4");
         ServicePorts wanted = ports ?? ShownPorts.Of(present!);
         // A number would keep a list that begins with it, so one port is then sent as a range.
@@ -114,9 +112,9 @@ internal sealed class ServiceWriteCommands
         return request with
         {
             Port = needsText ? new PortRequest(0, text) : new PortRequest(wanted.First, null),
-            LastPort = knowsRanges || getsRange ? ports?.Last ?? present?.LastPort : null,
+            LastPort = present is not null || getsRange ? ports?.Last ?? present?.LastPort : null,
             TargetPort = request.TargetPort ?? (follows ? null : present?.TargetPort),
-            TargetPortSet = knowsRanges ? request.TargetPort is not null || present!.TargetPortSet : null,
+            TargetPortSet = present is null ? null : request.TargetPort is not null || present.TargetPortSet,
         };
     }
 

@@ -18,7 +18,7 @@ internal static class StatusCommand
         Cell[] holders = await HolderSummary.ReadAsync(call, status, cancellation);
         ReplicaMessages messages = await ReplicaMessages.ReadAsync(call, ReplicaMessages.IdsIn(status), cancellation);
         Write(status, holders, text => messages.Prepare(text, status.Mentions), call);
-        foreach ((string label, string text, Tone tone) in FindingText.Lines(messages.Prepare(status)))
+        foreach ((string label, string text, Tone tone) in FindingText.LabeledLines(messages.Prepare(status.Health)))
         {
             Line(call.Output, label, text, tone);
         }
@@ -29,11 +29,7 @@ internal static class StatusCommand
         RaftDocument raft = status.Raft;
         DataPlaneDocument plane = status.DataPlane;
         TextOutput output = call.Output;
-        if (status.Health is { } health)
-        {
-            Line(output, "health", health.Summary, FindingText.ToneOf(health.State));
-        }
-
+        Line(output, "health", status.Health.Summary, FindingText.ToneOf(status.Health.State));
         WriteIdentity(status.Replica, call);
         if (raft.Members > 0)
         {

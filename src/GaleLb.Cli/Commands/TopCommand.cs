@@ -66,7 +66,7 @@ internal static class TopCommand
                 Traffic? Growth(string name) => before.TryGetValue(name, out Traffic? then) ? now[name].Since(then) : null;
                 Cell[] holders = await HolderSummary.ReadAsync(call, status, cancellation);
                 call.Output.Control(ClearScreen);
-                Write(new ReplicaMessages(call, cluster.Members).Prepare(status), holders, call);
+                Write(status with { Health = new ReplicaMessages(call, cluster.Members).Prepare(status.Health) }, holders, call);
                 Write(cluster, call.Output);
                 Write(services, s => Growth("service " + s), pause.TotalSeconds, call.Output);
                 Write(nodes, n => Growth("node " + n), pause.TotalSeconds, call.Output);
@@ -101,17 +101,13 @@ internal static class TopCommand
         NodeCountsDocument counts = status.Nodes;
         output.WriteLine($"{status.Replica.Address}  {status.Raft.Role}, term {status.Raft.Term}, index {status.Raft.AppliedIndex}  "
             + $"{counts.Routable} of {counts.Total} nodes routable{digest}");
-        if (status.Health is { } health)
-        {
-            output.WriteWrapped(health.Summary, FindingText.ToneOf(health.State));
-        }
-
+        output.WriteWrapped(status.Health.Summary, FindingText.ToneOf(status.Health.State));
         foreach (Cell holder in holders)
         {
             output.WriteWrapped(holder.Text.ReplaceLineEndings(" "), holder.Tone);
         }
 
-        foreach ((_, string warning, Tone tone) in FindingText.Lines(status).Where(line => line.Label != "note").Take(WarningsMax))
+        foreach ((_, string warning, Tone tone) in FindingText.LabeledLines(status.Health).Where(l => l.Label != "note").Take(WarningsMax))
         {
             output.WriteLines(output.Wrap($"warning: {warning}", indent: 0), indent: 0, tone);
         }

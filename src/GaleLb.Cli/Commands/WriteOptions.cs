@@ -119,7 +119,7 @@ internal sealed class WriteOptions
         WriteDocument answer = ApiClient.Parse(body, CliJson.Default.WriteDocument);
         if (answer.Detail is { } detail)
         {
-            ReplicaMessages messages = await ReplicaMessages.ReadAsync(call, ReplicaMessages.IdsIn(detail, answer.Mentions), cancellation);
+            ReplicaMessages messages = await ReplicaMessages.ReadAsync(call, ReplicaMessages.IdsIn(answer.Mentions), cancellation);
             answer.Detail = messages.Prepare(detail, answer.Mentions);
         }
 

@@ -1,5 +1,4 @@
 using GaleLb.State;
-using GaleLb.State.Commands;
 
 namespace GaleLb.Configuration.Writing;
 
@@ -18,11 +17,10 @@ public static class ExportWarnings
     public static string? Find(ClusterState state, string group, long exportBytes)
     {
         long bytes = StateSize.OfOwner(state, group);
-        long bytesMax = state.StateVersion < StateVersions.SizeLimits ? EntrySize.FormerBytesMax : StateSize.OwnerBytesMax;
-        if (bytes > bytesMax)
+        if (bytes > StateSize.OwnerBytesMax)
         {
-            return $"these services and nodes take {bytes} bytes in the log, and galectl apply can add at most {bytesMax} with state "
-                + $"version {state.StateVersion}. Only galectl backup saves them whole.";
+            return $"these services and nodes take {bytes} bytes in the log, and galectl apply can add at most {StateSize.OwnerBytesMax}. "
+                + "Only galectl backup saves them whole.";
         }
 
         if (group.Length > 0)

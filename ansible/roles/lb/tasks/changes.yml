@@ -35,7 +35,7 @@
   loop: "{{ lb_tokens | map(attribute='path') }}"
   register: lb_tokens_there
 
-- name: Read the state version of the cluster
+- name: Ask whether the replica answers
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ lb_apis[inventory_hostname] }}/api/v1/state?consistency=local
     headers: "{{ gale_api_headers }}"
@@ -57,7 +57,7 @@
   vars:
     lb_old: "{{ lb_configured.content | default('') | b64decode | trim }}"
     lb_new: "{{ lookup('ansible.builtin.template', 'lb.toml.j2') | trim }}"
-    lb_can_reload: "{{ lb_state.json.state_version | default(0) >= 7 }}"
+    lb_can_reload: "{{ lb_state.status | default(0) == 200 }}"
     # The lines of lb.toml.j2 that all replicas share.
     lb_shared: '(?ms)^\[node_health\].*?(?=^\[)|^\[\[(?:services|floating|pools)\]\].*|^clients_port = [0-9]+\n'
     # A replica with only floating addresses has small flow tables until it restarts.

@@ -13,9 +13,7 @@
 
     # As systemctl reload does, but with the reason of a failure.
     - name: Reload it
-      ansible.builtin.command: >-
-        /usr/bin/gale-lb --config {{ lb_config }} --reload
-        {{ '--require-checks' if lb_state.json.state_version | default(0) >= 8 else '' }}
+      ansible.builtin.command: /usr/bin/gale-lb --config {{ lb_config }} --reload --require-checks
       changed_when: true
   rescue:
     - name: Save the reason

@@ -85,7 +85,7 @@ function draw() {
 }
 
 /** Every view reports an outage. The overview always begins with that line. @param {string} view */
-const outage = (view) => view !== "overview" && live.status?.health?.state === "outage" && healthLine();
+const outage = (view) => view !== "overview" && live.status?.health.state === "outage" && healthLine();
 
 function noLeader() {
   if (!live.status || hasLeader()) return null;
@@ -102,7 +102,7 @@ function connection() {
   const [text, tone] = conditionOf(live.status);
   return h(
     `p.connection.${tone}`,
-    { role: "status", title: live.status.health?.summary },
+    { role: "status", title: live.status.health.summary },
     `${live.status.replica.address} ${text}`,
     live.previousReplica && h("small", null, `, in place of ${live.previousReplica}`),
   );

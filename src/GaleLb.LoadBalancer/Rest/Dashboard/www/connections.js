@@ -35,11 +35,10 @@ export function connectionsView() {
 /** A client that floods a service with short connections has hardly any open ones. @param {Schemas["RecentConnections"]} all */
 function recentSection(all) {
   const recent = largestOf("Recent", all.connections);
-  const missing = all.without_replicas.map((address) => ({ address, missing: "runs an earlier release" }));
   return h(
     "section",
     { key: "recent" },
-    h("h2", null, "Recent connections", h("small", null, `${count(all.connections)} ended or half-open`), missingReplicas(missing)),
+    h("h2", null, "Recent connections", h("small", null, `${count(all.connections)} ended or half-open`)),
     all.connections > 0 && [recent("Client", all.clients, blockButton), recent("Service", all.services, () => null, serviceLink)],
   );
 }

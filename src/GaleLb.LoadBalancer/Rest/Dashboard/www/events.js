@@ -56,14 +56,11 @@ async function open(index, base) {
   redraw();
 }
 
-/** A replica of an earlier release sends no text. @param {Schemas["Event"]} event */
-const textOf = (event) => event.text || event.cause;
-
 /** People know a replica by its address. @param {Schemas["Event"]} event */
 const subjectOf = ({ subject }) => live.cluster?.members.find(({ id }) => id === subject)?.address ?? subject;
 
 /** @param {Schemas["Event"]} one */
-const matches = (one) => !search || `${words(one.kind)} ${one.subject} ${one.origin} ${textOf(one)}`.toLowerCase().includes(search);
+const matches = (one) => !search || `${words(one.kind)} ${one.subject} ${one.origin} ${one.text}`.toLowerCase().includes(search);
 
 /** @param {string} chosen a log index; empty for none */
 export function eventsView(chosen) {
@@ -111,7 +108,7 @@ export function eventsView(chosen) {
             { role: "cell" },
             h("a", { href: `#events/${event.index}`, title: event.subject }, words(event.kind), " ", h("b", null, subjectOf(event))),
           ),
-          h("span.text.wide", { role: "cell", title: textOf(event) }, textOf(event)),
+          h("span.text.wide", { role: "cell", title: event.text }, event.text),
           h("span.widest", { role: "cell", title: event.origin }, event.origin),
         ),
       ),
@@ -140,7 +137,7 @@ function inspector({ index, base, diff, state, problem: failure }) {
       ),
       h("a.button", { href: "#events" }, "Close"),
     ),
-    firstOf(4, events.filter((one) => one.index === index).map((one) => h("p", null, textOf(one)))),
+    firstOf(4, events.filter((one) => one.index === index).map((one) => h("p", null, one.text))),
     failure && h("p.finding.warn", null, failure),
     diff && [h("h3", null, compared ? "Changed by this entry" : `Changes from index ${count(base)} to ${count(index)}`), changes(diff)],
     state && [

@@ -18,7 +18,7 @@ export function healthLine() {
   return health && h(`p.finding.${toneOf(health.state)}`, { key: "health", role: "status" }, sentence(health.summary));
 }
 
-export const allFindings = () => live.status?.health?.findings ?? [];
+export const allFindings = () => live.status?.health.findings ?? [];
 
 /** @param {string} service */
 export const isFlooded = (service) => allFindings().some((one) => one.code === "syn_flood" && one.service === service);

@@ -24,7 +24,7 @@ const isFailing = (node) => node.state === "routable" && node.not_serving.length
 /** @param {Node} node */
 const findingsOf = (node) => allFindings().filter((one) => one.node === node.id);
 
-/** A replica of an earlier release does not count them. @param {Node} node */
+/** They are counted only on request. @param {Node} node */
 export const openConnections = ({ cluster_open_connections: open }) => (typeof open === "number" ? count(open) : "–");
 
 /** @param {Node} node */

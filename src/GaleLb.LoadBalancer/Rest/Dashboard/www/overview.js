@@ -38,7 +38,7 @@ export function overview() {
   if (!status || !cluster || !blocked) return h("p.empty", null, "Waiting for the replica…");
   return [
     healthLine(),
-    findingList(allFindings(), status.health?.findings_omitted),
+    findingList(allFindings(), status.health.findings_omitted),
     statesSection(),
     floatingSection(),
     trafficSection(),

@@ -27,8 +27,7 @@ export class Pages {
     if (selection !== this.#selection) this.offset = 0;
     this.#selection = selection;
     const answer = await readLocal(path, { ...filters, search: this.search, offset: this.offset, limit: this.size });
-    // During an upgrade, a replica of an earlier release may answer, with the whole list and without a total.
-    this.total = answer.total ?? 0;
+    this.total = answer.total;
     if (this.offset === 0 || this.offset < this.total) return answer;
     this.offset = Math.max(0, Math.ceil(this.total / this.size) - 1) * this.size;
     return this.read(path, filters);

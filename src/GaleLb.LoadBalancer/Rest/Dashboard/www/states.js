@@ -1,5 +1,4 @@
 /** The state of every service, the worst first. */
-import { ApiError } from "./api.js";
 import { h } from "./dom.js";
 import { isFlooded } from "./findings.js";
 import { count } from "./format.js";
@@ -19,11 +18,7 @@ const detailedMax = 20;
 export let states = { services: [] };
 
 export async function readStates() {
-  states = await readLocal("service-states").catch((error) => {
-    // During an upgrade, the address of this page may lead to a replica of an earlier release.
-    if (error instanceof ApiError && error.status === 404) return { services: [] };
-    throw error;
-  });
+  states = await readLocal("service-states");
 }
 
 /** @param {string} name of a service */

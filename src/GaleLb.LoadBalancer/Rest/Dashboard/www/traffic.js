@@ -1,5 +1,5 @@
 /** The traffic through all replicas, and the colors of nodes in its charts. */
-import { ApiError, read } from "./api.js";
+import { read } from "./api.js";
 import { areas } from "./chart.js";
 import { h } from "./dom.js";
 import { count, rate } from "./format.js";
@@ -19,7 +19,7 @@ const periods = [
 ];
 let [period] = periods;
 
-/** @type {Schemas["Traffic"] | null} null if this replica runs an earlier release */
+/** @type {Schemas["Traffic"] | null} null until the first answer */
 export let traffic = null;
 
 /** @type {string[]} the nodes that have a color, in the order of their names */
@@ -28,17 +28,13 @@ let colored = [];
 /** @param {string[]} services those that the view shows */
 export async function readTraffic(services) {
   const top = (live.status?.nodes.total ?? 0) <= coloredNodesMax ? coloredNodesMax : 0;
-  /** @type {[Schemas["Nodes"] | false, Schemas["Traffic"] | null]} */
+  /** @type {[Schemas["Nodes"] | false, Schemas["Traffic"]]} */
   const [few, all] = await Promise.all([
     top > 0 && readLocal("nodes", { limit: top }),
     // No service can have the name "!".
-    read(`traffic?${new URLSearchParams({ top: `${top}`, service: services.join(",") || "!" })}`).catch((error) => {
-      // During an upgrade, the address of this page may lead to a replica of an earlier release.
-      if (error instanceof ApiError && error.status === 404) return null;
-      throw error;
-    }),
+    read(`traffic?${new URLSearchParams({ top: `${top}`, service: services.join(",") || "!" })}`),
   ]);
-  colored = few && (few.total ?? few.nodes.length) <= coloredNodesMax ? few.nodes.map((node) => node.id).sort(compare) : [];
+  colored = few && few.total <= coloredNodesMax ? few.nodes.map((node) => node.id).sort(compare) : [];
   traffic = all;
 }
 
@@ -59,7 +55,7 @@ export const chart = (history, text, scales) => areas([values(history)], ["var(-
 
 export function trafficSection() {
   const all = traffic;
-  if (!all) return h("p.empty", null, "This replica runs an earlier release, which does not know the traffic of the others.");
+  if (!all) return null;
   const nodes = colored;
   const of = (/** @type {string} */ node) => all.nodes.find((one) => one.name === node);
   const missing = all.replicas.filter((replica) => replica.missing);
