@@ -16,9 +16,6 @@ internal sealed record PlanFacts(
 {
     /// <summary>By name, the services that GaleLB has in the group.</summary>
     public IReadOnlyDictionary<string, ServiceDocument> Present { get; init; } = ImmutableDictionary<string, ServiceDocument>.Empty;
-
-    /// <summary>The state version of GaleLB; 0 if it is unknown.</summary>
-    public uint StateVersion { get; init; }
 }
 
 /// <summary>What GaleLB is to have for a cluster. It is a pure function of the cluster and of the answers of GaleLB.</summary>

@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
 using GaleLb.Kube.Model;
-using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
@@ -190,14 +189,11 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
             Hash = desired.HasAffinity ? "source" : "five_tuple",
             TargetPort = isL2 ? null : port.NodePort,
             ProxyProtocol = desired.Annotations.ProxyProtocol && port.Protocol == "TCP",
-            // An earlier state version refuses the key, and has no cookies.
-            SynCookies = port.Protocol == "TCP" && !isL2 && facts.StateVersion >= StateVersions.SynCookies
-                ? desired.Annotations.SynCookies
-                : null,
+            SynCookies = port.Protocol == "TCP" && !isL2 ? desired.Annotations.SynCookies : null,
             Check = WithFallback(CheckOf(desired), desired, port),
             Allow = desired.Allow,
             Nodes = NoNodes,
-            Note = facts.StateVersion >= StateVersions.Notes ? ForwardingChoice.NoteOf(decision) : null,
+            Note = ForwardingChoice.NoteOf(decision),
             // Datagrams have no end of their own. They must leave a node that has no pod anymore.
             FlowGrace = port.Protocol == "UDP" ? "0s" : null,
         };
@@ -221,10 +217,8 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     }
 
     /// <summary>The rules of kube-proxy work while it restarts. k3s has its health port only on loopback.</summary>
-    private CheckFields WithFallback(CheckFields check, DesiredService desired, ServicePort port)
+    private static CheckFields WithFallback(CheckFields check, DesiredService desired, ServicePort port)
     {
-        if (facts.StateVersion < StateVersions.CheckFallbacks)
-            return check;
         ServicePort? tcp = port.Protocol == "TCP" ? port
             : desired.Ports.Where(other => other.Protocol == "TCP").MinBy(other => other.Port != port.Port);
         check = check with { PortOptional = check.Port == KubeOptions.KubeProxyPort };

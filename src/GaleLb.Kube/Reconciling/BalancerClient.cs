@@ -53,10 +53,6 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
         };
     }
 
-    /// <summary>False while a replica runs a release without bindings. It would count an attempt as a refused caller.</summary>
-    public async Task<bool> CanBindAsync(CancellationToken cancellation) =>
-        await FindAsync($"groups/{group}/binding", BalancerJson.Default.BindingDocument, cancellation) is not null;
-
     /// <summary>Binds the group to <see cref="Controller"/>. Status 412 says that it has changed, or that its controller works.</summary>
     public Task BindAsync(ulong? seen, bool isDryRun, CancellationToken cancellation)
     {
@@ -111,9 +107,6 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
         Expect(request, seen);
         return SendAsync(request, BalancerJson.Default.WriteDocument, cancellation);
     }
-
-    public Task<ControllerDocument> ReadControllerAsync(CancellationToken cancellation) =>
-        SendAsync(new(HttpMethod.Get, $"groups/{group}/controller"), BalancerJson.Default.ControllerDocument, cancellation);
 
     public Task<ControllerDocument> ReportAsync(ControllerRequest report, CancellationToken cancellation)
     {

@@ -7,7 +7,6 @@ namespace GaleLb.Kube.Reconciling;
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(StatusDocument))]
 [JsonSerializable(typeof(GroupDocument))]
-[JsonSerializable(typeof(BindingDocument))]
 [JsonSerializable(typeof(BindingRequest))]
 [JsonSerializable(typeof(ServicesDocument))]
 [JsonSerializable(typeof(NodeDocument))]

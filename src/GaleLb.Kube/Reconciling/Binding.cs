@@ -14,8 +14,6 @@ internal sealed class Binding(KubeOptions options, BalancerClient client, LineLo
     /// <summary>A takeover must have been possible for this long. A restart of the bound instances takes less.</summary>
     private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(15);
 
-    /// <summary>The last view at which the replicas had no bindings.</summary>
-    private BalancerView? _unsupported;
     private (long At, string Identity, ulong? GroupIndex)? _candidacy;
     private string? _logged;
     private volatile string? _refusal;
@@ -39,7 +37,7 @@ internal sealed class Binding(KubeOptions options, BalancerClient client, LineLo
     public async Task<bool> AllowsAsync(ClusterSnapshot cluster, BalancerView view, CancellationToken cancellation)
     {
         string identity = IdentityOf(cluster, options);
-        bool isAllowed = view.Controller == identity || !await IsSupportedAsync(view, cancellation);
+        bool isAllowed = view.Controller == identity;
         if (!isAllowed)
         {
             if (await FindObstacleAsync(cluster, view, identity, cancellation) is { } obstacle)
@@ -68,13 +66,6 @@ internal sealed class Binding(KubeOptions options, BalancerClient client, LineLo
         string line = $"{_refusal} {obstacle}";
         if (line != _logged)
             log.Warn(_logged = line);
-    }
-
-    private async Task<bool> IsSupportedAsync(BalancerView view, CancellationToken cancellation)
-    {
-        if (view.Controller is null && !ReferenceEquals(view, _unsupported) && !await client.CanBindAsync(cancellation))
-            _unsupported = view;
-        return !ReferenceEquals(view, _unsupported);
     }
 
     /// <summary>Returns why this instance cannot bind the group now; null if it can.</summary>

@@ -32,9 +32,6 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     /// <summary>The ETag that the group had after the last write; null before the first one.</summary>
     public ulong? GroupIndex => _written?.GroupIndex;
 
-    /// <summary>As in <see cref="PlanFacts"/>.</summary>
-    public uint StateVersion { get; set; }
-
     public async Task<GroupPlan> WriteAsync(
         ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, IReadOnlySet<ObjectKey> unsettled,
         CancellationToken cancellation)
@@ -59,7 +56,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         (ulong? seen, IReadOnlySet<string> nodes) = (view.GroupIndex, view.Nodes);
         for (int attempt = 1; ; attempt++)
         {
-            PlanFacts facts = new(segment, nodes, unsettled, _rejections, kept) { Present = view.Services, StateVersion = StateVersion };
+            PlanFacts facts = new(segment, nodes, unsettled, _rejections, kept) { Present = view.Services };
             GroupPlan plan = GroupPlan.Of(options, cluster, admitted.Services, claimed.Answers, facts);
             byte[] body = JsonSerializer.SerializeToUtf8Bytes(plan.Group, BalancerJson.Default.GroupRequest);
             if (_written is { } last && last.GroupIndex == seen && body.AsSpan().SequenceEqual(last.Body))
@@ -108,23 +105,28 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         AddressClaims claims = new(await client.ClaimAsync(Serialize(admitted), isDryRun: true, cancellation));
         PlanFacts facts = FactsOfDryRun(view, segment, kept);
         facts = facts with { Nodes = GroupPlan.Of(options, cluster, [], claims, facts).Group.Nodes!.Select(n => n.Name!).ToHashSet() };
+        IReadOnlyList<AssignmentDocument> assigned = view.GroupIndex is null ? [] : await client.ReadAddressesAsync(cancellation);
         for (int attempt = 1; ; attempt++)
         {
             GroupPlan plan = GroupPlan.Of(options, cluster, admitted.Services, claims, facts);
             WriteDocument answer = await TryAsync(plan.Group, view, cancellation);
-            RejectionDocument[] rejected = [.. (answer.Report?.Rejected ?? []).Where(rejection => !LacksAssignment(rejection))];
+            HashSet<string> unassigned = FindUnassignedFields(plan.Group, assigned);
+            RejectionDocument[] rejected = [.. (answer.Report?.Rejected ?? []).Where(rejection => !unassigned.Contains(rejection.Field))];
             if (attempt > AttemptsMax || rejected.Length == 0)
                 return plan;
             facts = facts with { Rejections = facts.Rejections.With(plan.Group, rejected) };
         }
     }
 
-    private PlanFacts FactsOfDryRun(BalancerView view, IReadOnlyList<IPNetwork> segment, KeptState kept) =>
-        new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services, StateVersion = StateVersion };
+    private static PlanFacts FactsOfDryRun(BalancerView view, IReadOnlyList<IPNetwork> segment, KeptState kept) =>
+        new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services };
 
     /// <summary>A token that names pools admits only assigned addresses, and a dry run of the claims has assigned none.</summary>
-    private static bool LacksAssignment(RejectionDocument rejection) =>
-        rejection.Detail.Contains(ApiPhrases.LacksAssignment, StringComparison.Ordinal);
+    private static HashSet<string> FindUnassignedFields(GroupRequest group, IReadOnlyList<AssignmentDocument> assigned)
+    {
+        HashSet<string> addresses = [.. assigned.Select(assignment => assignment.Address)];
+        return [.. group.Services!.Where(s => !addresses.IsSupersetOf(s.Addresses!)).Select(s => $"services.{s.Name}.addresses")];
+    }
 
     private Task<WriteDocument> TryAsync(GroupRequest group, BalancerView view, CancellationToken cancellation) => client.ReplaceAsync(
         JsonSerializer.SerializeToUtf8Bytes(group, BalancerJson.Default.GroupRequest), view.GroupIndex, wait: null, isDryRun: true,
@@ -136,8 +138,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         if (_settled is not { } last)
             return null;
         bool hasSameStates = ReferenceEquals(last.Cluster, cluster) && ReferenceEquals(last.View, view);
-        bool hasSameFacts = last.Facts.Segment.SequenceEqual(segment) && last.Facts.Unsettled.SetEquals(unsettled)
-            && last.Facts.StateVersion == StateVersion;
+        bool hasSameFacts = last.Facts.Segment.SequenceEqual(segment) && last.Facts.Unsettled.SetEquals(unsettled);
         return hasSameStates && hasSameFacts ? last.Plan : null;
     }
 

@@ -17,7 +17,7 @@ internal sealed class Outages(GroupNames names, TimeProvider time)
     public async Task ReadAsync(StatusDocument status, BalancerClient client, CancellationToken cancellation)
     {
         // NoPods and NoNodes tell of a lack of nodes, and end sooner than the finding.
-        _findings = [.. (status.Health?.Findings ?? []).Where(finding => finding is { Severity: "outage", Code: not "no_nodes" })];
+        _findings = [.. status.Health.Findings.Where(finding => finding is { Severity: "outage", Code: not "no_nodes" })];
         _holders = _findings.Any(IsOfWholeReplica) ? (await client.ReadHoldersAsync(cancellation)).Addresses : [];
     }
 
@@ -43,9 +43,6 @@ internal sealed class Outages(GroupNames names, TimeProvider time)
     private static bool IsOfWholeReplica(FindingDocument finding) =>
         finding.Code is "not_forwarding" or "clients_refused" or "public_side_silent" or "capacity_exhausted" && finding.Service is null;
 
-    /// <summary>Returns the services or addresses of a finding. A replica of 0.3.0 names only five, in its message.</summary>
-    private static IReadOnlyList<string> SubjectsOf(FindingDocument finding) => finding.Subjects ?? finding.Message.Split(' ', ',', ';');
-
     /// <summary>The message ends with the ordinary one, which <see cref="ForwardingTexts"/> reads again.</summary>
     private static Verdict Describe(FindingDocument finding, Verdict served)
     {
@@ -59,14 +56,14 @@ internal sealed class Outages(GroupNames names, TimeProvider time)
     {
         if (publication.Ingress.Any(ingress => ingress.Ip is { } address && Hits(finding, address)))
             return true;
-        IReadOnlyList<string> services = finding.Code == "nodes_unreached" ? SubjectsOf(finding) : [finding.Service ?? ""];
+        IReadOnlyList<string> services = finding.Code == "nodes_unreached" ? finding.Subjects ?? [] : [finding.Service ?? ""];
         return services.Any(service => names.ServiceOf(service) == publication.Service.Metadata.Key);
     }
 
     private bool Hits(FindingDocument finding, string address) => finding switch
     {
         { Code: "address_unserved", Subject: null } => true,
-        { Code: "address_conflict" } => SubjectsOf(finding).Contains(address),
+        { Code: "address_conflict" } => (finding.Subjects ?? []).Contains(address),
         _ when IsOfWholeReplica(finding) => _holders.Any(held => held.Address == address && held.HolderAddress == finding.Replica),
         { Service: null } or { Code: "address_on_other_interface" } => finding.Subject == address,
         _ => false,

@@ -13,6 +13,9 @@ namespace GaleLb.Kube.Reconciling;
 /// </summary>
 internal sealed class Reconciler
 {
+    /// <summary>An earlier state version rejects keys of the planned services, and a rejected service is removed.</summary>
+    private const uint StateVersionMin = 11;
+
     /// <summary>GaleLB is asked for changes this often.</summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WaitingInterval = TimeSpan.FromMilliseconds(100);
@@ -70,6 +73,7 @@ internal sealed class Reconciler
         BesideLeader,
         Substitute,
         WithoutSegment,
+        BesideOlderCluster,
     }
 
     private bool IsWriter => _role is Role.BesideLeader or Role.Substitute;
@@ -148,7 +152,6 @@ internal sealed class Reconciler
 
         _client.Controller = Binding.IdentityOf(first, _options);
         StatusDocument status = await _client.ReadStatusAsync(cancellation);
-        _group.StateVersion = status.Replica.StateVersion ?? 0;
         IPNetwork[] segment = BalancerClient.SegmentOf(status);
         // Without it, this instance would take all nodes for distant ones, and change all Services to L4.
         if (segment.Length == 0)
@@ -162,6 +165,13 @@ internal sealed class Reconciler
             return await WarnWithoutLeaderAsync(first, cancellation) ? TimeSpan.Zero : IdleInterval;
         _statuses.Told.Clear();
         _hadLeaderAt = _time.GetTimestamp();
+        if (status.Replica.StateVersion is not >= StateVersionMin)
+        {
+            Become(Role.BesideOlderCluster);
+            _binding.Interrupt();
+            return IdleInterval;
+        }
+
         BalancerView view = await ObserveAsync(status.Raft.AppliedIndex, cancellation);
         if (!await _binding.AllowsAsync(first, view, cancellation))
         {
@@ -249,8 +259,9 @@ internal sealed class Reconciler
             {
                 Role.BesideLeader => $"this instance writes the group {_options.Group}, because its replica leads",
                 Role.Substitute => $"this instance writes the group {_options.Group}, because no other one does",
-                Role.WithoutSegment =>
-                    "this instance writes nothing: its replica forwards on no private interface, or needs an upgrade to tell of it",
+                Role.WithoutSegment => "this instance writes nothing: its replica forwards on no private interface",
+                Role.BesideOlderCluster =>
+                    $"this instance writes nothing until the cluster has state version {StateVersionMin}; finish the upgrade of gale-lb",
                 _ => "this instance stands by",
             });
         }

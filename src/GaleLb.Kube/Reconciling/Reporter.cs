@@ -13,8 +13,6 @@ internal sealed class Reporter(
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    /// <summary>The last answer, which shows what the replica's release takes; null after a failure.</summary>
-    private ControllerDocument? _answer;
     private string? _logged;
 
     public async Task RunAsync(CancellationToken stop)
@@ -30,19 +28,16 @@ internal sealed class Reporter(
     {
         try
         {
-            // An earlier release would count a report with a group's token as a refused caller, which raises an alert.
-            _answer ??= await client.ReadControllerAsync(stop);
             string? failure = problem() is { } text ? ShortText.Of(text, ControllerRequest.ProblemLengthMax) : null;
-            bool namesNodes = failure is null && _answer.Nodes is not null;
-            _answer = await client.ReportAsync(new ControllerRequest(failure, namesNodes ? nodes() : null), stop);
+            await client.ReportAsync(new ControllerRequest(failure, failure is null ? nodes() : null), stop);
             _logged = null;
         }
         catch (HttpRequestException e)
         {
-            // Status 404 is normal: the group does not exist yet, or the replica's release takes no reports.
+            // Status 404 is normal: the group does not exist yet.
             if (e.StatusCode != HttpStatusCode.NotFound && e.Message != _logged)
                 log.Warn($"cannot report to the replica: {e.Message}");
-            (_answer, _logged) = (null, e.Message);
+            _logged = e.Message;
         }
     }
 }

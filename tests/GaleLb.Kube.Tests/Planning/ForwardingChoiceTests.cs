@@ -3,16 +3,13 @@ using GaleLb.Configuration.Options;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
 using GaleLb.Kube.Tests.Reconciling;
-using GaleLb.State;
 
 namespace GaleLb.Kube.Tests.Planning;
 
 /// <summary>The cluster has the node "far" on another segment.</summary>
 public sealed class ForwardingChoiceTests : IDisposable
 {
-    private const uint WithoutNotes = StateVersions.Notes - 1;
-
-    private readonly ReconcilerFixture _test = new() { Balancer = { StateVersion = StateVersions.Notes } };
+    private readonly ReconcilerFixture _test = new();
 
     public ForwardingChoiceTests() => Cluster.AddNode("far", "10.9.0.1");
 
@@ -23,13 +20,13 @@ public sealed class ForwardingChoiceTests : IDisposable
     public void Dispose() => _test.Dispose();
 
     [Theory]
-    [InlineData(false, StateVersions.Notes)]
-    [InlineData(true, StateVersions.Notes)]
-    [InlineData(false, WithoutNotes)]
-    [InlineData(true, WithoutNotes)]
-    public async Task Round_PodVisitsADistantNode_KeepsL4UntilTheOwnerAsks(bool isAnnotated, uint stateVersion)
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    public async Task Round_PodVisitsADistantNode_KeepsL4UntilTheOwnerAsks(bool isAnnotated, bool hasNotes)
     {
-        _test.Balancer.StateVersion = stateVersion;
+        _test.Balancer.ShowsNotes = hasNotes;
         Cluster.Add("web", Local, isAnnotated ? ["forwarding=l2"] : []);
         (await WithPodsAsync("w1", "far starting")).Should().Be("l2 Served");
         (await WithPodsAsync("w1", "far")).Should().Be("l4 ServedWithL4");
@@ -47,11 +44,11 @@ public sealed class ForwardingChoiceTests : IDisposable
     }
 
     [Theory]
-    [InlineData(StateVersions.Notes)]
-    [InlineData(WithoutNotes)]
-    public async Task Round_AnnotationIsWrongForAWhile_KeepsL4(uint stateVersion)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Round_AnnotationIsWrongForAWhile_KeepsL4(bool hasNotes)
     {
-        _test.Balancer.StateVersion = stateVersion;
+        _test.Balancer.ShowsNotes = hasNotes;
         Cluster.Add("web", Local, "forwarding=l2");
         await WithPodsAsync("far");
 
@@ -60,11 +57,11 @@ public sealed class ForwardingChoiceTests : IDisposable
     }
 
     [Theory]
-    [InlineData(StateVersions.Notes)]
-    [InlineData(WithoutNotes)]
-    public async Task Round_FallbackHasNotReachedTheStatus_KeepsL4(uint stateVersion)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Round_FallbackHasNotReachedTheStatus_KeepsL4(bool hasNotes)
     {
-        _test.Balancer.StateVersion = stateVersion;
+        _test.Balancer.ShowsNotes = hasNotes;
         Cluster.Add("web", Local);
         await WithPodsAsync("w1");
         Service before = Cluster["web"];
@@ -103,10 +100,9 @@ public sealed class ForwardingChoiceTests : IDisposable
     [Fact]
     public async Task Round_PolicyBecomesLocalWhileAnEarlierReleaseHasReportedAFault_ChangesToL2()
     {
-        _test.Balancer.StateVersion = WithoutNotes;
+        _test.Balancer.ShowsNotes = false;
         Cluster.Add("web");
         (await WithPodsAsync("w1 starting")).Should().Be("l4 NoPods");
-        _test.Balancer.StateVersion = StateVersions.Notes;
         ServiceSpec spec = Cluster["web"].Spec with { };
         Local(spec);
 
@@ -249,11 +245,10 @@ public sealed class ForwardingChoiceTests : IDisposable
 
     private async Task FallBackInAnEarlierReleaseAsync(string reason)
     {
-        _test.Balancer.StateVersion = WithoutNotes;
+        _test.Balancer.ShowsNotes = false;
         Cluster.Add("web", Local);
         await WithPodsAsync("far");
         (Said.Reason, Said.Message) = (reason, "an earlier text");
-        _test.Balancer.StateVersion = StateVersions.Notes;
     }
 
     private Task<string> AnnotateAsync(string forwarding)

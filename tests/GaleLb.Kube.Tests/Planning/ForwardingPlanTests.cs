@@ -29,6 +29,8 @@ public sealed class ForwardingPlanTests
             DrainStatus = 503,
             Interval = "1s",
             Rise = 1,
+            FallbackPort = 30053,
+            PortOptional = true,
         });
         plan.NodePorts.Select(port => $"{port}").Should().Equal("10.0.0.1:30053", "10.0.0.2:30053", "10.0.0.3:30053", "10.0.0.4:30053");
     }
@@ -142,33 +144,22 @@ public sealed class ForwardingPlanTests
     }
 
     [Theory]
-    [InlineData("syn-cookies=false", 11, false)]
-    [InlineData("syn-cookies=true", 11, true)]
-    [InlineData("forwarding=l4", 11, null)]
-    [InlineData("syn-cookies=false", 10, null)]
-    public void Plan_SynCookies_IsOnlyForTcpFromItsStateVersionOn(string annotation, uint version, bool? expected)
+    [InlineData("syn-cookies=false", false)]
+    [InlineData("syn-cookies=true", true)]
+    [InlineData("forwarding=l4", null)]
+    public void Plan_SynCookies_IsOnlyForTcp(string annotation, bool? expected)
     {
         _cluster.Add("web", spec => spec.Ports = [Port(443), Port(443, "UDP")], annotation);
-        PlanFacts facts = new(_cluster.Segment, new HashSet<string>(), _cluster.Unsettled, Rejections.None, KeptState.None);
 
-        GroupPlan plan = GroupPlan.Of(
-            _cluster.Options, _cluster.Snapshot, _cluster.Admitted, new([.. _cluster.Claims.Select(_cluster.Answer)]),
-            facts with { StateVersion = version });
-
-        plan.Services[0].Services.Select(service => service.SynCookies).Should().Equal(expected, null);
+        _cluster.Plan("web").Services.Select(service => service.SynCookies).Should().Equal(expected, null);
     }
 
     [Fact]
     public void Plan_SynCookiesWithL2_LeavesOutTheKeyThatTheClusterWouldRefuse()
     {
         _cluster.Add("web", spec => Set(spec, "local"), "syn-cookies=true");
-        PlanFacts facts = new(_cluster.Segment, new HashSet<string>(), _cluster.Unsettled, Rejections.None, KeptState.None);
 
-        GroupPlan plan = GroupPlan.Of(
-            _cluster.Options, _cluster.Snapshot, _cluster.Admitted, new([.. _cluster.Claims.Select(_cluster.Answer)]),
-            facts with { StateVersion = 11 });
-
-        plan.Services[0].Services.Select(service => $"{service.Forwarding} {service.SynCookies}").Should().Equal("l2 ");
+        _cluster.Plan("web").Services.Select(service => $"{service.Forwarding} {service.SynCookies}").Should().Equal("l2 ");
     }
 
     [Theory]

@@ -2,7 +2,6 @@ using GaleLb.Api;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
 using GaleLb.Kube.Tests.Reconciling;
-using GaleLb.State;
 
 namespace GaleLb.Kube.Tests.Planning;
 
@@ -33,8 +32,8 @@ public sealed class ForwardingTimingTests : IDisposable
         ["no distant node"] = cluster => cluster.Snapshot = cluster.Snapshot with { Nodes = cluster.Snapshot.Nodes.Remove(new("", "far")) },
     };
 
-    private readonly ReconcilerFixture _slow = new() { Balancer = { StateVersion = StateVersions.Notes } };
-    private readonly ReconcilerFixture _quick = new() { Balancer = { StateVersion = StateVersions.Notes } };
+    private readonly ReconcilerFixture _slow = new();
+    private readonly ReconcilerFixture _quick = new();
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 8)];
 

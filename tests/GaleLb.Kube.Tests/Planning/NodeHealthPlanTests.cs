@@ -10,21 +10,17 @@ public sealed class NodeHealthPlanTests
     private readonly TestCluster _cluster = new();
 
     [Theory]
-    [InlineData(8, "Cluster", "TCP", "30080 True, 30053 True, 30053 True")]
-    [InlineData(8, "Local", "TCP", "30080 False, 30053 False, 30053 False")]
-    [InlineData(8, "Cluster", "SCTP", "5m True")]
-    [InlineData(7, "Cluster", "TCP", " ,  ,  ")]
-    public void Plan_Checks_FallBackToATcpNodePortOrATime(uint version, string policy, string protocol, string expected)
+    [InlineData("Cluster", "TCP", "30080 True, 30053 True, 30053 True")]
+    [InlineData("Local", "TCP", "30080 False, 30053 False, 30053 False")]
+    [InlineData("Cluster", "SCTP", "5m True")]
+    public void Plan_Checks_FallBackToATcpNodePortOrATime(string policy, string protocol, string expected)
     {
         _cluster.Add("web", spec => (spec.ExternalTrafficPolicy, spec.HealthCheckNodePort, spec.Ports) =
             (policy, 32000, [Port(80, protocol), Port(53, protocol), Port(53, "UDP")]));
-        PlanFacts facts = new(_cluster.Segment, new HashSet<string>(), _cluster.Unsettled, Rejections.None, KeptState.None);
 
-        GroupPlan plan = GroupPlan.Of(
-            _cluster.Options, _cluster.Snapshot, _cluster.Admitted, new([.. _cluster.Claims.Select(_cluster.Answer)]),
-            facts with { StateVersion = version });
+        ServicePlan plan = _cluster.Plan("web");
 
-        string.Join(", ", plan.Services[0].Services.Select(s => $"{s.Check!.FallbackPort}{s.Check.RefusalGrace} {s.Check.PortOptional}"))
+        string.Join(", ", plan.Services.Select(s => $"{s.Check!.FallbackPort}{s.Check.RefusalGrace} {s.Check.PortOptional}"))
             .Should().Be(expected);
     }
 

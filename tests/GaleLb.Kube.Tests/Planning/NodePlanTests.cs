@@ -173,6 +173,8 @@ public sealed class NodePlanTests
             Port = 10250,
             Interval = "1s",
             Rise = 1,
+            FallbackPort = 30080,
+            PortOptional = false,
         });
     }
 

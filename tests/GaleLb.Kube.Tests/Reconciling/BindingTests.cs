@@ -7,7 +7,7 @@ public sealed class BindingTests : IDisposable
 {
     private const string First = "first:galelb.io/lb", Second = "second:galelb.io/lb", Command = "galectl groups bind prod ";
 
-    private readonly ReconcilerFixture _test = new();
+    private readonly ReconcilerFixture _test = new() { Balancer = { ListsBindings = true } };
 
     public BindingTests() => SetUid("first");
 
@@ -18,7 +18,6 @@ public sealed class BindingTests : IDisposable
     [Fact]
     public async Task Round_NewGroup_BindsItBeforeItWrites()
     {
-        _test.Balancer.Upgrade();
         Cluster.Add("web");
 
         (await _test.RunAsync(2)).Should().StartWith($"bind {First}").And.EndWith("event web Served");
@@ -97,7 +96,7 @@ public sealed class BindingTests : IDisposable
         _test.Balancer.Bind(Second);
         (await _test.RunAsync(2)).Should().EndWith("event new Served");
         await _test.ReportAsync();
-        _test.Balancer.Report.Should().Be(Second + " {}");
+        _test.Balancer.Report.Should().Be(Second + """ {"nodes":{}}""");
     }
 
     [Fact]
@@ -165,7 +164,6 @@ public sealed class BindingTests : IDisposable
     public async Task Round_UidOfTheCluster_IsItsIdentityUnlessItIsOdd(string uid, bool isUsed)
     {
         SetUid(uid);
-        _test.Balancer.Upgrade();
 
         await _test.ServeAsync();
 
@@ -229,9 +227,9 @@ public sealed class BindingTests : IDisposable
     private async Task ServeAsync(bool isBound = true)
     {
         await _test.ServeAsync();
-        _test.Balancer.Upgrade();
-        if (isBound)
-            (await _test.RunAsync(1)).Should().Equal($"bind {First}");
+        _test.Balancer.Controller.Should().Be(First);
+        if (!isBound)
+            _test.Balancer.Bind(null);
     }
 
     private void SetUid(string uid) => Cluster.Put(

@@ -18,7 +18,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
 
     public GroupRequest Group { get; private set; } = new([], []);
     public bool IsLeader { get; set; } = true;
-    public uint? StateVersion { get; set; }
+    public uint? StateVersion { get; set; } = State.ClusterState.StateVersionMax;
     public string[] Networks { get; set; } = ["10.0.0.0/24", "fd00::/64"];
 
     /// <summary>The status of all writes; null if they work.</summary>
@@ -29,8 +29,14 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
 
     public IReadOnlyList<ClaimDocument> Claims { get; private set; } = [];
 
-    /// <summary>False for a release without bindings.</summary>
-    public bool CanBind { get; private set; }
+    /// <summary>Whether a binding is listed among the writes.</summary>
+    public bool ListsBindings { get; set; }
+
+    /// <summary>False shows the services as gale-kube 0.4.0 has stored them.</summary>
+    public bool ShowsNotes { get; set; } = true;
+
+    /// <summary>Whether services need assigned addresses, as with a token that names pools.</summary>
+    public bool NeedsAssignments { get; set; }
 
     public string? Controller { get; private set; }
     public bool IsControllerAtWork { get; set; }
@@ -64,8 +70,6 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
 
     /// <summary>Changes the addresses as somebody else would.</summary>
     public void Claim(IReadOnlyList<ClaimDocument> claims) => (Claims, _claimsIndex) = (claims, _claimsIndex + 1);
-
-    public void Upgrade() => (CanBind, _index) = (true, _index + 1);
 
     public void Bind(string? controller) => (Controller, _groupIndex, _claimsIndex) = (controller, ++_index, _claimsIndex + 1);
 
@@ -104,9 +108,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
             "GET /services" => Ok(new ServicesDocument { Total = Group.Services!.Count, Services = [.. Group.Services.Select(Describe)] }),
             "GET /groups/prod/addresses" => Ok(new AssignmentsDocument { Addresses = [.. Claims.Select(Describe)], Index = _claimsIndex }),
             "PUT /groups/prod/addresses" => Put(request, JsonSerializer.Deserialize(body, BalancerJson.Default.ClaimsRequest)!),
-            "GET /groups/prod/binding" => CanBind ? Ok(new BindingDocument()) : Problem(HttpStatusCode.NotFound),
-            "PUT /groups/prod/binding" when CanBind => Bind(request, caller),
-            "GET /groups/prod/controller" => Ok(new ControllerDocument()),
+            "PUT /groups/prod/binding" => Bind(request, caller),
             "PUT /groups/prod/controller" => Ok(new ControllerDocument { Problem = Report = $"{caller} {body}" }),
             "PUT /groups/prod" => Put(request, JsonSerializer.Deserialize(body, BalancerJson.Default.GroupRequest)!),
             var other => Group.Nodes!.SingleOrDefault(node => other == $"GET /nodes/{node.Name}") is { } node
@@ -137,7 +139,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
         TargetPortSet = service.TargetPort is not null,
         ProxyProtocol = service.ProxyProtocol == true,
         SynCookies = service.SynCookies,
-        Note = service.Note,
+        Note = ShowsNotes ? service.Note : null,
         Allow = service.Allow!,
         Check = service.Check,
         BackupNodes = service.BackupNodes ?? [],
@@ -160,7 +162,8 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
         if (!request.RequestUri!.Query.Contains("dry_run=true"))
         {
             Bind(caller);
-            writes.Add($"bind {caller}");
+            if (ListsBindings)
+                writes.Add($"bind {caller}");
         }
 
         return Ok(new WriteDocument());
@@ -191,6 +194,8 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
             };
         }
 
+        if (NeedsAssignments && wanted.Services!.FirstOrDefault(s => s.Addresses!.Except(Claims.Select(c => c.Address)).Any()) is { } early)
+            report.Rejected = [new() { Field = $"services.{early.Name}.addresses", Detail = "they are not assigned" }];
         if (wanted.Nodes!.Any(node => node.Name == Rejects))
         {
             report.Rejected = [new() { Field = $"nodes.{Rejects}.address", Detail = "it is not allowed" }];

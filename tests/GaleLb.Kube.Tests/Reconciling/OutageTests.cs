@@ -40,14 +40,14 @@ public sealed class OutageTests : IDisposable
     }
 
     [Theory]
-    [InlineData("outage", "answers for 203.0.113.1; remove it", "Outage")]
-    [InlineData("outage", "answers for 203.0.113.10; remove it", "Served")]
-    [InlineData("risk", "answers for 203.0.113.1; remove it", "Served")]
-    public async Task Conflict_ThatNamesAnAddress_CountsAsAnOutageOfThatOne(string severity, string message, string reason)
+    [InlineData("outage", "203.0.113.1", "Outage")]
+    [InlineData("outage", "203.0.113.10", "Served")]
+    [InlineData("risk", "203.0.113.1", "Served")]
+    public async Task Conflict_ThatNamesAnAddress_CountsAsAnOutageOfThatOne(string severity, string address, string reason)
     {
         await _fixture.ServeAsync();
 
-        await RunAsync(Outage("address_conflict") with { Severity = severity, Message = message });
+        await RunAsync(Outage("address_conflict") with { Severity = severity, Subjects = [address] });
 
         Reason.Should().Be(reason);
     }
@@ -59,7 +59,7 @@ public sealed class OutageTests : IDisposable
     {
         await _fixture.ServeAsync();
 
-        await RunAsync(Outage("nodes_unreached") with { Replica = "holder", Message = $"no node of db, {second}; check it" });
+        await RunAsync(Outage("nodes_unreached") with { Replica = "holder", Subjects = ["db", second] });
 
         Reason.Should().Be(reason);
     }

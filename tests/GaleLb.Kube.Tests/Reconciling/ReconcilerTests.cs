@@ -125,6 +125,7 @@ public sealed class ReconcilerTests : IDisposable
     {
         await _test.ServeAsync();
         Cluster.Options = Cluster.Options with { Class = "other" };
+        _test.Balancer.Bind("unknown:other");
 
         _test.Restart();
 
@@ -276,6 +277,21 @@ public sealed class ReconcilerTests : IDisposable
         _test.Log.Should().ContainSingle().Which.Should().Contain("no private interface");
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData(10u)]
+    public async Task Round_ClusterWithAnEarlierStateVersion_WritesNothingUntilItRises(uint? version)
+    {
+        _test.Balancer.StateVersion = version;
+        Cluster.Add("web");
+
+        (await _test.RunAsync(60)).Should().BeEmpty();
+        _test.Log.Should().ContainSingle().Which.Should().Contain("finish the upgrade");
+
+        _test.Balancer.StateVersion = 11;
+        (await _test.RunAsync(3)).Should().EndWith("event web Served");
+    }
+
     [Fact]
     public async Task Round_NewService_WaitsForTheKernelsOnceAndLogsEachStep()
     {
@@ -288,8 +304,9 @@ public sealed class ReconcilerTests : IDisposable
 
         _test.Balancer.Waits.Should().Be(1);
         _test.Log.Select(line => line.Split(' ', 2)[1]).Should().Equal(
+            "the group prod is now bound to this cluster and class, unknown:galelb.io/lb",
             "this instance writes the group prod, because its replica leads",
-            "index 2: changed",
+            "index 3: changed",
             "Service default/web 203.0.113.1: Served: GaleLB serves the Service in the group prod, with L4.");
     }
 

@@ -6,7 +6,7 @@ namespace GaleLb.Kube.Tests.Reconciling;
 
 public sealed class ReporterTests : IDisposable
 {
-    private const string Get = "GET /groups/prod/controller ", Put = "PUT /groups/prod/controller ";
+    private const string Put = "PUT /groups/prod/controller ";
 
     private readonly Replica _replica = new();
     private readonly StringWriter _log = new();
@@ -30,21 +30,20 @@ public sealed class ReporterTests : IDisposable
     }
 
     [Fact]
-    public async Task Round_ClusterFails_ReportsTheShortenedReason()
+    public async Task Round_ClusterFails_ReportsTheShortenedReasonInPlaceOfTheNodes()
     {
         await RunAsync(HttpStatusCode.OK);
         _problem = new string('x', 1000);
         await RunAsync(HttpStatusCode.OK);
 
-        _replica.Requests.Should().Equal(Get, Put + "{}", Put + $$"""{"problem":"{{_problem[..297]}}..."}""");
+        _replica.Requests.Should().Equal(Put + """{"nodes":{"w1":"silent"}}""", Put + $$"""{"problem":"{{_problem[..297]}}..."}""");
     }
 
     [Fact]
-    public async Task Round_ReplicaOfAnEarlierRelease_OnlyReadsUntilItIsUpgraded()
+    public async Task Round_GroupDoesNotExistYet_LogsNothing()
     {
-        await RunAsync(HttpStatusCode.NotFound, HttpStatusCode.NotFound, HttpStatusCode.OK);
+        await RunAsync(HttpStatusCode.NotFound);
 
-        _replica.Requests.Should().Equal(Get, Get, Get, Put + "{}");
         _log.ToString().Should().BeEmpty();
     }
 
@@ -54,17 +53,6 @@ public sealed class ReporterTests : IDisposable
         await RunAsync(HttpStatusCode.Unauthorized, HttpStatusCode.Unauthorized);
 
         _log.ToString().Should().Contain("cannot report", Exactly.Once());
-    }
-
-    [Fact]
-    public async Task Round_ReplicaTakesNodes_NamesThemWhileItFollowsTheCluster()
-    {
-        _replica.Answer = """{"nodes":{}}""";
-        await RunAsync(HttpStatusCode.OK);
-        _problem = "cut";
-        await RunAsync(HttpStatusCode.OK);
-
-        _replica.Requests.Should().Equal(Get, Put + """{"nodes":{"w1":"silent"}}""", Put + """{"problem":"cut"}""");
     }
 
     private async Task RunAsync(params HttpStatusCode[] rounds)
@@ -80,13 +68,12 @@ public sealed class ReporterTests : IDisposable
     {
         public List<string> Requests { get; } = [];
         public HttpStatusCode Status { get; set; }
-        public string Answer { get; set; } = "{}";
 
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
             Requests.Add($"{request.Method} {request.RequestUri!.AbsolutePath} {body}");
-            return new HttpResponseMessage(Status) { Content = new StringContent(Answer) };
+            return new HttpResponseMessage(Status) { Content = new StringContent("{}") };
         }
     }
 }

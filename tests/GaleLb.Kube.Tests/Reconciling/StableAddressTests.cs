@@ -303,7 +303,7 @@ public sealed class StableAddressTests : IDisposable
     [InlineData("prod.default.a.80-tcp")]
     public async Task Plan_WithoutAGroup_ChangesNothingAndForetellsTheWrite(string? rejected)
     {
-        _test.Balancer.Rejects = rejected;
+        (_test.Balancer.Rejects, _test.Balancer.NeedsAssignments) = (rejected, rejected is null);
         _test.Add("a", 80);
         Cluster.Add("b", spec => spec.ExternalTrafficPolicy = "Local");
         _test.SetStatus("b", $"{Net}1");
@@ -311,6 +311,7 @@ public sealed class StableAddressTests : IDisposable
         GroupPlan plan = await _test.PlanAsync();
 
         _test.Writes.Should().BeEmpty();
+        _test.Balancer.NeedsAssignments = false;
         await _test.SettleAsync();
         Text(plan.Group).Should().Be(Text(_test.Balancer.Group));
         plan.Services.Select(one => one.Verdict.Message).Should().Equal(_test.Message("b"), _test.Message("a"));

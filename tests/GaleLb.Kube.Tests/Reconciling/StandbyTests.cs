@@ -23,9 +23,8 @@ public sealed class StandbyTests : IDisposable
     }
 
     [Fact]
-    public async Task Round_GroupHasKeysOfTheNewestStateVersion_FindsNoWork()
+    public async Task Round_GroupHasOptionalKeys_FindsNoWork()
     {
-        _test.Balancer.StateVersion = State.ClusterState.StateVersionMax;
         _test.Cluster.Add("web", change: null, "syn-cookies=false");
         await _test.RunAsync(2);
         _test.Balancer.IsLeader = false;
