@@ -62,7 +62,7 @@ public sealed class AccessTests(QuietClusterFixture fixture) : ClusterTests(fixt
         using var response = await Cluster.Api(2).SendWithLeaderAsync(HttpMethod.Get, "/api/v1/nodes/nobody");
 
         response.StatusCode.Should().Be(HttpStatusCode.NotFound);
-        response.Content.Headers.ContentType?.MediaType.Should().Be("application/problem+json");
+        (response.Content.Headers.ContentType?.MediaType).Should().Be("application/problem+json");
         JsonDocument.Parse(await response.Content.ReadAsStringAsync()).RootElement.GetProperty("status").GetInt32().Should().Be(404);
     });
 

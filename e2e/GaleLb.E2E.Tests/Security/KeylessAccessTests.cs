@@ -18,7 +18,7 @@ public sealed class KeylessAccessTests(KeylessFixture fixture) : ClusterTests(fi
         using var response = await http.DeleteAsync(new Uri(ReplicaApi.PrivateBase(1), "/api/v1/nodes/node-2"));
 
         response.StatusCode.Should().Be(HttpStatusCode.Forbidden);
-        response.Content.Headers.ContentType?.MediaType.Should().Be("application/problem+json");
+        (response.Content.Headers.ContentType?.MediaType).Should().Be("application/problem+json");
         (await response.Content.ReadAsStringAsync()).Should().Contain("api_token_file");
         (await Cluster.Api(1).NodeAsync("node-2"))!.State.Should().Be("routable");
     });

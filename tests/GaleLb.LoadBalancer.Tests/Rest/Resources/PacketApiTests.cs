@@ -54,7 +54,7 @@ public sealed class PacketApiTests : IAsyncLifetime
 
         (asked["verdict"], asked["reason"], asked["answer"], asked["in_kernel"])
             .Should().Be(("refuse", "drop_unresolved", "reset_sent", "true"));
-        asked["why"].Should().Contain("is service web").And.Contain("drop_unresolved, reset_sent.").And.NotContain("not what the state");
+        asked["why"].Should().Contain("is service web").And.Contain("drop_unresolved, reset_sent.").And.NotContain("another result");
     }
 
     [Fact]
