@@ -220,6 +220,9 @@ public static class StateVersions
     /// <summary>A service can have a list of ports.</summary>
     public const uint PortLists = 12;
 
+    /// <summary>One entry creates a cluster with its state version and its whole file.</summary>
+    public const uint Founding = 12;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [

@@ -16,7 +16,10 @@ public abstract record Command(CommandKind Kind)
     internal virtual Command WithoutCircumstances() => this;
 }
 
-/// <summary>Creates a cluster. <paramref name="HashSeed"/> permanently determines the permutations of the rings.</summary>
+/// <summary>
+/// Creates a cluster in state version 1, for members that lack <see cref="FoundCluster"/>. <paramref name="HashSeed"/> permanently
+/// determines the permutations of the rings.
+/// </summary>
 public sealed record Bootstrap(ClusterId ClusterId, ulong HashSeed, ClusterSettings Settings) : Command(CommandKind.Bootstrap)
 {
     /// <summary>

@@ -14,6 +14,8 @@ public static partial class CommandCodec
     private static Command Single(scoped ref FieldCodec codec, CommandKind kind, Command? value) => kind switch
     {
         CommandKind.Bootstrap => Fields(ref codec, (Bootstrap?)value),
+        CommandKind.FoundCluster when codec.StateVersion is 1 or >= StateVersions.Founding =>
+            FoundCluster.Fields(ref codec, (FoundCluster?)value),
         CommandKind.RaiseStateVersion => new RaiseStateVersion(codec.U32(((RaiseStateVersion?)value)?.Version)),
         CommandKind.StageSettings => new StageSettings(codec.Settings(((StageSettings?)value)?.Settings)),
         CommandKind.StageUnguardedSettings when codec.StateVersion >= StateVersions.EditsOnce =>

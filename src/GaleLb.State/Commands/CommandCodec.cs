@@ -74,6 +74,8 @@ public static partial class CommandCodec
     /// </summary>
     public static string? FindLaterKey(Command command, uint stateVersion)
     {
+        if (command is FoundCluster founding)
+            stateVersion = founding.Version;
         if (stateVersion >= ClusterState.StateVersionMax)
             return null;
         CanonicalWriter unused = new();

@@ -173,4 +173,7 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 12.</summary>
     NodeSpared = 111,
+
+    /// <summary>Requires members that support state version 12.</summary>
+    FoundCluster = 120,
 }

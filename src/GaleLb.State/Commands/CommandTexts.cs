@@ -61,6 +61,7 @@ public static class CommandTexts
         BlockClients block => [Reason(block.Reason)],
         RecordMemberCommand record => [("member", record.Member, NameRules.TextMax), ("order", record.Text, NameRules.TextMax)],
         Bootstrap bootstrap => Services("services", bootstrap.Settings.Services),
+        FoundCluster founding => Services("services", founding.Settings.Services),
         StageSettings stage => Services("services", stage.Settings.Services),
         ReloadSettings reload => new[] { reload.Settings, reload.File, reload.Edited }.SelectMany(s => s.Services).SelectMany(Definition),
         ChangeGroup change =>

@@ -10,6 +10,21 @@ namespace GaleLb.State.Rules;
 /// <summary>The bootstrap, state versions, and records of requests about members.</summary>
 internal static class ClusterRules
 {
+    /// <summary>Applies the file to an empty cluster, as a reload would. After a refusal, the caller has to discard the state.</summary>
+    public static CommandAnswer Found(Transition t, FoundCluster command)
+    {
+        if (t.State.IsBootstrapped)
+            return t.Conflict($"the cluster is already bootstrapped, with id {t.State.ClusterId}");
+        if (command.ClusterId.IsNone)
+            return t.Invalid("cluster_id", "a cluster id is not zero");
+        t.State = t.State with { StateVersion = command.Version, ClusterId = command.ClusterId, HashSeed = command.HashSeed };
+        if (CheckSettings(t, command.Settings) is { } refusal)
+            return refusal;
+        t.Record(EventKind.ClusterFounded, command.ClusterId.ToString(), new(TextCode.ServiceCount, command.Settings.Services.Length));
+        t.Record(EventKind.StateVersionRaised, "", new(TextCode.VersionRaised, command.Version));
+        return new BaselinePlan(t, command.Settings, command.Settings, prunes: false).CarryOut(Overrides.IgnoreGuards) ?? t.Ok();
+    }
+
     public static CommandAnswer ApplyBootstrap(Transition t, Bootstrap command)
     {
         if (t.State.IsBootstrapped)

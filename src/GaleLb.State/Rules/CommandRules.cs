@@ -62,6 +62,8 @@ public static class CommandRules
     {
         if (LongNameRules.Check(transition, command) is { } tooLong)
             return tooLong;
+        if (command is FoundCluster founding)
+            return transition.Attempt(() => ClusterRules.Found(transition, founding));
         if (command is Bootstrap bootstrap)
             return ClusterRules.ApplyBootstrap(transition, bootstrap);
         if (!transition.State.IsBootstrapped)

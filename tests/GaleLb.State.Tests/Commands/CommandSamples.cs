@@ -25,6 +25,7 @@ internal static class CommandSamples
     public static readonly Command[] All =
     [
         new Bootstrap(new ClusterId(7), ulong.MaxValue, Settings),
+        new FoundCluster(StateVersions.Founding, new ClusterId(7), ulong.MaxValue, Settings),
         new RaiseStateVersion(2),
         new StageSettings(Settings),
         new StageSettings(Settings with { Nodes = [new NodeDefinition("db-1", IPAddress.Parse("10.0.0.21"), 0, 100, [])] }),
