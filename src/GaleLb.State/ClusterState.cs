@@ -24,6 +24,16 @@ public sealed record ClusterState
     /// The highest state version that this program supports. docs/internals/state-format.md lists what each version added.
     /// </summary>
     public const uint StateVersionMax = 12;
+
+    /// <summary>
+    /// The state version of <see cref="FloorRelease"/>. Earlier versions are only read: a leader raises them before it proposes anything
+    /// else, so no other project asks for them.
+    /// </summary>
+    public const uint StateVersionFloor = 11;
+
+    /// <summary>The oldest release whose replicas can run beside this one.</summary>
+    public const string FloorRelease = "0.5.0";
+
     public const int EventsMax = 10_000;
     public const int AnswersMax = 10_000;
 
@@ -170,6 +180,9 @@ public sealed record ClusterState
     internal ImmutableArray<Forwarding.ServiceId> ServiceIdsFree { get; init; } = [];
 
     public bool IsBootstrapped => !ClusterId.IsNone;
+
+    /// <summary>Whether the state takes no changes yet: it is empty, is being replayed, or waits for its leader to raise it.</summary>
+    public bool IsBelowFloor => StateVersion < StateVersionFloor;
 
     /// <summary>Whether the settings are still the incomplete ones of a bootstrap with <see cref="Bootstrap.PartialOrigin"/>.</summary>
     public bool IsBootstrapIncomplete => IsBootstrapped

@@ -30,9 +30,6 @@ internal sealed class FaultInjector
     /// <summary>Draws the speed of a clock in percent. Leases allow a difference of a tenth.</summary>
     public int ClockRate() => _world.Pick([100, 105, 110]) is var rate && Kinds.HasFlag(FaultKinds.Clocks) ? rate : 100;
 
-    /// <summary>Draws the failover time with which a machine begins; null for a release without that key.</summary>
-    public FailoverTime? FirstTime() => Happens(FaultKinds.Upgrades, oneIn: 2) ? null : DrawTime();
-
     /// <summary>Draws how long a message takes; null if it is lost.</summary>
     public TimeSpan? MessageDelay() =>
         Happens(FaultKinds.Loss, oneIn: 30) ? null : _world.Between(0, Happens(FaultKinds.LongDelays, oneIn: 60) ? 900 : 5);
@@ -46,7 +43,7 @@ internal sealed class FaultInjector
         FaultKinds kind = _world.Pick(
         [
             FaultKinds.Partitions, FaultKinds.Crashes, FaultKinds.Pauses, FaultKinds.Transfers, FaultKinds.Successions,
-            FaultKinds.Membership, FaultKinds.Fitness, FaultKinds.Links, FaultKinds.FailoverTimes, FaultKinds.Upgrades,
+            FaultKinds.Membership, FaultKinds.Fitness, FaultKinds.Links, FaultKinds.FailoverTimes,
         ]);
         if (Kinds.HasFlag(kind))
             Cause(kind, DrawVictim(), _world.Between(50, 1500));
@@ -95,28 +92,23 @@ internal sealed class FaultInjector
             case FaultKinds.FailoverTimes:
                 RestartEach(DrawTime());
                 break;
-            case FaultKinds.Upgrades when victim.Log.State.StateVersion < StateVersions.FailoverTimes:
-                RestartEach(_world.Random.Next(4) == 0 ? null : DrawTime());
-                break;
-            case FaultKinds.Upgrades:
-                break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(kind), kind, "This kind of fault is no event.");
         }
     }
 
-    private FailoverTime DrawTime() => Kinds.HasFlag(FaultKinds.FailoverTimes)
+    public FailoverTime DrawTime() => Kinds.HasFlag(FaultKinds.FailoverTimes)
         ? _world.Pick([FailoverTime.Shortest, FailoverTime.Shortest, FailoverTime.Default, new(1500), new(5000), FailoverTime.Longest])
         : FailoverTime.Default;
 
     /// <summary>Restarts the replicas in any order with another file or release. Their kernels keep the leases.</summary>
-    private void RestartEach(FailoverTime? time)
+    private void RestartEach(FailoverTime time)
     {
         foreach (Machine machine in _world.Machines)
         {
             _world.After(_world.Between(0, 1500), () =>
             {
-                _world.Trace?.Invoke($"{machine.Name} restarts with {time?.ToString() ?? "the earlier release"}");
+                _world.Trace?.Invoke($"{machine.Name} restarts with {time}");
                 (machine.FailoverTime, machine.Replica) = (time, null);
                 machine.Start();
             });

@@ -20,7 +20,6 @@ internal enum FaultKinds
     Fitness = 1 << 10,
     Links = 1 << 11,
     FailoverTimes = 1 << 12,
-    Upgrades = 1 << 13,
 }
 
 internal static class FaultKindNames

@@ -46,8 +46,8 @@ internal sealed class Machine
 
     public PublicNetworks? Networks { get; set; }
 
-    /// <summary>That of its file; null while it runs a release without the key.</summary>
-    public FailoverTime? FailoverTime { get; set; }
+    /// <summary>That of its file.</summary>
+    public FailoverTime FailoverTime { get; set; }
 
     public TimeSpan PausedUntil { get; set; }
 

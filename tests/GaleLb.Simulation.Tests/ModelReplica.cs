@@ -55,9 +55,7 @@ internal sealed class ModelReplica : ILeaseReplica
     /// <summary>The committed state. A new process has none until it hears a leader.</summary>
     public ClusterState State { get; private set; } = ClusterState.Empty;
 
-    public FailoverTime? Configured => _machine.FailoverTime;
-
-    private FailoverTime Times => Configured ?? FailoverTime.Default;
+    public FailoverTime Configured => _machine.FailoverTime;
 
     private Term Term => _machine.Term;
 
@@ -84,7 +82,7 @@ internal sealed class ModelReplica : ILeaseReplica
     {
         Term term = Term;
         Send(_world.Find(successor), asked => asked.Campaign());
-        After(Times.ElectionTimeout, () =>
+        After(Configured.ElectionTimeout, () =>
         {
             if (Leads && Term == term)
                 StepDown(term);
@@ -155,7 +153,7 @@ internal sealed class ModelReplica : ILeaseReplica
     private ReplicaFitness FitnessOf(MemberId member) =>
         member.IsNone ? ReplicaFitness.Unknown : _machine.Balancer?.Fitness.Of(member) ?? _world.Find(member).Fitness;
 
-    private bool IsFresh(TimeSpan at) => Clock - at <= 2 * Times.ElectionTimeout;
+    private bool IsFresh(TimeSpan at) => Clock - at <= 2 * Configured.ElectionTimeout;
 
     private void Tick()
     {
@@ -168,7 +166,7 @@ internal sealed class ModelReplica : ILeaseReplica
             AskForPreVotes();
         else if (Clock >= _campaignsAt)
             Campaign();
-        After(Times.Interval, Tick);
+        After(Configured.Interval, Tick);
     }
 
     private void AskForPreVotes()
@@ -276,7 +274,7 @@ internal sealed class ModelReplica : ILeaseReplica
 
     private void Commit(ClusterState state) => State = state.AppliedIndex > State.AppliedIndex ? state : State;
 
-    private void DelayCampaign() => _campaignsAt = Clock + (Times.ElectionTimeout * (1 + _world.Random.NextDouble()));
+    private void DelayCampaign() => _campaignsAt = Clock + (Configured.ElectionTimeout * (1 + _world.Random.NextDouble()));
 
     private void Send(Machine to, Action<ModelReplica> receive) => _world.Send(_machine, to, receive);
 

@@ -23,7 +23,7 @@ internal sealed class World
         MemberId[] ids = [.. Enumerable.Range(1, replicas ?? Pick([2, 3, 3, 3, 4, 5, 5])).Select(number => new MemberId((ulong)number))];
         Membership members = new(ids.Select(id => new Member(id, $"10.0.0.{id.Value}:9090", MemberRole.Voter)));
         ModelEntry log = new(Term.Zero, members, ClusterState.Empty);
-        Machines = [.. ids.Select(id => new Machine(this, id, Faults.ClockRate(), log) { FailoverTime = Faults.FirstTime() })];
+        Machines = [.. ids.Select(id => new Machine(this, id, Faults.ClockRate(), log) { FailoverTime = Faults.DrawTime() })];
     }
 
     public Random Random { get; }
@@ -120,9 +120,7 @@ internal sealed class World
     {
         if (Leader?.Replica is { } leader)
         {
-            bool isUpgraded = Machines.All(machine => machine.FailoverTime is not null);
-            uint version = isUpgraded ? ClusterState.StateVersionMax : StateVersions.FailoverTimes - 1;
-            if (AddressCommands.Missing(leader.State, version) is Command missing)
+            if (AddressCommands.Missing(leader.State) is Command missing)
                 leader.Propose(missing);
             else if (Random.Next(10) == 0)
                 leader.Propose(AddressCommands.Draw(leader.State, Pick(Machines).Id, Random));

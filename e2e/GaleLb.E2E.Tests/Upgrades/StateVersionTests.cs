@@ -3,13 +3,14 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests.Upgrades;
 
 /// <summary>
-/// Tests replicas of two releases in one cluster. The older one is the same build with GALE_STATE_VERSION_MAX=1: it supports and advertises
-/// only state version 1, which knows no cluster key.
+/// Tests replicas of two releases in one cluster. The older one is the same build with GALE_STATE_VERSION_MAX: it supports and advertises
+/// only the state version of the floor.
 /// </summary>
 public sealed class StateVersionTests : BareReplicaTests
 {
-    private const string OfTheOlderRelease = "GALE_STATE_VERSION_MAX=1";
+    private const uint Floor = State.ClusterState.StateVersionFloor;
     private const uint Newest = State.ClusterState.StateVersionMax;
+    private static readonly string OfTheOlderRelease = $"GALE_STATE_VERSION_MAX={Floor}";
     private static readonly TimeSpan LongEnoughToRaise = TimeSpan.FromSeconds(3);
 
     private int _writes;
@@ -22,7 +23,7 @@ public sealed class StateVersionTests : BareReplicaTests
             await Replicas.RestartAsync(replica, [BareReplicas.NoKey], OfTheOlderRelease);
         }
 
-        await AgreeAsync(version: 1);
+        await AgreeAsync(Floor);
         foreach (var replica in Cluster.AllReplicas)
         {
             await Replicas.RestartAsync(replica, [BareReplicas.NoKey]);
@@ -31,7 +32,7 @@ public sealed class StateVersionTests : BareReplicaTests
             if (replica < Topology.Replicas)
             {
                 await Task.Delay(LongEnoughToRaise);
-                await AgreeAsync(version: 1);
+                await AgreeAsync(Floor);
             }
         }
 
@@ -56,8 +57,8 @@ public sealed class StateVersionTests : BareReplicaTests
             await Eventually.HoldsAsync($"lb-{replica} refuses the older release, and says what makes it one", async () =>
                 (await Replicas.Api(replica).RefusedAsync()).TryGetValue(BareReplicas.Address(3), out var refusal)
                 && refusal.GetProperty("reason").GetString() ==
-                    $"GALE_STATE_VERSION_MAX limits {BareReplicas.Address(3)} to state version 1, but the cluster's state has version "
-                    + $"{Newest}: unset it there");
+                    $"GALE_STATE_VERSION_MAX limits {BareReplicas.Address(3)} to state version {Floor}, but the cluster's state has "
+                    + $"version {Newest}: unset it there");
         }
 
         await Replicas.AgreeAsync(1, 2);

@@ -9,7 +9,7 @@ namespace GaleLb.Consensus.Wire;
 /// </summary>
 public abstract record Message(MemberId From, MemberId To, Term Term)
 {
-    /// <summary>Part of responses and of <see cref="ReadIndexRequest"/>; null in those of 0.2.0.</summary>
+    /// <summary>Part of responses and of <see cref="ReadIndexRequest"/>; null in other messages.</summary>
     public SenderState? Sender { get; init; }
 }
 
@@ -18,7 +18,7 @@ public abstract record Message(MemberId From, MemberId To, Term Term)
 /// <param name="IsIncomplete">Whether it has lost entries, or may have.</param>
 public readonly record struct SenderState(LogMark Committed, bool IsIncomplete, bool IsDiskFull)
 {
-    /// <summary>The last entry that it has applied. 0.3.0 does not say, and is taken to have applied what is committed.</summary>
+    /// <summary>The last entry that it has applied.</summary>
     public LogIndex Applied { get; init; } = Committed.Index;
 
     /// <inheritdoc cref="Handicaps.FailingCalls"/>

@@ -3,7 +3,7 @@ using GaleLb.State.Log;
 
 namespace GaleLb.Consensus.Wire;
 
-/// <content>The fields that 0.2.0 does not know. They travel beside the message, where that release ignores them.</content>
+/// <content>The fields that travel beside a message. A release ignores those at the end that it does not know.</content>
 public static partial class MessageCodec
 {
     public static ReadOnlyMemory<byte> EncodeExtension(Message message)
@@ -52,24 +52,21 @@ public static partial class MessageCodec
         };
     }
 
-    /// <summary>The extension of 0.3.0 ends after the snapshot's own digest.</summary>
     private static SnapshotChunk ReadDigests(SnapshotChunk chunk, ref WireReader reader)
     {
         SnapshotMetadata metadata = chunk.Metadata with { Digest = ReadDigest(ref reader) };
-        uint[] earlier = new uint[reader.Remaining == 0 ? 0 : reader.Count("earlier digests", 1)];
+        uint[] earlier = new uint[reader.Count("earlier digests", 1)];
         for (int at = 0; at < earlier.Length; at++)
             earlier[at] = ReadDigest(ref reader);
         return chunk with { Metadata = metadata, EarlierDigests = [.. earlier] };
     }
 
-    /// <summary>The extension of 0.3.0 ends after the state of the disk.</summary>
-    private static SenderState ReadSender(ref WireReader reader)
-    {
-        SenderState sender = new(ReadMark(ref reader), reader.Flag("incomplete"), reader.Flag("disk full"));
-        return reader.Remaining == 0
-            ? sender
-            : sender with { Applied = Index(ref reader, "applied index"), HasFailingCalls = reader.Flag("failing calls") };
-    }
+    private static SenderState ReadSender(ref WireReader reader) =>
+        new(ReadMark(ref reader), reader.Flag("incomplete"), reader.Flag("disk full"))
+        {
+            Applied = Index(ref reader, "applied index"),
+            HasFailingCalls = reader.Flag("failing calls"),
+        };
 
     private static void WriteMark(LogMark mark, WireWriter writer)
     {

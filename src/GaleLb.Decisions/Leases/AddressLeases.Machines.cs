@@ -35,14 +35,9 @@ public sealed partial class AddressLeases
         Differ(present.Machine, _machines.GetValueOrDefault(present.Holder))
         && CanTake(present.Holder, present.IsSource, now, present.Address);
 
-    private ulong MachineOf(MemberId member, ClusterState state) =>
-        state.StateVersion >= StateVersions.HolderMachines ? _machines.GetValueOrDefault(member) : 0;
-
     /// <summary>Completes the assignments from before an upgrade with the machines that have their leases.</summary>
     private ImmutableArray<AssignAddress> NameMachines(ClusterState state, Term term)
     {
-        if (state.StateVersion < StateVersions.HolderMachines)
-            return [];
         ImmutableArray<AssignAddress> named = [];
         foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
         {

@@ -31,7 +31,7 @@ public sealed partial class AddressLeases
     /// </summary>
     public SetFailoverTime? DecideFailoverTime(ClusterState state, Func<Membership> members, TimeSpan now)
     {
-        if (state.StateVersion < StateVersions.FailoverTimes || _asked.Count == 0)
+        if (state.IsBelowFloor || _asked.Count == 0)
             return null;
         FailoverTimes times = state.FailoverTimes;
         if (_changeSeen.Entry != times.Since)

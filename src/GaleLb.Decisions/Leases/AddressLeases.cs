@@ -159,7 +159,7 @@ public sealed partial class AddressLeases
     /// </param>
     public ImmutableArray<AssignAddress> Decide(ClusterState state, Func<Membership> members, TimeSpan now)
     {
-        if (_term is not { } term || state.StateVersion < StateVersions.AddressFailover || _asked.Count == 0)
+        if (_term is not { } term || state.IsBelowFloor || _asked.Count == 0)
             return [];
         Follow(state, now);
         if (AreAllGranted(now))
@@ -185,7 +185,7 @@ public sealed partial class AddressLeases
             if (present is not null)
                 _closed[key] = (present.Epoch, reason);
             load[to] = load.GetValueOrDefault(to) + 1;
-            decided.Add(new AssignAddress(address, present?.Epoch ?? LogIndex.Zero, to, reason, term, MachineOf(to, state)));
+            decided.Add(new AssignAddress(address, present?.Epoch ?? LogIndex.Zero, to, reason, term, _machines.GetValueOrDefault(to)));
         }
 
         return decided.ToImmutable();

@@ -63,7 +63,7 @@ public sealed record ReplicaFitness(
 
     public bool IsWitness { get; init; }
 
-    /// <summary>Null if it does not say, as before its first decision and in releases up to 0.4.0.</summary>
+    /// <summary>Null if it does not say, as before its first decision.</summary>
     public LeaderRank? Rank { get; init; }
 
     /// <summary>The other replicas to which its calls get through.</summary>

@@ -30,7 +30,7 @@ public static class ChangeOutcome
     /// <summary>Returns lines about renames, withdrawals, new services, weights, and new choices of the scheduler first.</summary>
     public static IEnumerable<string> Describe(ClusterState before, ClusterState after, bool isDryRun)
     {
-        Renames renames = after.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, after) : Renames.None;
+        Renames renames = Renames.Between(before, after);
         foreach ((string old, string name) in renames.Nodes.Where(n => before.Nodes[n.Key].Place == after.Nodes[n.Value].Place))
             yield return $"node {name} is the former {old}";
         foreach ((string old, string name) in renames.Services)

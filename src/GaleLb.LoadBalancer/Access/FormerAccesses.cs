@@ -16,10 +16,8 @@ internal sealed class FormerAccesses(IStateSource store, CatchUp catchUp)
     private readonly SortedDictionary<string, List<IPAddress>> _seen = new(StringComparer.Ordinal);
     private volatile Shared _shared = new(ClusterState.Empty, []);
 
-    /// <summary>
-    /// A new cluster has version 1 until it gets the newest one. A replica that has not caught up may have a state from before the upgrade.
-    /// </summary>
-    public bool AreOpen => catchUp.IsDone && store.State.StateVersion is > 1 and < StateVersions.SafeDefaults;
+    /// <summary>A replica that has not caught up may have a state from before the upgrade.</summary>
+    public bool AreOpen => catchUp.IsDone && store.State is { IsBelowFloor: false, StateVersion: < StateVersions.SafeDefaults };
 
     /// <summary>Names what is in use, and ends with the upgrade.</summary>
     public IEnumerable<string> Warnings

@@ -83,11 +83,9 @@ internal static class AddressFindings
     private static string? OtherTime(ClusterState state, FailoverTime? configured)
     {
         FailoverTime granted = state.FailoverTimes.Granted;
-        if (configured is not { } own || own == granted || !state.IsBootstrapped)
+        if (configured is not { } own || own == granted || state.IsBelowFloor)
             return null;
-        string advice = state.StateVersion < StateVersions.FailoverTimes
-            ? $"it needs state version {StateVersions.FailoverTimes}, so finish the upgrade or remove the key"
-            : "the longest one of all ready replicas applies, so give all of them the same value and restart them";
-        return $"failover_time is {DurationText.Format(own.Wait)} here, but {DurationText.Format(granted.Wait)} in the cluster; {advice}";
+        return $"failover_time is {DurationText.Format(own.Wait)} here, but {DurationText.Format(granted.Wait)} in the cluster; "
+            + "the longest one of all ready replicas applies, so give all of them the same value and restart them";
     }
 }

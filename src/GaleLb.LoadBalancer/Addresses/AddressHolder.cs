@@ -125,8 +125,8 @@ internal sealed class AddressHolder(
         PublicNetworks? networks = dataPlane.ReadPublicNetworks(fitness.View.Networks.AreSeveral);
         _networks = networks is null ? ClusterNetworks.None : fitness.View.Networks.With([new(replica.Self, networks)]);
         ServingDecision decision = fitness.Decision;
-        bool isReady = decision.Unready is null, releasesAll = decision.ReleasesAddresses || LacksLinkDuringUpgrade();
-        bool isLeaving = _isStopping || (_hasBeenReady && releasesAll);
+        bool isReady = decision.Unready is null;
+        bool isLeaving = _isStopping || (_hasBeenReady && decision.ReleasesAddresses);
         bool takes = !isLeaving && isReady && Sources.AreNamed(store.State);
         // Before, the state may lack addresses that an earlier process held. The kernel must not begin to answer for those.
         _hasBeenReady |= takes || IsWitness;
@@ -202,10 +202,6 @@ internal sealed class AddressHolder(
             ? answer with { Recalled = answer.Recalled.RemoveAll(IsOwnSource) }
             : answer;
     }
-
-    /// <summary>A leader of an earlier release knows nothing of interfaces. It takes all addresses from a replica, or none.</summary>
-    private bool LacksLinkDuringUpgrade() => _networks.AreSeveral && store.State.StateVersion < State.StateVersions.PublicNetworks
-        && store.State.Addresses.Values.Any(a => !a.IsSource && _networks.InterfaceOf(replica.Self, a.Address) is { HasLink: false });
 
     /// <summary>Returns the address of the replica that holds a service address, if this one has no link to its network.</summary>
     private IPAddress? FindRelay(AddressAssignment? assigned)

@@ -47,24 +47,19 @@ internal sealed class SourceAddresses(
             _areNamed = _own.SetEquals(_present.Select(a => IpKey.Of(a.Address)));
         }
 
-        if (!_proposing.IsCompleted || ReferenceEquals(state, _seen) || state.StateVersion < StateVersions.AddressFailover)
+        if (!_proposing.IsCompleted || ReferenceEquals(state, _seen) || state.IsBelowFloor)
             return _areNamed;
         if (_refusedAt is { } refused && time.GetElapsedTime(refused) < RefusalDelay)
             return _areNamed;
         _seen = state;
         if (!_areNamed && FindOrphan(state) is { } orphan)
-            _proposing = WriteAsync(Inherit(orphan, state));
+            _proposing = WriteAsync(new InheritSourceAddress(orphan.Address, orphan.Home, self));
         else if (!_areNamed)
             _proposing = WriteAsync(new SetSourceAddresses(self, own));
         else if (_present.FirstOrDefault(a => a.Holder != self && a.Next != self) is { } taken)
             _proposing = WriteAsync(new MoveAddress(taken.Address, self));
         return _areNamed;
     }
-
-    /// <summary>Earlier state versions can only release the address. It then has no holder until this replica gets it.</summary>
-    private Command Inherit(AddressAssignment orphan, ClusterState state) => state.StateVersion >= StateVersions.InheritedSources
-        ? new InheritSourceAddress(orphan.Address, orphan.Home, self)
-        : new SetSourceAddresses(orphan.Home, []);
 
     /// <summary>Finds one of this replica's addresses that still belongs to a replica which has left the cluster.</summary>
     private AddressAssignment? FindOrphan(ClusterState state)

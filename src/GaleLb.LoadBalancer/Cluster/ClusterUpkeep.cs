@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
@@ -29,14 +30,15 @@ internal sealed class ClusterUpkeep(
     /// <summary>When the staged settings last could not take effect, and the reason.</summary>
     private (long At, string Reason)? _refused;
 
-    /// <summary>When this replica last proposed a state version as a follower.</summary>
-    private long? _raisedAt;
-
     /// <summary>The bootstrap whose remaining services were rejected.</summary>
     private LogIndex? _refusedBootstrap;
 
+    /// <summary>The founding that this replica has proposed, until its entries for older programs are committed.</summary>
+    private FoundCluster? _founding;
+
     /// <summary>
-    /// Bootstraps the cluster. Services that the first state version does not support follow once the version has been raised.
+    /// Founds the cluster with one entry. If a member cannot read that, or the rules refuse the file, the cluster begins in the first state
+    /// version with what that supports. The rest follows once the version has been raised.
     /// </summary>
     public async Task BootstrapAsync(CancellationToken stop)
     {
@@ -47,6 +49,14 @@ internal sealed class ClusterUpkeep(
         RandomNumberGenerator.Fill(random);
         ClusterId id = new(BinaryPrimitives.ReadUInt64LittleEndian(random) | 1);
         ulong seed = BinaryPrimitives.ReadUInt64LittleEndian(random[8..]);
+        if (PlanFounding(id, seed) is { } founding)
+        {
+            // A repeated proposal keeps its id, because the first one may still be committed.
+            _founding ??= founding;
+            await proposer.ProposeDecisionAsync(new CommandEnvelope(_founding), DecisionTexts.General, log, stop);
+            return;
+        }
+
         uint version = store.State.StateVersion;
         CommandEnvelope bootstrap = new(new Bootstrap(id, seed, file.Cluster.For(version)));
         if (file.Cluster.StateVersionMin > version)
@@ -57,45 +67,52 @@ internal sealed class ClusterUpkeep(
     /// <summary>Proposes what is due, as the leader: the next state version, the rest of the bootstrap, and the staged settings.</summary>
     public async ValueTask AdvanceAsync(ReplicaStatus status, CancellationToken stop)
     {
+        if (_founding is { } founding && (founding.ClusterId != store.State.ClusterId || await StopOlderProgramsAsync(founding, stop)))
+            _founding = null;
         if (DueVersion(status) is { } version)
             await proposer.ProposeDecisionAsync(new CommandEnvelope(new RaiseStateVersion(version)), DecisionTexts.General, log, stop);
-        if (!identity.IsWitness && store.State.IsBootstrapIncomplete
-            && store.State.StateVersion >= Math.Max(StateVersions.RepeatedBootstrap, file.Cluster.StateVersionMin))
-        {
+        if (store.State.IsBelowFloor)
+            return;
+        if (!identity.IsWitness && store.State.IsBootstrapIncomplete && store.State.StateVersion >= file.Cluster.StateVersionMin)
             await CompleteBootstrapAsync(stop);
-        }
-
         if (DueMachineOnly(status.Membership) is { } isOn)
             await proposer.ProposeDecisionAsync(new CommandEnvelope(new SetMachineOnly(isOn)), DecisionTexts.General, log, stop);
         if (store.State.Staged is { } staged && IsStagedEverywhere(status.Membership))
             await SwitchAsync(staged.Index, stop);
     }
 
-    /// <summary>Proposes the next state version as a follower, if a leader of an earlier release would wait for a placeholder.</summary>
-    public async Task RaiseThroughLeaderAsync(ReplicaStatus status, CancellationToken stop)
+    /// <summary>Returns null unless all members support the command, and the rules accept it.</summary>
+    private FoundCluster? PlanFounding(ClusterId id, ulong seed)
     {
-        if (!status.LeaderContact || !store.State.IsBootstrapped || DueVersion(status) is not { } version)
-            return;
-        if (!SupportedVersions.IsLeftToFollowers(status.Membership, status.Leader, network.Directory))
-            return;
-        if (_raisedAt is { } last && time.GetElapsedTime(last) < ProposalTimeout)
-            return;
-
-        _raisedAt = time.GetTimestamp();
-        using CancellationTokenSource timeout = new(ProposalTimeout, time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stop);
-        // The members and the version must be the present ones.
-        if (!await ReadBarrier.PassAsync(replica, time, either.Token) || DueVersion(replica.Status) != version)
-            return;
-        CommandResult result = await proposer.SubmitAsync(new CommandEnvelope(new RaiseStateVersion(version)), either.Token);
-        if (result.Answer is null)
-            log.LogWarning("State version {Version} was not committed ({Failure}); retrying", version, result.Failure);
+        if (DueVersion(replica.Status) is not (>= StateVersions.Founding and { } version) || file.Cluster.StateVersionMin > version)
+            return null;
+        FoundCluster founding = new(version, id, seed, file.Cluster.SpelledFor(version));
+        ClusterState state = store.State;
+        return CommandRules.Apply(state, state.AppliedIndex.Next(), new CommandEnvelope(founding)).Answer.IsOk ? founding : null;
     }
 
-    /// <summary>Returns the state version to propose; null if none is due, or the version is held.</summary>
-    private uint? DueVersion(ReplicaStatus status) => versions.Current.IsHeld ? null : SupportedVersions.Due(
-        store.State, store.VersionMax, status.Membership, status.Self, network.Directory,
-        network.Directory.All.Where(peer => identity.Peers.Contains(peer.Address) && network.IsReachable(peer)));
+    /// <summary>Proposes the entries of <see cref="FoundCluster.EncodeStop"/>. Returns false unless all are committed.</summary>
+    private async Task<bool> StopOlderProgramsAsync(FoundCluster founding, CancellationToken stop)
+    {
+        using TimeLimit timeout = new(ProposalTimeout, time, stop);
+        foreach (byte[] entry in founding.EncodeStop())
+        {
+            if ((await proposer.ProposeHereAsync(entry, timeout.Token)).Outcome != ProposalOutcome.Committed)
+                return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Returns the state version to propose; null if none is due. Neither a pin nor a member keeps it below the floor.</summary>
+    private uint? DueVersion(ReplicaStatus status)
+    {
+        ClusterState state = store.State;
+        uint? common = versions.Current.IsHeld ? null : SupportedVersions.Due(
+            state, store.VersionMax, status.Membership, status.Self, network.Directory,
+            network.Directory.All.Where(peer => identity.Peers.Contains(peer.Address) && network.IsReachable(peer)));
+        return state.IsBelowFloor ? Math.Max(common ?? 0, ClusterState.StateVersionFloor) : common;
+    }
 
     /// <summary>Returns whether all members have machine_only, if that is known and the log says otherwise; otherwise null.</summary>
     private bool? DueMachineOnly(Membership membership)

@@ -23,6 +23,8 @@ internal readonly record struct CommandResult(CommandAnswer? Answer, string? Fai
 /// <summary>Brings write requests to the leader, which may be this replica or a peer.</summary>
 internal sealed class CommandProposer(IReplica replica, PeerNetwork network, StateStore store, TimeProvider time)
 {
+    public const string BelowFloor = "the cluster is still being created, or is raising the state version of its stored data";
+
     /// <summary>More than a batch of assignments. A busy leader does not decode larger commands.</summary>
     private const int ReservedBytesMax = 128 << 10;
 
@@ -38,6 +40,8 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
     /// <summary>Submits a command and waits until it is committed.</summary>
     public Task<CommandResult> SubmitAsync(CommandEnvelope envelope, CancellationToken cancellation)
     {
+        if (store.State.IsBelowFloor)
+            return Task.FromResult(new CommandResult(null, BelowFloor, Unknown: false));
         byte[] command = Encode(Sign(envelope));
         return SubmitAsync(
             () => ProposeHereAsync(command, cancellation),
@@ -112,6 +116,14 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
         byte[] stamped = CommandCodec.Stamp(command.Span, new LogTime(store.Clock.NowMs), time.GetUtcNow().ToUnixTimeMilliseconds());
         try
         {
+            // Below the floor, no address is assigned either. So the way up may use the reserve of a full disk.
+            if (store.State.IsBelowFloor)
+            {
+                return LeadsToFloor(CommandCodec.Decode(stamped).Command)
+                    ? await replica.ProposeReservedAsync(stamped, cancellation)
+                    : new ProposalResult(ProposalOutcome.Busy, LogIndex.Zero, replica.Self, default);
+            }
+
             ProposalResult result = await replica.ProposeAsync(stamped, cancellation);
             bool mayUseReserve = result.Outcome == ProposalOutcome.Busy && stamped.Length <= ReservedBytesMax;
             return mayUseReserve && KeepsAddressesUp(CommandCodec.Decode(stamped).Command)
@@ -125,6 +137,8 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
     }
 
     private CommandEnvelope Sign(CommandEnvelope envelope) => envelope with { Origin = EventOrigin.Sign(envelope.Origin, replica.Self) };
+
+    private static bool LeadsToFloor(Command command) => command is FoundCluster or Bootstrap or RaiseStateVersion;
 
     private static bool KeepsAddressesUp(Command command) => command is Batch batch
         ? batch.Commands.All(KeepsAddressesUp)
@@ -151,8 +165,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
         static bool WasNotProposed(Exception error) => error switch
         {
             ObjectDisposedException => true, // The link was closed just before.
-            RpcException call => call.NeverLeft
-                || call.StatusCode is StatusCode.FailedPrecondition or StatusCode.PermissionDenied or StatusCode.Unimplemented,
+            RpcException call => call.NeverLeft || call.StatusCode is StatusCode.FailedPrecondition or StatusCode.PermissionDenied,
             _ => false,
         };
     }

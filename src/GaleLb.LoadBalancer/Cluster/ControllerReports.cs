@@ -17,7 +17,7 @@ internal sealed class ControllerReports(IStateSource store, PeerNetwork network,
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Entry> _groups = new(StringComparer.Ordinal);
 
-    /// <summary>False during an upgrade: an instance beside an earlier release may work without anybody's knowledge.</summary>
+    /// <summary>False while a replica has not said what it knows. An instance beside it may work without anybody's knowledge.</summary>
     public bool AreTakenByAll => Others().All(other => other.Controllers is not null);
 
     /// <param name="problem">Null if the instance follows its source.</param>

@@ -73,7 +73,7 @@ internal sealed class DivergenceMonitor(
 
     private void CompareStates(PeerRecord peer)
     {
-        // A replica without a digest, such as one of 0.4.0, names the index 0.
+        // A replica without a digest names the index 0.
         if (states.Latest is not { } own || peer.Introduction!.StateIndex != own.Index.Value)
             return;
         if (peer.Introduction.StateDigest == own.Digest)

@@ -45,7 +45,7 @@ internal sealed class FileFindings(FileOnDisk onDisk)
     public IEnumerable<Finding> FindInCluster(FileComparison file, ClusterState state)
     {
         if (state.Staged is not { } staged || ListedSettings.DigestOf(staged.Settings) != ListedSettings.DigestOf(onDisk.Settings))
-            return FindDifferences(file, state);
+            return FindDifferences(file);
         CommandAnswer trial = CommandRules.Apply(state, state.AppliedIndex.Next(), new(new SwitchSettings(staged.Index))).Answer;
         return Finding.Each(
             FindingCode.FileNotApplied,
@@ -58,14 +58,13 @@ internal sealed class FileFindings(FileOnDisk onDisk)
             ? $"{refusal.Message} (galectl {command} {needed.Option()} {onDisk.Path})"
             : $"{refusal.Field}: {refusal.Message}";
 
-    private IEnumerable<Finding> FindDifferences(FileComparison file, ClusterState state)
+    private IEnumerable<Finding> FindDifferences(FileComparison file)
     {
         HashSet<string> edited = [.. file.Edits.SelectMany(change => change.Paths)];
         ILookup<bool, string> keys = file.FindDifferences().ToLookup(edited.Contains);
-        bool canApply = state.StateVersion >= StateVersions.AppliedFiles;
         if (keys[true].Any())
         {
-            string apply = canApply ? ReplicaAdvice.Here.Reload : $"galectl config stage {onDisk.Path}";
+            string apply = ReplicaAdvice.Here.Reload;
             if (Finding.Some(file.FindRemovals().Select(edit => $"{edit.Kind} {edit.Entry.Name}"), RemovalsShownMax) is [_, ..] removed)
                 apply += $" (this removes {removed} from the whole cluster)";
             string former =
@@ -82,8 +81,8 @@ internal sealed class FileFindings(FileOnDisk onDisk)
         {
             yield return new(
                 FindingCode.FileOutdated,
-                $"the cluster has changed since it read {onDisk.Path}, and differs from it in {List(keys[false])}. {Update}"
-                + (canApply ? $". To undo the changes: galectl apply {onDisk.Path}" : ""));
+                $"the cluster has changed since it read {onDisk.Path}, and differs from it in {List(keys[false])}. {Update}. "
+                + $"To undo the changes: galectl apply {onDisk.Path}");
         }
     }
 

@@ -206,10 +206,10 @@ internal sealed class FileReloader(
                 return await AwaitChecksAsync(state.AppliedIndex, lines, requiresChecks, stop);
             }
 
-            if (state.StateVersion < StateVersions.AppliedFiles || state.IsBootstrapIncomplete)
-                return $"a reload needs state version {StateVersions.AppliedFiles}. Until then: galectl config stage {onDisk.Path}";
-            if (requiresChecks && state.StateVersion < StateVersions.HeldChanges)
-                return $"--require-checks needs state version {StateVersions.HeldChanges}; upgrade all replicas first";
+            if (state.IsBelowFloor)
+                return CommandProposer.BelowFloor;
+            if (state.IsBootstrapIncomplete)
+                return $"the cluster has only a part of its first file. To replace it: galectl config stage {onDisk.Path}";
             (CommandResult result, string? obstacle) = await ProposeAsync(file, state, stop);
             if (result.Answer is { IsOk: true } answer)
             {
@@ -245,7 +245,7 @@ internal sealed class FileReloader(
     {
         if (CommandCodec.FindLaterKey(command, state.StateVersion) is { } key)
             return new CommandResult(null, $"{key} needs a later state version; upgrade all replicas first", Unknown: false);
-        if (EntrySize.FindExcess(command, state.StateVersion) is { } excess)
+        if (EntrySize.FindExcess(command) is { } excess)
             return new CommandResult(null, excess, Unknown: false);
         using TimeLimit timeout = new(ProposalTimeout, Time, stop);
         return await proposer.SubmitAsync(
@@ -306,7 +306,7 @@ internal sealed class FileReloader(
             return;
         bool isUnknown = state.StateVersion >= StateVersions.EditsOnce && !state.EditHistory.Knows(replica.Self);
         // A pending change may still be withdrawn. A reload must then find it among the edits of this file.
-        bool isDue = file.IsTaken ? isUnknown : state.StateVersion >= StateVersions.AppliedFiles && !HasPendingChange(state);
+        bool isDue = file.IsTaken ? isUnknown : !state.IsBelowFloor && !HasPendingChange(state);
         if (!isDue)
             return;
         ImmutableArray<MemberDigest> listed = members.List();

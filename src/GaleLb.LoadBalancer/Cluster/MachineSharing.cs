@@ -61,13 +61,11 @@ internal sealed class MachineSharing(
             log.LogInformation("Shared machines are off, because no node is on a balancer's machine: moving addresses are on interfaces");
     }
 
-    /// <summary>Earlier releases refuse such a node in a file, but accept a command until the balancer has introduced itself.</summary>
     private static bool IsOfOperator(ClusterState state, NodeRecord node)
     {
         if (node.Definition is not { Group.Length: 0 } defined)
             return false;
-        return (state.StateVersion >= StateVersions.SharedMachines && !state.Baseline.Sources.Any(source => source.Owns(defined)))
-            || state.Baseline.Nodes.Any(listed => listed.Name == node.Name);
+        return !state.Baseline.Sources.Any(source => source.Owns(defined)) || state.Baseline.Nodes.Any(listed => listed.Name == node.Name);
     }
 
     private static bool HasRow(ClusterState state, BalancerMachine balancer) =>

@@ -22,8 +22,7 @@ internal sealed class MajorityFileRecorder(
     /// <summary>The settings with which the record was refused. Refused commands are in the log too, so it is not repeated.</summary>
     private LogIndex? _refusedWith;
 
-    private bool IsDue => store.State.StateVersion >= StateVersions.AppliedFiles
-        && store.State.SettingsLastChange != _refusedWith && files.DependOnMajority;
+    private bool IsDue => !store.State.IsBelowFloor && store.State.SettingsLastChange != _refusedWith && files.DependOnMajority;
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {

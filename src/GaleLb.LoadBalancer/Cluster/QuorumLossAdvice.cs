@@ -11,7 +11,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAlone)
 {
     private const string Contradicted = "this replica has another history than the leader, as after replicas were restored from images. "
-        + "It sets its log aside and follows when a leader with a quorum orders that, which one of 0.2.0 does not";
+        + "It sets its log aside and follows when a leader with a quorum orders that";
 
     private const string Disputed = "they have different histories, as after restores from images. Start all replicas. If no majority "
         + "has one history, stop all but the replica whose state you want, which then says how to go on";

@@ -8,8 +8,8 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>
-/// Knows whether an operator holds the cluster at its state version. Earlier releases must compute the same state, so the hold is only an
-/// event there. Events expire, so each replica also keeps the hold in a file and reports it to the others.
+/// Knows whether an operator holds the cluster at its state version. The state has the hold only as an event. Events expire, so each
+/// replica also keeps the hold in a file and reports it to the others.
 /// </summary>
 internal sealed class StateVersionKeeper(
     StateStore store, PeerDirectory peers, PeerHandshake handshake, TimeProvider time, ILogger<StateVersionKeeper> log)
@@ -85,6 +85,9 @@ internal sealed class StateVersionKeeper(
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
+        // A pin in the file would stop the next start, although the leader is about to raise this state.
+        if (store.State.IsBelowFloor)
+            return ValueTask.CompletedTask;
         if (_directory is not null && Current is var current && current != _saved)
             Save(_directory, current);
         return ValueTask.CompletedTask;

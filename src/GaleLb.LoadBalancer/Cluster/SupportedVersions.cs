@@ -16,10 +16,10 @@ internal static class SupportedVersions
         if (variable(StateStore.RehearsalVariable) is not { Length: > 0 } text)
             return ClusterState.StateVersionMax;
         if (!uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint version)
-            || version is 0 or > ClusterState.StateVersionMax)
+            || version is < ClusterState.StateVersionFloor or > ClusterState.StateVersionMax)
         {
             throw new InvalidDataException(
-                $"{StateStore.RehearsalVariable}: \"{text}\"; expected 1 to {ClusterState.StateVersionMax}");
+                $"{StateStore.RehearsalVariable}: \"{text}\"; expected {ClusterState.StateVersionFloor} to {ClusterState.StateVersionMax}");
         }
 
         log.LogWarning(
@@ -27,13 +27,6 @@ internal static class SupportedVersions
             StateStore.RehearsalVariable, version);
         return version;
     }
-
-    /// <summary>
-    /// Whether a follower has to propose the next version. A leader of a release up to version 6 does not while a placeholder member
-    /// exists.
-    /// </summary>
-    public static bool IsLeftToFollowers(Membership membership, MemberId leader, PeerDirectory directory) =>
-        directory.Find(leader)?.Introduction is { StateVersionMax: <= 6 } && membership.Members.Any(member => member.Vacant);
 
     /// <summary>
     /// The highest version that all members support; null if it is not higher than the current one, or if a member is unknown.

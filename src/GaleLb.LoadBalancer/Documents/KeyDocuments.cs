@@ -50,10 +50,10 @@ internal static class KeyDocuments
         _ => $"{value}",
     };
 
-    /// <summary>A client may send the check to a replica of an earlier release, so later keys do not show their defaults.</summary>
+    /// <summary>Only the basic keys show their defaults.</summary>
     private static bool IsShown(Key<ServiceCheck> key, ServiceCheck check)
     {
-        bool showsDefault = key.Since < StateVersions.ExtendedChecks || key == CheckKeys.QueryType;
+        bool showsDefault = CheckKeys.IsBasic(key) || key == CheckKeys.QueryType;
         return key.IsSetIn(check) || (showsDefault && key.Applies(check));
     }
 

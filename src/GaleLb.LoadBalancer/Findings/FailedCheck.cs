@@ -14,9 +14,5 @@ internal readonly record struct FailedCheck(string? Detail, bool MayBeOtherRole)
     /// <summary>Takes the result of this replica's own check if there is one, and otherwise the node's last heartbeat.</summary>
     public static FailedCheck Of(CheckResult? own, NodeLiveness heard) => own is { } result
         ? new FailedCheck(result.Detail, result.MayBeOtherRole) { IsSilent = result.Outcome == CheckOutcome.Unreached }
-        : new FailedCheck(heard.CheckFailure, heard.MayBeOtherRole ?? IsAnswerInReleasedText(heard.CheckFailure ?? ""));
-
-    /// <summary>Reads the wording of 0.3.0, whose nodes and replicas send only a text. Their standbys must not count as failed.</summary>
-    private static bool IsAnswerInReleasedText(string detail) =>
-        detail.Contains(" answered ", StringComparison.Ordinal) && !detail.Contains(" answered nothing", StringComparison.Ordinal);
+        : new FailedCheck(heard.CheckFailure, heard.MayBeOtherRole ?? false);
 }

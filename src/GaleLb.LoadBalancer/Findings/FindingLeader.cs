@@ -24,7 +24,7 @@ internal sealed class FindingLeader(
         ClusterState state = store.State;
         bool isLeader = replica.IsLeading;
         _events.Follow(state, isLeader);
-        if (!isLeader || state.StateVersion < StateVersions.Findings)
+        if (!isLeader || state.IsBelowFloor)
             return;
         FindingsView found = findings.View;
         LogTime now = new(store.Clock.NowMs);

@@ -9,7 +9,7 @@ internal static class WaitingReason
 {
     /// <summary>
     /// The consensus engine only knows that it hears no other replica, and recommends to add this one to a cluster. That does not help if
-    /// they refuse each other, if they use another engine, or if this machine is a copy.
+    /// they refuse each other, if they are too old, or if this machine is a copy.
     /// </summary>
     public static BootstrapStatus Of(ReplicaParts parts)
     {
@@ -23,10 +23,10 @@ internal static class WaitingReason
             peer => peer.Refusal is not null && parts.Network.IsReachable(peer))];
         if (refusing.FirstOrDefault(peer => peer.Id == status.Self) is { } twin)
             return Copy(own, twin.Address);
-        if (refusing.Select(peer => peer.Introduction is { } theirs ? PeerHandshake.EngineObstacle(theirs, status) : null)
-            .FirstOrDefault(obstacle => obstacle is not null) is { } otherEngine)
+        if (refusing.Select(peer => peer.Introduction is { } theirs ? PeerHandshake.FloorObstacle(theirs) : null)
+            .FirstOrDefault(obstacle => obstacle is not null) is { } tooOld)
         {
-            return new BootstrapStatus(true, otherEngine);
+            return new BootstrapStatus(true, tooOld);
         }
 
         return status.Bootstrap.Waiting && refusing.Length > 0

@@ -64,9 +64,7 @@ internal sealed class PortConflicts
 
     /// <summary>Returns the conflicts in another state. Reuses these if nothing relevant has changed.</summary>
     public PortConflicts In(ClusterState state) =>
-        ReferenceEquals(_state.Nodes, state.Nodes) && ReferenceEquals(_state.Services, state.Services)
-        && _state.StateVersion == state.StateVersion
-            ? this : new PortConflicts(state);
+        ReferenceEquals(_state.Nodes, state.Nodes) && ReferenceEquals(_state.Services, state.Services) ? this : new PortConflicts(state);
 
     /// <summary>Returns the warning for a service; null if there is no conflict.</summary>
     public string? Warning(ServiceRecord service) => _nodes.ContainsKey(service.Name) ? Words(service.Definition) : null;
@@ -79,19 +77,14 @@ internal sealed class PortConflicts
         string[] services = [.. _set.Where(s => IsConflict(node, s)).Select(s => $"{s.Name} (target_port {s.TargetPort})")];
         if (services.Length == 0)
             return null;
-        return $"service_port {node.Port} {(IsInForce ? "does not" : "will not")} count for {Finding.Some(services)}{Condition}";
+        return $"service_port {node.Port} does not count for {Finding.Some(services)}";
     }
-
-    /// <summary>Whether set target ports take precedence. For that, all replicas must run a release that supports them.</summary>
-    private bool IsInForce => _state.StateVersion >= StateVersions.TargetPortSet;
-
-    private string Condition => IsInForce ? "" : $" from state version {StateVersions.TargetPortSet} on";
 
     /// <param name="node">A node that has a port of its own.</param>
     private static bool IsConflict(NodeRecord node, ServiceDefinition service) =>
         node.Port != service.TargetPort && service.Includes(node);
 
     private string Words(ServiceDefinition service) =>
-        $"target_port {service.TargetPort} {(IsInForce ? "wins" : "will win")} over the service_port of "
-        + $"{Finding.Some([.. _nodes[service.Name].Select(n => $"{n.Name} ({n.Port})")])}{Condition}";
+        $"target_port {service.TargetPort} wins over the service_port of "
+        + $"{Finding.Some([.. _nodes[service.Name].Select(n => $"{n.Name} ({n.Port})")])}";
 }

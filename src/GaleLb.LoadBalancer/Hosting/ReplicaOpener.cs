@@ -46,6 +46,7 @@ internal sealed class ReplicaOpener(TimeProvider time, ILoggerFactory logging) :
         if (site.Identity.IsMachineOnly && FoundingMark.Take(site.Options.Quorum.DataDirectory))
             site = site with { Identity = site.Identity with { JoinsOnly = false } };
         (_engine, site) = OpenEngine(site, store, FormerMember.WasIn(site.Options.Quorum.DataDirectory));
+        FloorCheck.Require(site.Options.Quorum.DataDirectory, _engine, store.State);
 
         // The kernel takes a quarter of a second to verify the packet programs.
         Task prepared = RpcModule.PrepareAsync(time);

@@ -12,7 +12,7 @@ namespace GaleLb.LoadBalancer.Local;
 /// <param name="Index">The log index of the decision. The latest one applies; of two at one index, the hold.</param>
 internal readonly record struct StateVersionHold(LogIndex Index, bool IsHeld)
 {
-    /// <summary>The file in the data directory. Releases without holds ignore it.</summary>
+    /// <summary>The file in the data directory.</summary>
     public const string FileName = "hold";
 
     private const string Subject = "state-version";
@@ -27,7 +27,7 @@ internal readonly record struct StateVersionHold(LogIndex Index, bool IsHeld)
         ? new(recorded.Index, recorded.Cause == Word(isHeld: true))
         : default;
 
-    /// <summary>Returns the command that records a decision. Releases without holds store it as an ordinary event.</summary>
+    /// <summary>Returns the command that records a decision.</summary>
     public static RecordMemberCommand Command(bool isHeld) => new(Subject, Word(isHeld));
 
     /// <summary>
@@ -46,7 +46,7 @@ internal readonly record struct StateVersionHold(LogIndex Index, bool IsHeld)
             return new(new LogIndex(index), word == Word(isHeld: true));
         }
 
-        // A new cluster must leave the first state version.
+        // A new cluster has no former release to return to.
         return new(last, IsHeld: last > LogIndex.Zero);
     }
 

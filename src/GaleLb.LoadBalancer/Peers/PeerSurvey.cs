@@ -76,14 +76,8 @@ internal sealed class PeerSurvey(IReplica replica, PeerNetwork network, TimeProv
         }
         catch (RpcException error)
         {
-            return new ReplicaAnswer<T>(
-                member, null,
-                error.StatusCode switch
-                {
-                    StatusCode.Unimplemented => "runs an earlier release",
-                    StatusCode.Aborted or StatusCode.InvalidArgument => $"has failed: {error.Status.Detail}",
-                    _ => Silent,
-                });
+            bool hasFailed = error.StatusCode is StatusCode.Aborted or StatusCode.InvalidArgument;
+            return new ReplicaAnswer<T>(member, null, hasFailed ? $"has failed: {error.Status.Detail}" : Silent);
         }
     }
 }

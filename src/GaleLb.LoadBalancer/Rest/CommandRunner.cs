@@ -51,6 +51,7 @@ internal sealed class CommandRunner(
         HttpRequest request, RequestOptions options, Func<RequestOptions, Command> build, ChangeReport? report)
     {
         CancellationToken aborted = request.HttpContext.RequestAborted;
+        await RequireFloorAsync(request);
         // Fields that the request omits keep their values from the version in If-Match, which this replica may not have applied yet.
         if (options.Conditions.Index > states.State.AppliedIndex && !await ReadBarrier.PassAsync(replica, time, aborted))
             return Problem.NoLeader("No leader could confirm that this replica is up to date, so it cannot check If-Match.");
@@ -73,10 +74,8 @@ internal sealed class CommandRunner(
             return Problem.Invalid(wrong.Field, wrong.Message);
         if (CommandCodec.FindLaterKey(command, states.State.StateVersion) is { } key)
             return Problem.TooNew(key);
-        if (EntrySize.FindExcess(command, states.State.StateVersion) is { } excess)
+        if (EntrySize.FindExcess(command) is { } excess)
             return new Problem(StatusCodes.Status413PayloadTooLarge, "Change too large", excess);
-        if (options.RequiresChecks && states.State.StateVersion < State.StateVersions.HeldChanges)
-            return Problem.TooNew(RequestOptions.RequireChecks);
         if (options.DryRun)
             return await PreviewAsync(envelope, options, report, aborted);
         TimeSpan limit = WriteTimeout + (WriteTimePerMiB * ((request.ContentLength ?? 0) >> 20));
@@ -90,9 +89,19 @@ internal sealed class CommandRunner(
         return await CarryOutAsync(request, options => command(body, options));
     }
 
+    /// <summary>Refuses a request as long as the state takes no changes. This replica may only be behind.</summary>
+    public async Task RequireFloorAsync(HttpRequest request)
+    {
+        if (states.State.IsBelowFloor)
+            await CatchUpAsync(request);
+        if (states.State.IsBelowFloor)
+            throw Problem.NoLeader($"Try again in a moment: {CommandProposer.BelowFloor}.");
+    }
+
     /// <summary>Refuses a request that the cluster's state version cannot store. This replica may only be behind.</summary>
     public async Task RequireVersionAsync(uint version, HttpRequest request)
     {
+        await RequireFloorAsync(request);
         if (states.State.StateVersion < version)
             await CatchUpAsync(request);
         if (states.State.StateVersion < version)

@@ -58,7 +58,6 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
         const string Seen = "clients must repeat their SYNs, because unfinished handshakes have the source ports or slots, as in a flood";
         string remedy = service switch
         {
-            _ when stateVersion < StateVersions.SynCookies => "SYN cookies need a later state version, so finish the upgrade",
             { SynCookies: false } => "SYN cookies are off; set syn_cookies = true, or add source_addresses",
             _ when !service.HasSynCookiesIn(stateVersion) =>
                 "A service with allow gets SYN cookies only with syn_cookies = true; set that, or add source_addresses",

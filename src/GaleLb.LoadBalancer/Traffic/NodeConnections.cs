@@ -14,16 +14,9 @@ namespace GaleLb.LoadBalancer.Traffic;
 internal sealed record NodeCounts(
     IReadOnlyDictionary<string, long> Tracked, IReadOnlyDictionary<string, long> Direct, IReadOnlyList<ReplicaConnectionsDocument> Replicas)
 {
-    /// <param name="needsDirect">Whether a replica that counts only L4 is missing.</param>
-    public static NodeCounts Sum(IEnumerable<ReplicaAnswer<ConnectionCounts>> answers, bool needsDirect)
-    {
-        ReplicaAnswer<ConnectionCounts>[] whole = [.. answers.Select(one => needsDirect && one.Answer is { CountsDirect: false }
-            ? one with { Answer = null, Missing = "runs an earlier release" }
-            : one)];
-        return new NodeCounts(
-            ClusterConnections.Sum(whole, counts => counts.Nodes), ClusterConnections.Sum(whole, counts => counts.DirectNodes),
-            [.. whole.Select(ClusterConnections.Describe)]);
-    }
+    public static NodeCounts Sum(ReplicaAnswer<ConnectionCounts>[] answers) => new(
+        ClusterConnections.Sum(answers, counts => counts.Nodes), ClusterConnections.Sum(answers, counts => counts.DirectNodes),
+        [.. answers.Select(ClusterConnections.Describe)]);
 
     public long Of(string node) => Tracked.GetValueOrDefault(node) + Direct.GetValueOrDefault(node);
 }
@@ -76,7 +69,7 @@ internal sealed class NodeConnections(
             Dictionary<MemberId, ReplicaProgress> before = progress();
             ReplicaAnswer<ConnectionCounts>[] answers =
                 await connections.CountAsync(new ConnectionQuery { WithDirect = hasDirect }, Timeout, CancellationToken.None);
-            NodeCounts counts = NodeCounts.Sum(answers, hasDirect);
+            NodeCounts counts = NodeCounts.Sum(answers);
             return counts with
             {
                 Replicas = [.. counts.Replicas.Zip(answers, (one, answer) => With(one, before.GetValueOrDefault(answer.Replica.Id), at))],

@@ -13,18 +13,12 @@ public static class EntrySize
     public const int FormerBytesMax = 6 << 20;
 
     /// <summary>Returns why a command does not fit into an entry; null if it does.</summary>
-    public static string? FindExcess(Command command, uint stateVersion)
+    public static string? FindExcess(Command command)
     {
-        int bytes = CommandCodec.EncodeBody(command, stateVersion).Length;
-        if (bytes > BytesMax)
-        {
-            return $"the change takes {bytes} bytes in the log; expected at most {BytesMax}. The operator and each group can have "
-                + $"{StateSize.OwnerBytesMax >> 20} MiB of definitions; move some to another group";
-        }
-
-        return bytes > FormerBytesMax && stateVersion < StateVersions.SizeLimits
-            ? $"the change takes {bytes} bytes in the log; expected at most {FormerBytesMax} before state version "
-                + $"{StateVersions.SizeLimits}. Make it in several steps, or upgrade all replicas first"
+        int bytes = CommandCodec.EncodeBody(command).Length;
+        return bytes > BytesMax
+            ? $"the change takes {bytes} bytes in the log; expected at most {BytesMax}. The operator and each group can have "
+                + $"{StateSize.OwnerBytesMax >> 20} MiB of definitions; move some to another group"
             : null;
     }
 }

@@ -259,6 +259,9 @@ public static class CheckKeys
 
     private static bool CanFallBack(ServiceCheck check) => check.Type is CheckType.Tcp or CheckType.Http;
 
+    /// <summary>Whether checks have had a key from the beginning.</summary>
+    public static bool IsBasic(Key<ServiceCheck> key) => key.Since < StateVersions.ExtendedChecks;
+
     private static uint SinceOf(CheckType type) => type switch
     {
         <= CheckType.Https => StateVersions.Checks,

@@ -18,7 +18,7 @@ internal static class CheckText
         ImmutableArray<CheckHeader> all => $"{key.Name} = {{ {string.Join(", ", all.Select(h => $"{h.Name} = {Quote(h.Value)}"))} }}",
 
         // The first release with checks did not escape the values of its keys.
-        _ when key.Since < StateVersions.ExtendedChecks => $"{key.Name} = \"{key.TextIn(check)}\"",
+        _ when CheckKeys.IsBasic(key) => $"{key.Name} = \"{key.TextIn(check)}\"",
         _ => $"{key.Name} = {Quote(key.TextIn(check))}",
     };
 

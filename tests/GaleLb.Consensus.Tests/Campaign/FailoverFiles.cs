@@ -1,4 +1,3 @@
-using GaleLb.State;
 using GaleLb.State.Addresses;
 
 namespace GaleLb.Consensus.Tests.Campaign;
@@ -10,15 +9,10 @@ internal sealed class FailoverFiles(StormPlan plan)
     private static readonly FailoverTime Long = new(1200);
 
     private readonly Random _random = new(plan.Seed);
-    private readonly FailoverTime?[] _times = new FailoverTime?[plan.Count];
+    private readonly FailoverTime[] _times = [.. Enumerable.Repeat(FailoverTime.Default, plan.Count)];
     private FailoverTime _wanted = Long;
 
-    /// <summary>The newest one that the releases of all machines support.</summary>
-    public uint StateVersion =>
-        plan.ChangesFailoverTime && _times.Contains(null) ? StateVersions.FailoverTimes - 1 : ClusterState.StateVersionMax;
-
-    /// <summary>Returns null while the machine runs a release without the key.</summary>
-    public FailoverTime? Of(int machine) => plan.ChangesFailoverTime ? _times[machine] : FailoverTime.Default;
+    public FailoverTime Of(int machine) => plan.ChangesFailoverTime ? _times[machine] : FailoverTime.Default;
 
     /// <summary>Sometimes changes a file. When the leader grants the wanted time, the way to the other one begins.</summary>
     public void Step(FailoverTime granted)

@@ -41,7 +41,7 @@ internal sealed class LeaseReplica : ILeaseReplica
 
     public ClusterState State => _machine.State;
 
-    public FailoverTime? Configured => _workload.Files.Of(Node.Number);
+    public FailoverTime Configured => _workload.Files.Of(Node.Number);
 
     private bool HasEnded => Volatile.Read(ref Node.IsKilled.Value) || _workload.IsStopped;
 

@@ -75,7 +75,7 @@ internal sealed class StateWorkload
             if (Leader() is not { } leader)
                 return;
             Files.Step(leader.State.FailoverTimes.Granted);
-            if ((AddressCommands.Missing(leader.State, Files.StateVersion) ?? Draw(leader)) is { } command)
+            if ((AddressCommands.Missing(leader.State) ?? Draw(leader)) is { } command)
                 leader.Propose(command);
         }
     }
@@ -103,7 +103,6 @@ internal sealed class StateWorkload
     private Command? Draw(LeaseReplica leader) => _random.Next(20) switch
     {
         // Earlier versions cannot read all of these commands.
-        _ when leader.State.StateVersion < State.ClusterState.StateVersionMax => null,
         0 when !IsCalm => AddressCommands.Draw(leader.State, _replicas.Values.ElementAt(_random.Next(_replicas.Count)).Self, _random),
         < 6 => CommandMix.Draw(leader.State, _random),
         _ => null,

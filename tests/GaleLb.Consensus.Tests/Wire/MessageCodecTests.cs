@@ -74,20 +74,6 @@ public sealed class MessageCodecTests
     }
 
     [Fact]
-    public void Extension_OfTheLastRelease_IsReadWithoutItsNewFields()
-    {
-        SenderState sender = Read("accepted", 8, 5, 7, 0, 1).Sender!.Value;
-        SnapshotChunk chunk = (SnapshotChunk)Read("snapshot chunk", 7);
-
-        (sender.Applied, sender.IsDiskFull, sender.HasFailingCalls).Should().Be((new LogIndex(8), true, false));
-        (chunk.Metadata.Digest, chunk.EarlierDigests.Length).Should().Be((7u, 0));
-
-        static Message Read(string name, params byte[] extension) =>
-            ((CalledMessage)MessageCodec.Decode(MessageCodec.Encode(new CalledMessage(One, Two, Five, 1, false, Find(name))), extension))
-                .Body;
-    }
-
-    [Fact]
     public void Messages_CoverEveryKind() =>
         Messages.Select(m => m.Message.GetType()).Distinct().Should().BeEquivalentTo(
             typeof(Message).Assembly.GetTypes().Where(t => t.IsSubclassOf(typeof(Message))));

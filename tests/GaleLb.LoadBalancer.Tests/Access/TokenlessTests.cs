@@ -18,7 +18,6 @@ public sealed class TokenlessTests : IAsyncLifetime
     public async Task DisposeAsync() => await _api.DisposeAsync();
 
     [Theory]
-    [InlineData(1, true, 403)]
     [InlineData(StateVersions.SafeDefaults - 1, false, 403)]
     [InlineData(StateVersions.SafeDefaults - 1, true, 200)]
     [InlineData(StateVersions.SafeDefaults, true, 403)]

@@ -60,17 +60,14 @@ public sealed class FailoverTimeTests
         (engine.PromisedTimeout?.TotalMilliseconds).Should().Be(promisedMs);
     }
 
-    [Theory]
-    [InlineData(7u, "it needs state version 8")]
-    [InlineData(8u, "the longest one")]
-    public async Task Read_AnotherTimeAppliesForSeconds_WarnsWithTheReason(uint version, string reason)
+    [Fact]
+    public async Task Read_AnotherTimeAppliesForSeconds_WarnsWithTheReason()
     {
         await using HolderSide side = new();
 
-        Finding found = AddressFindings.Find(
-            FitnessView.Empty, side.Store.State with { StateVersion = version }, [], FailoverTime.Shortest).Single();
+        Finding found = AddressFindings.Find(FitnessView.Empty, side.Store.State, [], FailoverTime.Shortest).Single();
 
         found.After.Should().Be(TimeSpan.FromSeconds(5));
-        found.Message.Should().Contain($"200ms here, but 550ms in the cluster; {reason}");
+        found.Message.Should().Contain("200ms here, but 550ms in the cluster; the longest one");
     }
 }

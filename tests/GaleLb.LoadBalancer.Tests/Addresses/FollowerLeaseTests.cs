@@ -34,7 +34,6 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     private ScriptedDataPlane _plane = null!;
     private LeaseHeartbeats _heartbeats = null!;
     private AddressHolder _holder = null!;
-    private uint _version = ClusterState.StateVersionMax;
     private bool _answersHeartbeats = true;
     private Action _afterCall = () => { };
     private Func<Task> _flush = () => Task.CompletedTask;
@@ -51,7 +50,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
             return new AddressLeaseResponse(LeaseCodec.Write(answer)) { AnswersHeartbeats = _answersHeartbeats };
         };
         _side = await NodeSide.LinkedToAsync(_leader);
-        _side.Apply(new RaiseStateVersion(_version));
+        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         _side.Apply(new AddService(new("web", [Vip.Address], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80)));
         _side.Apply(new SetSourceAddresses(SoleReplica.Id, [Source.Address]));
         (_side.Replica.Role, _side.Replica.Follows) = (RaftRole.Follower, _leader.Id);
@@ -192,23 +191,6 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
 
         _calls.Select(call => (call.TakesAddresses, call.Networks!.Find(Vip.Address)!.HasLink)).Should().Equal((true, true), (true, false));
         _kernel.Leases.Select(lease => $"{lease.Relay}").Should().Equal("", "10.98.2.3");
-    }
-
-    [Fact]
-    public async Task Renew_LinkIsLostWhileAnEarlierReleaseMayLead_TakesNoAddresses()
-    {
-        await DisposeAsync();
-        _version = StateVersions.PublicNetworks - 1;
-        await InitializeAsync();
-        _side.Apply(new AssignAddress(Vip.Address, LogIndex.Zero, SoleReplica.Id, AssignmentReason.First, _side.Replica.Status.Term));
-
-        foreach (bool hasLink in (bool[])[true, false, true])
-        {
-            _plane.PublicNetworks = NetworkWarningsTests.Networks(hasLink);
-            await RenewAsync();
-        }
-
-        _calls.Select(call => call.TakesAddresses).Should().Equal(true, false, true);
     }
 
     [Fact]

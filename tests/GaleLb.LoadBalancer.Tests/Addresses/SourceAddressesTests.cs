@@ -85,12 +85,10 @@ public sealed class SourceAddressesTests : IAsyncDisposable
         _side.Store.State.Addresses[IpKey.Of(Source)].Home.Should().Be(SoleReplica.Id);
     }
 
-    [Theory]
-    [InlineData(StateVersions.InheritedSources - 1, true)]
-    [InlineData(StateVersions.InheritedSources, false)]
-    public async Task Renew_SurvivorHoldsTheAddressOfAReplicaThatHasLeft_ReleasesItOnlyInEarlierVersions(uint version, bool isReleased)
+    [Fact]
+    public async Task Renew_SurvivorHoldsTheAddressOfAReplicaThatHasLeft_DoesNotReleaseIt()
     {
-        await using HolderSide side = new(version, onlySources: false, Source);
+        await using HolderSide side = new(Source);
         side.Replica.Apply(new SetSourceAddresses(Another, [Source]));
         LogIndex epoch = side.Store.State.Addresses[IpKey.Of(Source)].Epoch;
         side.Replica.Apply(new AssignAddress(Source, epoch, new MemberId(0x78), AssignmentReason.HolderLost, side.Replica.Status.Term));
@@ -99,7 +97,7 @@ public sealed class SourceAddressesTests : IAsyncDisposable
         await side.RenewForAsync(TimeSpan.FromSeconds(2));
 
         side.DataPlane.HeldAddresses.Should().Contain(Source);
-        side.Store.State.EventsAfter(epoch).Any(e => e.Kind == EventKind.AddressReleased).Should().Be(isReleased);
+        side.Store.State.EventsAfter(epoch).Any(e => e.Kind == EventKind.AddressReleased).Should().BeFalse();
     }
 
     [Fact]
@@ -128,7 +126,7 @@ public sealed class SourceAddressesTests : IAsyncDisposable
     }
 
     [Fact]
-    public void AreNamed_StateVersionWithoutAddresses_ProposesNothing()
+    public void AreNamed_StateIsNotReplayedYet_ProposesNothing()
     {
         _side.Holder.Sources.AreNamed(ClusterState.Empty).Should().BeFalse();
 

@@ -36,14 +36,14 @@ public sealed class CommandProposerTests : IAsyncDisposable
         StateStore store = new(clock);
         _replica = new SoleReplica(store);
         FileSettings file = new(SampleOptions.Of());
-        _replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, file.Cluster)).IsOk.Should().BeTrue();
+        _replica.Found(file.Cluster);
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address, _gone], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, _directory, tls: null, new ManualTime(), NullLogger<PeerNetwork>.Instance);
         _network.Start(
             SoleReplica.Id,
             new PeerHandshake(identity, file, _replica, store, Given.EmptyTable, Given.Heard(() => [])),
             _ => { }, addReport: _ => { });
-        _proposer = new CommandProposer(_replica, _network, new StateStore(clock, State.ClusterState.StateVersionMax), _time);
+        _proposer = new CommandProposer(_replica, _network, store, _time);
         _replica.Role = RaftRole.Follower;
     }
 
@@ -92,6 +92,7 @@ public sealed class CommandProposerTests : IAsyncDisposable
     {
         await using PeerDouble leader = await PeerDouble.StartAsync(Two);
         await using NodeSide side = await NodeSide.LinkedToAsync(leader);
+        side.Apply(new RaiseStateVersion(ClusterState.StateVersionFloor));
         (side.Replica.Role, side.Replica.Follows) = (RaftRole.Follower, Two);
         leader.Called = _ => ProposalMessages.Write(new() { Outcome = outcome ?? throw new RpcException(new Status(code, "")) });
         using CancellationTokenSource timeout = new();

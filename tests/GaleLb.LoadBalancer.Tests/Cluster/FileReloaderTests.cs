@@ -324,7 +324,6 @@ public sealed class FileReloaderTests : IAsyncLifetime
     public async Task Handshake_AfterApplies_AcceptsTheFormerFileOfAMemberFromThatMemberAlone()
     {
         Introduction other = new() { MemberId = Other.Value, Address = OtherAddress, ConfigDigest = _running.Digest, StateVersionMax = 99 };
-        other.Consensus = _handshake.Own().Consensus;
         Apply(Db);
         Apply(Web + Db);
         await EditAsync(Web + "hash = 'source'\n");
@@ -342,8 +341,8 @@ public sealed class FileReloaderTests : IAsyncLifetime
     [Theory]
     [InlineData(0, "test", true, "this replica has no leader")]
     [InlineData(ClusterState.StateVersionMax, "test", false, "this replica has no leader")]
-    [InlineData(StateVersions.AppliedFiles - 1, "test", true, "a reload needs state version")]
-    [InlineData(ClusterState.StateVersionMax, Bootstrap.PartialOrigin, true, "a reload needs state version")]
+    [InlineData(ClusterState.StateVersionFloor - 1, "test", true, CommandProposer.BelowFloor)]
+    [InlineData(ClusterState.StateVersionMax, Bootstrap.PartialOrigin, true, "the cluster has only a part of its first file")]
     public async Task Reload_ClusterCannotTakeIt_FailsWithTheReason(uint version, string origin, bool hasLeader, string reason)
     {
         await CreateClusterAsync(version, origin);
@@ -463,19 +462,6 @@ public sealed class FileReloaderTests : IAsyncLifetime
         _reloader.Findings.Texts().Should().ContainSingle().Which.Should().Contain("differs from it in services.web.");
     }
 
-    [Fact]
-    public async Task Round_EarlierStateVersion_AdvisesStagingUntilItIsRaised()
-    {
-        await CreateClusterAsync(StateVersions.AppliedFiles - 1);
-        await EditAsync(Web + Db);
-        _reloader.Findings.Texts().Should().ContainSingle().Which.Should().EndWith($"galectl config stage {_path}");
-
-        _replica.Apply(new RaiseStateVersion(StateVersions.AppliedFiles));
-        await _reloader.RunOnceAsync(CancellationToken.None);
-
-        _reloader.Findings.Texts().Should().ContainSingle().Which.Should().EndWith("systemctl reload gale-lb");
-    }
-
     [Theory]
     [InlineData(Web + Db, 0)]
     [InlineData(Db, 1)]
@@ -523,19 +509,17 @@ public sealed class FileReloaderTests : IAsyncLifetime
         _members.List().Select(member => member.Digest).Should().Equal(isAccepted ? _running.Digest : "", "");
     }
 
-    /// <summary>Files have no key of a later state version than 7, so the test builds the command.</summary>
     [Fact]
     public async Task Submit_KeyOfALaterStateVersion_IsRefusedByName()
     {
-        await CreateClusterAsync(StateVersions.TargetLimits - 1);
-        NodeSource source = new("db", "db.example", [], 0, 100, []) { UsesMachineServers = true, Limits = TargetLimits.None };
-        ClusterSettings file = Settings(Web) with { Sources = [source] };
+        await CreateClusterAsync(StateVersions.PortLists - 1);
+        ClusterSettings file = Settings("[[services]]\nname = 'web'\nport = [80, 443]\n");
         LogIndex before = _store.AppliedIndex;
 
         CommandResult result = await _reloader.SubmitAsync(
             new ReloadSettings(file, _members.List(), SoleReplica.Id, file, file), _store.State, CancellationToken.None);
 
-        (result.Failure, result.Unknown).Should().Be(("limits needs a later state version; upgrade all replicas first", false));
+        (result.Failure, result.Unknown).Should().Be(("port needs a later state version; upgrade all replicas first", false));
         _store.AppliedIndex.Should().Be(before);
     }
 

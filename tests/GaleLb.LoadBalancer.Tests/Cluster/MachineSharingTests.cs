@@ -72,18 +72,6 @@ public sealed class MachineSharingTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Prepare_NodeThatAReleaseHasAccepted_WaitsForTheEndOfTheUpgrade()
-    {
-        MachineSharing sharing = Create();
-        Meet();
-        Define();
-
-        sharing.Prepare(_side.State with { StateVersion = 7 });
-
-        sharing.IsOn.Should().BeFalse();
-    }
-
-    [Fact]
     public void Prepare_LastNodeIsRemoved_StaysOnUntilItsRowIsGone()
     {
         MachineSharing sharing = Create();

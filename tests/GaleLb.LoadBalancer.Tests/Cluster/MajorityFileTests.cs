@@ -15,7 +15,7 @@ public sealed class MajorityFileTests : IAsyncDisposable
     public MajorityFileTests()
     {
         _side.Apply(new Bootstrap(new ClusterId(0xC1), 42, FileWith("5s").Cluster));
-        _side.Apply(new RaiseStateVersion(StateVersions.AppliedFiles));
+        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionFloor));
         for (ulong id = 2; id <= 6; id++)
             _side.AddMember(new MemberId(id), $"127.0.0.{id}:9090", id == 6 ? MemberRole.Observer : MemberRole.Voter);
         _side.Time.Advance(TimeSpan.FromSeconds(1));

@@ -11,10 +11,12 @@ namespace GaleLb.LoadBalancer.Tests.Cluster;
 
 public sealed class StateVersionKeeperTests : IAsyncDisposable
 {
+    private const uint Floor = ClusterState.StateVersionFloor;
+
     private readonly string _directory = Directory.CreateTempSubdirectory("galelb-hold-").FullName;
     private readonly NodeSide _side = new();
 
-    public StateVersionKeeperTests() => _side.Replica.Apply(new RaiseStateVersion(6)).IsOk.Should().BeTrue();
+    public StateVersionKeeperTests() => _side.Replica.Apply(new RaiseStateVersion(Floor)).IsOk.Should().BeTrue();
 
     private StateVersionKeeper Keeper => _side.Versions;
 
@@ -35,29 +37,17 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
         await _side.RoundAsync();
         await Keeper.RunOnceAsync(CancellationToken.None);
 
-        _side.State.StateVersion.Should().Be(6);
+        _side.State.StateVersion.Should().Be(Floor);
         StateVersionHold.Read(_directory, LogIndex.Zero).Should().Be(new StateVersionHold(held, IsHeld: true));
         StateVersionHold.Of(_side.Network.OwnIntroduction(to: "")).Should().Be(new StateVersionHold(held, IsHeld: true));
-        Keeper.Warnings.Should().ContainSingle().Which.Should().Contain("pinned at state version 6").And.Contain("galectl restore");
+        Keeper.Warnings.Should().ContainSingle().Which.Should().Contain($"pinned at state version {Floor}")
+            .And.EndWith(StateVersions.FeaturesAfter(Floor).Last());
 
         _side.Replica.Apply(StateVersionHold.Command(isHeld: false));
         await _side.RoundAsync();
 
         _side.State.StateVersion.Should().Be(ClusterState.StateVersionMax);
         Keeper.Warnings.Should().BeEmpty();
-    }
-
-    [Fact]
-    public async Task Hold_AtTheLastVersion_AnnouncesFeaturesOnlyIfSomeWait()
-    {
-        const uint Last = ClusterState.StateVersionMax - 1;
-        _side.Replica.Apply(new RaiseStateVersion(Last));
-        _side.Replica.Apply(StateVersionHold.Command(isHeld: true));
-
-        await Keeper.RunOnceAsync(CancellationToken.None);
-
-        Keeper.Warnings.Should().ContainSingle().Which.Should()
-            .EndWith(StateVersions.FeaturesAfter(Last).LastOrDefault("until galectl cluster release"));
     }
 
     [Theory]
@@ -72,7 +62,7 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
         Keeper.Load(_directory, _side.Store.AppliedIndex);
         await _side.RoundAsync();
 
-        _side.State.StateVersion.Should().Be(isHeld ? 6 : ClusterState.StateVersionMax);
+        _side.State.StateVersion.Should().Be(isHeld ? Floor : ClusterState.StateVersionMax);
     }
 
     [Fact]
@@ -110,15 +100,15 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
     [Fact]
     public void Warnings_ReplicaOfAnEarlierRelease_NameTheHold()
     {
-        Meet(new Introduction { ClusterId = 0xC1, StateVersionMax = 6 });
+        Meet(new Introduction { ClusterId = 0xC1, StateVersionMax = Floor });
 
         Keeper.Warnings.Should().ContainSingle().Which.Should().Contain("10.98.2.2:9090 is upgraded").And.Contain("galectl cluster hold");
     }
 
     [Theory]
-    [InlineData(6, ClusterState.StateVersionMax, null)]
-    [InlineData(6, 6, "its file differs")]
-    [InlineData(ClusterState.StateVersionMax, 6, null)]
+    [InlineData(Floor, ClusterState.StateVersionMax, null)]
+    [InlineData(Floor, Floor, "its file differs")]
+    [InlineData(ClusterState.StateVersionMax, Floor, null)]
     public void Warnings_NoReplicaDelaysTheVersion_AreEmpty(uint version, uint theirs, string? refusal)
     {
         _side.Replica.Apply(new RaiseStateVersion(version));

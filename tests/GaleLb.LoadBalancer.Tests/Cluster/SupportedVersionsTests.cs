@@ -9,13 +9,15 @@ namespace GaleLb.LoadBalancer.Tests.Cluster;
 
 public sealed class SupportedVersionsTests
 {
+    private const uint Floor = ClusterState.StateVersionFloor;
+
     private static readonly MemberId One = new(0x11);
     private static readonly Member Two = new(new MemberId(0x22), "10.98.2.2:9090", MemberRole.Voter);
     private static readonly Member Three = new(new MemberId(0x33), "10.98.2.3:9090", MemberRole.Learner);
     private static readonly Membership All = new([new Member(One, "10.98.2.1:9090", MemberRole.Voter), Two, Three]);
     private static readonly Membership WithPlaceholder =
         All.Without(Three.Id).With(new Member(new MemberId(0x44), Three.Address, MemberRole.Voter, Vacant: true));
-    private static readonly ClusterState Old = ClusterState.Empty with { StateVersion = 1 };
+    private static readonly ClusterState Old = ClusterState.Empty;
 
     private readonly PeerDirectory _directory = new();
 
@@ -33,9 +35,9 @@ public sealed class SupportedVersionsTests
     public void Due_WhileAMemberIsOfAnOlderRelease_IsNone()
     {
         ReportVersion(Two, ClusterState.StateVersionMax);
-        ReportVersion(Three, 1);
+        ReportVersion(Three, Floor);
 
-        Due(Old, All).Should().BeNull();
+        Due(Old with { StateVersion = Floor }, All).Should().BeNull();
     }
 
     [Fact]
@@ -48,7 +50,7 @@ public sealed class SupportedVersionsTests
 
     [Theory]
     [InlineData(ClusterState.StateVersionMax)]
-    [InlineData(6)]
+    [InlineData(Floor)]
     public void Due_WhileAMemberIsVacant_IsWhatTheOthersSupport(uint version)
     {
         ReportVersion(Two, version);
@@ -63,30 +65,19 @@ public sealed class SupportedVersionsTests
     public void Due_OlderReplicaIsAboutToJoin_IsWhatItSupports(bool hasPlaceholder)
     {
         ReportVersion(Two, ClusterState.StateVersionMax);
-        ReportVersion(Three, 6);
+        ReportVersion(Three, Floor);
 
-        Due(Old, hasPlaceholder ? WithPlaceholder : All.Without(Three.Id), [.. _directory.All]).Should().Be(6);
+        Due(Old, hasPlaceholder ? WithPlaceholder : All.Without(Three.Id), [.. _directory.All]).Should().Be(Floor);
     }
 
     [Fact]
     public void Due_OlderReplicaIsRefused_DoesNotWaitForIt()
     {
         ReportVersion(Two, ClusterState.StateVersionMax);
-        ReportVersion(Three, 1);
+        ReportVersion(Three, Floor);
         _directory.Update(Three.Address, record => record with { Refusal = "the configurations differ" });
 
         Due(Old, WithPlaceholder, [.. _directory.All]).Should().Be(ClusterState.StateVersionMax);
-    }
-
-    [Theory]
-    [InlineData(6, true, true)]
-    [InlineData(6, false, false)]
-    [InlineData(7, true, false)]
-    public void IsLeftToFollowers_OnlyIfAnEarlierLeaderWaitsForAPlaceholder(uint leaderMax, bool hasPlaceholder, bool expected)
-    {
-        ReportVersion(Two, leaderMax);
-
-        SupportedVersions.IsLeftToFollowers(hasPlaceholder ? WithPlaceholder : All, Two.Id, _directory).Should().Be(expected);
     }
 
     [Fact]
@@ -99,17 +90,17 @@ public sealed class SupportedVersionsTests
 
     [Fact]
     public void Rehearsed_OlderVersion_IsThatOne() =>
-        SupportedVersions.Rehearsed(_ => "1", NullLogger.Instance).Should().Be(1);
+        SupportedVersions.Rehearsed(_ => $"{Floor}", NullLogger.Instance).Should().Be(Floor);
 
     [Theory]
-    [InlineData("0")]
+    [InlineData("10")]
     [InlineData("99")]
     [InlineData("-1")]
     [InlineData("one")]
     public void Rehearsed_NoVersionOfThisRelease_IsRefusedByName(string text) =>
         FluentActions.Invoking(() => SupportedVersions.Rehearsed(_ => text, NullLogger.Instance))
         .Should().Throw<InvalidDataException>().WithMessage(
-            $"GALE_STATE_VERSION_MAX: \"{text}\"; expected 1 to {ClusterState.StateVersionMax}");
+            $"GALE_STATE_VERSION_MAX: \"{text}\"; expected {Floor} to {ClusterState.StateVersionMax}");
 
     [Fact]
     public void Due_OnALeaderOfAnOlderRelease_IsNone()
@@ -117,7 +108,7 @@ public sealed class SupportedVersionsTests
         ReportVersion(Two, ClusterState.StateVersionMax);
         ReportVersion(Three, ClusterState.StateVersionMax);
 
-        SupportedVersions.Due(Old, ownMax: 1, All, One, _directory, []).Should().BeNull();
+        SupportedVersions.Due(Old with { StateVersion = Floor }, ownMax: Floor, All, One, _directory, []).Should().BeNull();
     }
 
     private uint? Due(ClusterState state, Membership members, params PeerRecord[] running) =>

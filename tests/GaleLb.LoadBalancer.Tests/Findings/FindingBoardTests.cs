@@ -116,7 +116,6 @@ public sealed class FindingBoardTests : IAsyncLifetime
     [Fact]
     public async Task Status_NewKindsOfFindings_AreOnlyInTheNewFieldAndMetric()
     {
-        Upgrade();
         Report(2, [], []);
         _own = [new(FindingCode.NoCertificates, "none."), new(FindingCode.DiskFailed, "full"), new(FindingCode.NoNodes, "gone")];
 
@@ -230,7 +229,6 @@ public sealed class FindingBoardTests : IAsyncLifetime
     [Fact]
     public async Task Round_TooMany_KeepsRareCodesAndServices()
     {
-        Upgrade();
         _own = [.. Many(2000), Silent with { Service = "rare" }, Silent with { Code = "rare" }];
         _paths.Publish([.. Many(2000).Select(f => new PathVerdict("default", f.Node, PathState.Fails)), .. Vote('R')], []);
 
@@ -245,7 +243,6 @@ public sealed class FindingBoardTests : IAsyncLifetime
     [Fact]
     public async Task Round_FailingSourceAndInvalidText_StillRecordsTheFinding()
     {
-        Upgrade();
         _sources.Add(() => throw new IOException("broken"));
         _own = [Silent with { Message = '\ud800' + new string('€', 5000) }];
 
@@ -259,7 +256,6 @@ public sealed class FindingBoardTests : IAsyncLifetime
     [Fact]
     public async Task Events_NewLeaderAndShortGap_AreNotRepeated()
     {
-        Upgrade();
         _own = [Silent];
         await RunAsync(1);
         LogIndex raised = _api.State.AppliedIndex;
@@ -280,7 +276,6 @@ public sealed class FindingBoardTests : IAsyncLifetime
     [InlineData(50, FindingEvents.RaisedPerDayMax)]
     public async Task Events_FindingsComeAndGo_AreBoundedEachDay(int codes, int raised)
     {
-        Upgrade();
         for (int i = 0; i < 24; i++)
         {
             _own = [.. Many(i % 2 == 0 ? codes : 0).Select(f => f with { Code = f.Node })];
@@ -294,13 +289,11 @@ public sealed class FindingBoardTests : IAsyncLifetime
         Events.Last().Should().Be(EventKind.FindingRaised);
     }
 
-    [Theory]
-    [InlineData(7, RaftRole.Leader)]
-    [InlineData(8, RaftRole.Follower)]
-    public async Task Round_EarlierVersionOrFollower_ProposesNothing(uint version, RaftRole role)
+    [Fact]
+    public async Task Round_Follower_ProposesNothing()
     {
-        LogIndex before = _api.Replica.Apply(new RaiseStateVersion(version)).Index;
-        (_own, _api.Replica.Role) = ([Silent], role);
+        LogIndex before = _api.State.AppliedIndex;
+        (_own, _api.Replica.Role) = ([Silent], RaftRole.Follower);
         SetVotes("CCC");
 
         await RunAsync(2);
@@ -322,7 +315,6 @@ public sealed class FindingBoardTests : IAsyncLifetime
     [InlineData("WCx", true, false)]
     public async Task Round_WithVerdicts_DecidesTheBypass(string votes, bool before, bool after)
     {
-        Upgrade();
         _api.Replica.Apply(new SetBypass("node-1", "default", before));
         SetVotes(votes);
 
@@ -334,7 +326,6 @@ public sealed class FindingBoardTests : IAsyncLifetime
     [Fact]
     public async Task Round_AllNodesAreConfirmed_ProposesOnlyWhatTheGuardsAllow()
     {
-        Upgrade();
         _paths.Publish([.. Vote('C'), new("default", "node-2", PathState.Confirmed), new("gone", "node-2", PathState.Confirmed)], []);
         Report(2, [], _paths.Verdicts);
         LogIndex before = _api.State.AppliedIndex;
@@ -379,8 +370,6 @@ public sealed class FindingBoardTests : IAsyncLifetime
         Address = Address(replica),
         Fitness = new() { Findings = FindingCodec.Write(new(Address(replica), Forwards: true, [.. findings], 0, verdicts)) },
     };
-
-    private void Upgrade() => _api.Replica.Apply(new RaiseStateVersion(StateVersions.Findings));
 
     private FindingLeader NewLeader() =>
         new(_latest, _api.Replica, _api.Store, _api.Proposer, _api.Time, NullLogger<FindingLeader>.Instance);

@@ -25,6 +25,7 @@ public sealed class HealthTests : IAsyncLifetime
     {
         _api = (await ApiHarness.StartAsync()).WithRoutable(2);
         (await _api.SendAsync("POST", "services", """{"name":"web","port":81,"addresses":["192.0.2.1"]}""")).Being(200);
+        _api.PassChecks("web");
         _api.Replica.Apply(new RemoveService("default")).IsOk.Should().BeTrue();
     }
 
@@ -194,6 +195,7 @@ public sealed class HealthTests : IAsyncLifetime
     public async Task Outage_OfOneAddressOfAService_IsARiskUnlessTheReplicaHoldsThatOne(string address, bool staysOutage)
     {
         (await _api.SendAsync("POST", "services", """{"name":"two","port":82,"addresses":["192.0.2.1","192.0.2.2"]}""")).Being(200);
+        _api.PassChecks("two");
         ClientImpact impact = new(_api.State, SoleReplica.Id, forwards: true, Served(holds: true));
 
         impact.Weigh(new(FindingCode.NoRouteToClient, "") { Service = "two", Subject = address }).Severity

@@ -17,7 +17,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     private const string First = """ "scheduler":"first","nodes":["node-1","node-2","node-3"] """;
     private const string Answered = "http://10.98.2.102/primary answered 503";
 
-    private readonly ServiceFaults _faults = new(new ServiceStates((_, _) => FromRelease030(Answered)), new ManualTime());
+    private readonly ServiceFaults _faults = new(new ServiceStates((_, _) => Failing(Answered)), new ManualTime());
     private ApiHarness _api = null!;
 
     public async Task InitializeAsync()
@@ -79,7 +79,6 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     [Theory]
     [InlineData(First + "," + Http, Answered, "healthy", 1)]
     [InlineData(First + "," + Http, "connecting to 10.98.2.102:80: Connection refused", "degraded", 0)]
-    [InlineData(First + "," + Http, "10.98.2.102:80 answered nothing; 'master' was expected", "degraded", 0)]
     [InlineData(First, Answered, "degraded", 0)]
     [InlineData(Http, Answered, "degraded", 0)]
     public async Task Of_NodeFailsItsOnlyCheck_IsAStandbyIfItAnswersACheckForThePrimary(
@@ -213,7 +212,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
         Apply(new NodeRoutable("db", _api.State.Nodes["db"].LastChange));
         Apply(new NodeServiceHealth("db", _api.State.Nodes["db"].LastChange, ["b"]));
 
-        List<Finding> found = new ServiceFaults(new ServiceStates((_, _) => FromRelease030(failure)), new ManualTime()).Find(_api.State);
+        List<Finding> found = new ServiceFaults(new ServiceStates((_, _) => Failing(failure)), new ManualTime()).Find(_api.State);
 
         found.Select(one => (one.Code, one.After.Seconds)).Should().Equal(("no_nodes", seconds), ("node_failed", seconds));
     }
@@ -277,12 +276,13 @@ public sealed class ServiceStatesTests : IAsyncLifetime
         (await _api.GetAsync("services/web/nodes")).Column("nodes", "state").Should().BeEquivalentTo("active", "checking");
     }
 
-    private static FailedCheck FromRelease030(string? detail) => FailedCheck.Of(null, new NodeLiveness(0, 0, null, detail ?? ""));
+    private static FailedCheck Failing(string? detail) =>
+        FailedCheck.Of(null, new NodeLiveness(0, 0, null, detail ?? "", MayBeOtherRole: detail == Answered));
 
     private IEnumerable<string> Find() => _faults.Find(_api.State).Select(f => $"{f.Severity} {f.Code} {f.Service}{f.Node}");
 
     private ServiceStatesDocument Read(string failure, params string[] findings) =>
-        new ServiceStates((_, _) => FromRelease030(failure)).Of(_api.State, findings, isUnserved: _ => false);
+        new ServiceStates((_, _) => Failing(failure)).Of(_api.State, findings, isUnserved: _ => false);
 
     private void Apply(Command command) => _api.Replica.Apply(command).IsOk.Should().BeTrue();
 

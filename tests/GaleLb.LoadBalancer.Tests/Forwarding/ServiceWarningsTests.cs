@@ -40,16 +40,12 @@ public sealed class ServiceWarningsTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Conflicts_NodesOrStateVersionChange_Follow()
+    public void Conflicts_NodesChange_Follow()
     {
         _side.Apply(new AddService(Web));
         PortConflicts conflicts = Conflicts;
 
         Register("w1", 9000);
-        conflicts = conflicts.In(_side.State);
-        conflicts.Warning(_side.Node("w1")).Should().EndWith("will not count for web (target_port 8000) from state version 4 on");
-
-        _side.Apply(new RaiseStateVersion(4));
         conflicts.In(_side.State).Warning(_side.Node("w1")).Should().Be("service_port 9000 does not count for web (target_port 8000)");
     }
 

@@ -58,7 +58,6 @@ public sealed class StateStoreTests
     public async Task Restore_AVersionThatTheVariableWithholds_IsRefusedInItsName()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
-        api.Replica.Apply(new RaiseStateVersion(2)).IsOk.Should().BeTrue();
         SnapshotMetadata metadata = new(api.State.AppliedIndex, Term.Zero, Membership.Empty);
 
         Rehearsing().Invoking(m => m.Restore(metadata, api.Store.Capture().Encode()))

@@ -175,7 +175,6 @@ public sealed class MissedMemberTests : IAsyncDisposable
     private static Introduction Ahead(ulong id) => new()
     {
         MemberId = id,
-        Consensus = "dotnext",
         StateVersionMax = ClusterState.StateVersionMax,
         LastIndex = 100,
         Members = { new MemberAddress { MemberId = SoleReplica.Id.Value, Address = SoleReplica.Address } },

@@ -1,5 +1,4 @@
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Peers;
@@ -24,6 +23,6 @@ public sealed class PeerDirectoryTests
         side.Directory.Find(id)!.Address.Should().Be(original);
 
         string Introduce(string address) =>
-            side.Network.Answer(new Introduction { MemberId = id.Value, Address = address, Consensus = "dotnext" }).Refusal;
+            side.Network.Answer(new() { MemberId = id.Value, Address = address, StateVersionMax = Given.Newest }).Refusal;
     }
 }

@@ -17,6 +17,7 @@ namespace GaleLb.LoadBalancer.Tests.Peers;
 /// <summary>Tests which replicas are accepted, depending on their handshake.</summary>
 public sealed class PeerHandshakeTests
 {
+    private const uint Floor = ClusterState.StateVersionFloor, Newest = ClusterState.StateVersionMax;
     private static readonly MemberId One = new(0x11);
     private static readonly MemberId Two = new(0x22);
     private static readonly MemberId Stranger = new(0x99);
@@ -93,25 +94,6 @@ public sealed class PeerHandshakeTests
     }
 
     [Theory]
-    [InlineData(true, false, 6u, null)] // A member of release 1058177e follows this replica to DotNext.
-    [InlineData(true, false, 5u, "upgrade the other replicas without waiting for this one")]
-    [InlineData(false, false, 6u, "upgrade a member of its cluster that has data first")]
-    [InlineData(false, true, 6u, "upgrade it")]
-    public void Check_ReplicaOnTheBuiltInEngine_IsAcceptedOnlyIfItWillFollow(bool isMember, bool isEmpty, uint version, string? advice)
-    {
-        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of()).Own();
-        (theirs.Consensus, theirs.Empty, theirs.StateVersionMax) = ("", isEmpty, version);
-        Member[] members = isMember ? [new Member(Two, AddressTwo, MemberRole.Voter)] : [];
-
-        string? refusal = Of(One, AddressOne, SampleOptions.Of(), members).Check(theirs).Refusal;
-
-        if (advice is null)
-            refusal.Should().BeNull();
-        else
-            refusal.Should().StartWith($"{AddressTwo} runs release 1.0 on the consensus engine \"builtin\"").And.Contain(advice);
-    }
-
-    [Theory]
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(true, true)]
@@ -166,14 +148,28 @@ public sealed class PeerHandshakeTests
     }
 
     [Theory]
-    [InlineData(0u, false)]
-    [InlineData(1u, false)]
-    [InlineData(2u, true)]
-    [InlineData(3u, true)]
+    [InlineData(0u, false, "upgrade all older replicas to 0.5.0 first, or stop all replicas and upgrade them together")]
+    [InlineData(Floor - 1, false, "upgrade all older replicas to 0.5.0 first, or stop all replicas and upgrade them together")]
+    [InlineData(Floor - 1, true, "unset it there")]
+    [InlineData(Floor, false, null)]
+    public void Check_ReplicaBelowTheFloor_IsRefusedAlsoBesideAnOldState(uint theirMax, bool isRehearsed, string? steps)
+    {
+        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of()).Own();
+        (theirs.StateVersionMax, theirs.StateVersionRehearsed) = (theirMax, isRehearsed);
+
+        string? refusal = Of(One, AddressOne, SampleOptions.Of(), Bootstrapped("5s")).Check(theirs).Refusal;
+
+        (refusal ?? "accepted").Should().EndWith(steps ?? "accepted");
+    }
+
+    [Theory]
+    [InlineData(Floor, false)]
+    [InlineData(Newest, true)]
+    [InlineData(Newest + 1, true)]
     public void Check_ReleaseThatCannotApplyTheState_IsRefused(uint theirMax, bool admitted)
     {
         StateStore store = Bootstrapped("5s");
-        store.Apply(2, new RaiseStateVersion(2));
+        store.Apply(2, new RaiseStateVersion(Newest));
         Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of()).Own();
         theirs.StateVersionMax = theirMax;
 
@@ -181,20 +177,21 @@ public sealed class PeerHandshakeTests
 
         (refusal is null).Should().Be(admitted);
         if (!admitted)
-            refusal.Should().Contain("state versions up to 1, but the cluster's state has version 2: upgrade it");
+            refusal.Should().Contain($"state versions up to {Floor}, but the cluster's state has version {Newest}: upgrade it");
     }
 
     [Fact]
     public void Check_RehearsalThatCannotApplyTheState_IsRefusedInTheVariablesName()
     {
         StateStore store = Bootstrapped("5s");
-        store.Apply(2, new RaiseStateVersion(2));
-        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of(), new StateStore(new LogClock(new ManualTime()), versionMax: 1))
+        store.Apply(2, new RaiseStateVersion(Newest));
+        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of(), new StateStore(new LogClock(new ManualTime()), versionMax: Floor))
             .Own();
 
         Of(One, AddressOne, SampleOptions.Of(), store).Check(theirs).Refusal
             .Should().Be(
-                $"GALE_STATE_VERSION_MAX limits {AddressTwo} to state version 1, but the cluster's state has version 2: unset it there");
+                $"GALE_STATE_VERSION_MAX limits {AddressTwo} to state version {Floor}, but the cluster's state has version {Newest}: "
+                + "unset it there");
     }
 
     [Fact]

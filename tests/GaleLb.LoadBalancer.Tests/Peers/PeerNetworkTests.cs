@@ -341,7 +341,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         {
             MemberId = 0x22,
             Address = Other,
-            Consensus = "dotnext",
+            StateVersionMax = Given.Newest,
             ConfigDigest = file.Digest,
             EnforceSingleConfiguration = file.Enforce,
         };

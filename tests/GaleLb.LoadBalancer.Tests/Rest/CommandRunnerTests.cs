@@ -16,18 +16,16 @@ public sealed class CommandRunnerTests
     public async Task CarryOut_KeyOfALaterStateVersion_IsRefusedUntilTheVersionIsRaised(string query)
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
-        api.Replica.Apply(new RaiseStateVersion(StateVersions.TargetLimits - 1));
-        NodeSource source = new("db", "db.example", [], 0, 100, []) { UsesMachineServers = true, Limits = TargetLimits.None };
-        StageSettings command = new(api.State.Baseline with { Sources = [source] });
+        StageSettings command = new(ReplicaFile.SettingsOf("[[services]]\nname = 'web'\nport = [80, 443]\n"));
         DefaultHttpContext context = new() { Request = { QueryString = new(query) } };
         CommandRunner runner = api.Modules.Rest.Runner;
 
         Problem refusal = Assert.IsType<Problem>(await runner.CarryOutAsync(context.Request, _ => command));
 
-        (refusal.Status, refusal.Document.Field).Should().Be((409, "limits"));
+        (refusal.Status, refusal.Document.Field).Should().Be((409, "port"));
         api.State.Staged.Should().BeNull();
 
-        api.Replica.Apply(new RaiseStateVersion(StateVersions.TargetLimits));
+        api.Replica.Apply(new RaiseStateVersion(StateVersions.PortLists));
         (await runner.CarryOutAsync(context.Request, _ => command)).Should().NotBeOfType<Problem>();
     }
 

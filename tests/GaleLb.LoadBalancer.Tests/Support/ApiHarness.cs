@@ -109,7 +109,7 @@ internal sealed class ApiHarness : IAsyncDisposable
         Modules.Cluster.Connect(Modules.Report);
         Facts.Paths.Publish([], [(new("default", null, "node-1"), new(Begun: 3, Answered: 2, Completed: 1))]);
         if (setup.IsBootstrapped)
-            Replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, Context.File.Cluster)).IsOk.Should().BeTrue();
+            Replica.Found(Context.File.Cluster);
     }
 
     public ManualTime Time { get; } = new();
@@ -225,6 +225,11 @@ internal sealed class ApiHarness : IAsyncDisposable
 
         return this;
     }
+
+    /// <summary>Lets all nodes pass the first check of a new service.</summary>
+    public void PassChecks(string service) => Replica.Apply(
+        new ServiceChecked(service, State.Services[service].CheckChange, [.. State.Nodes.Values.Select(node => node.Place!.Index)]))
+        .IsOk.Should().BeTrue();
 
     /// <summary>Stores a handshake of another replica that has just happened. No connection is opened.</summary>
     public void Meet(Rpc.V1.Introduction theirs, string? refusal = null)

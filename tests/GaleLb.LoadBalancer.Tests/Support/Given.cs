@@ -20,6 +20,9 @@ namespace GaleLb.LoadBalancer.Tests.Support;
 /// <summary>Creates the sources that parts read from. Each asks the test again, so that the test can change the value.</summary>
 internal static class Given
 {
+    /// <summary>The state version that another replica of this release supports.</summary>
+    public const uint Newest = ClusterState.StateVersionMax;
+
     public static readonly ReplicaStatus Follower = new(
         SoleReplica.Id, RaftRole.Follower, Term.Zero, MemberId.None, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero,
         LogIndex.Zero, Membership.Empty, [], LeaderContact: true, DirectoryEmpty: false, new BootstrapStatus(false, ""));

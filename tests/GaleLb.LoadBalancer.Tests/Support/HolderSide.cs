@@ -33,11 +33,6 @@ internal sealed class HolderSide : IAsyncDisposable
     }
 
     public HolderSide(bool onlySources, params IPAddress[] sources)
-        : this(ClusterState.StateVersionMax, onlySources, sources)
-    {
-    }
-
-    public HolderSide(uint stateVersion, bool onlySources, params IPAddress[] sources)
     {
         Store = new StateStore(new LogClock(Time));
         Replica = new SoleReplica(Store);
@@ -60,7 +55,7 @@ internal sealed class HolderSide : IAsyncDisposable
         };
         ServiceDefinition service = new("vip", [Vip], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80);
         Replica.Apply(new Bootstrap(new ClusterId(7), 42, new ClusterSettings(new NodeHealthSettings(), [service])));
-        Replica.Apply(new RaiseStateVersion(stateVersion));
+        Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
     }
 
     public ManualTime Time { get; } = new();

@@ -49,7 +49,6 @@ internal sealed class KeyedReplica : IAsyncDisposable
     public async Task StartAsync(LoadBalancerSecurityOptions options)
     {
         Api = await ApiHarness.StartAsync(new ReplicaSetup { Security = facts => Security = Module(options, facts) });
-        Api.Replica.Apply(new RaiseStateVersion(StateVersions.Tokens));
         Api.Facts.CatchUp.Publish(Api.Store.AppliedIndex);
         _nodes = new(
             new()

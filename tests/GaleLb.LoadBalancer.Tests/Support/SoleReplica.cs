@@ -7,6 +7,7 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Rules;
+using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 
@@ -131,6 +132,13 @@ internal sealed class SoleReplica(StateStore store) : IReplica
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    /// <summary>Creates a cluster in the oldest state version that takes changes.</summary>
+    public void Found(ClusterSettings settings)
+    {
+        Apply(new Bootstrap(new ClusterId(0xC1), 42, settings)).IsOk.Should().BeTrue();
+        Apply(new RaiseStateVersion(ClusterState.StateVersionFloor)).IsOk.Should().BeTrue();
+    }
 
     public CommandAnswer Apply(Command command) => Apply(new CommandEnvelope(command));
 

@@ -50,7 +50,8 @@ internal sealed class TenantCluster : IAsyncDisposable
         api.Environment.DnsTimeout = TimeSpan.FromMinutes(2);
         api.Access.Allowed = null;
         api.DataPlane.OtherAddresses.Add(IPAddress.Parse(Bridge));
-        api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
+        if (version > api.State.StateVersion)
+            api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
         cluster.Introduce("10.98.2.2:9090", Public, Second, "fd00::2");
         cluster.Introduce($"{Witness}:9090", Witness);
         api.Directory.Find($"{Witness}:9090")!.Introduction!.FurtherAddresses.Add(ByteString.CopyFrom(192, 0, 2, 7));

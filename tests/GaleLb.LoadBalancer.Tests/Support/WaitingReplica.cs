@@ -26,7 +26,7 @@ internal sealed class WaitingReplica(Introduction introduction) : PeerService.Pe
     {
         Introduction answer = introduction.Clone();
         answer.Address = Address;
-        answer.Consensus = "dotnext";
+        answer.StateVersionMax = Given.Newest;
         return Task.FromResult(answer);
     }
 

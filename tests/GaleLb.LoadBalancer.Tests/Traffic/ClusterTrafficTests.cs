@@ -60,14 +60,14 @@ public sealed class ClusterTrafficTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Read_ReplicaOfAnEarlierRelease_IsNamed()
+    public async Task Read_ReplicaWithoutAnAnswer_IsNamed()
     {
         _second.Traffic = Traffic(1, 2, 3);
 
         TrafficDocument all = await _traffic.ReadAsync(CancellationToken.None);
 
         all.Replicas.Select(replica => (replica.Address, replica.Missing)).Should().Equal(
-            (SoleReplica.Address, null), (_second.Address, null), (_third.Address, "runs an earlier release"));
+            (SoleReplica.Address, null), (_second.Address, null), (_third.Address, "does not answer"));
         all.Connections.Recent.Should().Equal(1, 2, 3);
     }
 

@@ -12,13 +12,11 @@ public sealed class FloodMonitorTests : IAsyncLifetime
 {
     private ApiHarness _api = null!;
     private FloodMonitor _monitor = null!;
-    private uint _stateVersion = StateVersions.SynCookies;
 
     public async Task InitializeAsync()
     {
         _api = await ApiHarness.StartAsync();
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.SynCookies));
-        _monitor = new(Given.State(() => _api.State with { StateVersion = _stateVersion }), _api.Time);
+        _monitor = new(Given.State(() => _api.State), _api.Time);
         await AddAsync("""{"name":"mail","port":25}""");
     }
 
@@ -63,16 +61,14 @@ public sealed class FloodMonitorTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("", StateVersions.SynCookies - 1, "*finish the upgrade")]
-    [InlineData(",\"syn_cookies\":false", StateVersions.SynCookies, "*are off; set syn_cookies = true*")]
-    [InlineData(",\"allow\":[\"10.0.0.0/8\"]", StateVersions.SynCookies, "*with allow gets SYN cookies only with syn_cookies = true*")]
-    [InlineData(",\"allow\":[\"10.0.0.0/8\"],\"syn_cookies\":true", StateVersions.SynCookies, "*raise half_open_flows*")]
-    [InlineData("", StateVersions.SynCookies, "*raise half_open_flows*")]
-    public async Task Measure_SynsAreDroppedWithoutCookies_IsARiskWithTheRemedy(string keys, uint stateVersion, string message)
+    [InlineData(",\"syn_cookies\":false", "*are off; set syn_cookies = true*")]
+    [InlineData(",\"allow\":[\"10.0.0.0/8\"]", "*with allow gets SYN cookies only with syn_cookies = true*")]
+    [InlineData(",\"allow\":[\"10.0.0.0/8\"],\"syn_cookies\":true", "*raise half_open_flows*")]
+    [InlineData("", "*raise half_open_flows*")]
+    public async Task Measure_SynsAreDroppedWithoutCookies_IsARiskWithTheRemedy(string keys, string message)
     {
         await AddAsync($$"""{"name":"db","port":5432{{keys}}}""");
         await AddAsync("""{"name":"dns","port":53,"protocol":"udp"}""");
-        _stateVersion = stateVersion;
         Measure(dropped: 0, Counter("db"), Counter("mail"), Counter("dns"));
 
         Measure(dropped: 1000, Counter("db", refused: 1000), Counter("mail", refused: 20), Counter("dns", refused: 5000));

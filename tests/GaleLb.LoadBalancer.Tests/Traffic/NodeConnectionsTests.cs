@@ -115,18 +115,15 @@ public sealed class NodeConnectionsTests : IAsyncLifetime
         (await _api.GetAsync("services/default/nodes"))["direct_connections"].Should().Be("null");
     }
 
-    [Theory]
-    [InlineData(true, 3, "runs an earlier release")]
-    [InlineData(false, 7, null)]
-    public void Sum_ReplicaCountsOnlyL4_IsMissingIfThereAreOtherModes(bool needsDirect, long sum, string? missing)
+    [Fact]
+    public void Sum_OneReplicaIsSilent_AddsAllModesOfTheOthers()
     {
         ReplicaAnswer<ConnectionCounts> silent = new(_api.Replica.Membership.Members[0], null, "does not answer");
-        ConnectionCounts present = new() { CountsDirect = true, Nodes = { ["a"] = 1 }, DirectNodes = { ["a"] = 2 } };
-        ConnectionCounts earlier = new() { Nodes = { ["a"] = 4 } };
+        ConnectionCounts first = new() { Nodes = { ["a"] = 1 }, DirectNodes = { ["a"] = 2 } }, second = new() { Nodes = { ["a"] = 4 } };
 
-        NodeCounts counts = NodeCounts.Sum([new(silent.Replica, present, null), new(silent.Replica, earlier, null), silent], needsDirect);
+        NodeCounts counts = NodeCounts.Sum([new(silent.Replica, first, null), new(silent.Replica, second, null), silent]);
 
-        counts.Of("a").Should().Be(sum);
-        counts.Replicas.Select(replica => replica.Missing).Should().Equal(null, missing, "does not answer");
+        counts.Of("a").Should().Be(7);
+        counts.Replicas.Select(replica => replica.Missing).Should().Equal(null, null, "does not answer");
     }
 }

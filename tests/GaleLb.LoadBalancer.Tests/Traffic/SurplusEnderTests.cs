@@ -46,14 +46,14 @@ public sealed class SurplusEnderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Plan_ReplicaOfAnEarlierRelease_IsAnObstacle()
+    public async Task Plan_ReplicaWithoutAnAnswer_IsAnObstacle()
     {
         _peers[1].Called = request =>
-            request is ConnectionQuery ? Answer(1, 8, request) : throw new RpcException(new Status(StatusCode.Unimplemented, ""));
+            request is ConnectionQuery ? Answer(1, 8, request) : throw new RpcException(new Status(StatusCode.Unavailable, ""));
 
         SurplusCount plan = await _ender.PlanAsync("default", CancellationToken.None);
 
-        plan.Obstacle.Should().Be($"replica {_peers[1].Address} runs an earlier release");
+        plan.Obstacle.Should().Be($"replica {_peers[1].Address} does not answer");
         _ended.Should().Equal(0, 0);
     }
 

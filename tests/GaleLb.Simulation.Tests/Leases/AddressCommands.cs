@@ -19,9 +19,9 @@ internal static class AddressCommands
     private static readonly IPAddress Source = IPAddress.Parse("10.1.0.100");
 
     /// <summary>Returns the next command that the cluster needs to have service addresses; null if it has them.</summary>
-    public static Command? Missing(ClusterState state, uint version = ClusterState.StateVersionMax) =>
+    public static Command? Missing(ClusterState state) =>
         !state.IsBootstrapped ? new Bootstrap(new ClusterId(7), 42, new ClusterSettings(new NodeHealthSettings(), []))
-        : state.StateVersion < version ? new RaiseStateVersion(version)
+        : state.StateVersion < ClusterState.StateVersionMax ? new RaiseStateVersion(ClusterState.StateVersionMax)
         : state.FindService(Web.Name) is null ? new AddService(Web)
         : null;
 

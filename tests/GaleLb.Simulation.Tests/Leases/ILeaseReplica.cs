@@ -25,8 +25,8 @@ internal interface ILeaseReplica
 
     ClusterState State { get; }
 
-    /// <summary>That of its file; null for a release without the key.</summary>
-    FailoverTime? Configured { get; }
+    /// <summary>That of its file.</summary>
+    FailoverTime Configured { get; }
 
     /// <summary>How long ago this replica last confirmed a leader of an earlier term; null if that is unknown.</summary>
     TimeSpan? SinceLeaderBefore(Term term);

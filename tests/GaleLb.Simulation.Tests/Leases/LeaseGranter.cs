@@ -102,7 +102,7 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
         ClusterState state = replica.State;
         if (bug is LeaseBug.WaitByOwnFile or LeaseBug.ShortenAtOnce)
         {
-            FailoverTime waited = bug == LeaseBug.ShortenAtOnce ? Granted : replica.Configured ?? FailoverTime.Default;
+            FailoverTime waited = bug == LeaseBug.ShortenAtOnce ? Granted : replica.Configured;
             state = state with { FailoverTimes = state.FailoverTimes with { InForce = waited } };
         }
 

@@ -29,7 +29,7 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
         if (random.Next(200) == 0)
             _declinesUntil = replica.Clock + (FailoverTime.Default.Lease * random.NextDouble());
         Ask();
-        replica.After((replica.Configured ?? FailoverTime.Default).Interval, Run);
+        replica.After(replica.Configured.Interval, Run);
     }
 
     private void Ask()
@@ -49,8 +49,8 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
 
     private void Answered(LeaseRequest request, LeaseAnswer answer, TimeSpan askedAt)
     {
-        if (replica.Configured is null || bug == LeaseBug.LeaseByOwnFile)
-            answer = answer with { Duration = (replica.Configured ?? FailoverTime.Default).Lease };
+        if (bug == LeaseBug.LeaseByOwnFile)
+            answer = answer with { Duration = replica.Configured.Lease };
         bool wasSettled = _held.IsSettled;
         _held.Answered(request, answer, askedAt);
         Dictionary<IPAddress, TimeSpan> leases = _held.All.ToDictionary(held => held.Address.Address, held => held.Until);

@@ -301,9 +301,9 @@ public sealed class AddressLeasesTests
     }
 
     [Theory]
-    [InlineData(8u, 0UL)]
-    [InlineData(9u, 7UL)]
-    public void Decide_NewAssignment_NamesItsMachineFromStateVersion9On(uint version, ulong machine)
+    [InlineData(ClusterState.StateVersionFloor - 1)]
+    [InlineData(ClusterState.StateVersionFloor, 7UL)]
+    public void Decide_NewAssignment_WaitsForTheFloorAndNamesItsMachine(uint version, params ulong[] machines)
     {
         ClusterState state = _cluster.State with { StateVersion = version };
         for (TimeSpan end = _now + TimeSpan.FromSeconds(1); _now < end; _now += FailoverTime.Default.Interval)
@@ -312,7 +312,7 @@ public sealed class AddressLeasesTests
                 _leases.Answer(Term, state, _replicas[member].Ask(takesAddresses: true, Term, null) with { Machine = 7 }, _now);
         }
 
-        _leases.Decide(state, () => Members, _now).Select(assigned => assigned.Machine).Distinct().Should().Equal(machine);
+        _leases.Decide(state, () => Members, _now).Select(assigned => assigned.Machine).Distinct().Should().Equal(machines);
     }
 
     private MemberId HolderOf(IPAddress address) => _cluster.State.Addresses[IpKey.Of(address)].Holder;

@@ -61,7 +61,7 @@ public sealed class FailoverTimeTests
     }
 
     [Fact]
-    public void DecideFailoverTime_DuringAnUpgrade_KeepsTheDefault()
+    public void DecideFailoverTime_BeforeAnOldStateIsRaised_KeepsTheDefault()
     {
         _cluster = Cluster.BootstrappedAt(StateVersions.FailoverTimes - 1);
 

@@ -139,13 +139,11 @@ public sealed class SizeRulesTests
     }
 
     [Theory]
-    [InlineData(23, Released, null)]
-    [InlineData(25, Released, "before state version 8")]
-    [InlineData(25, ClusterState.StateVersionMax, null)]
-    [InlineData(73, ClusterState.StateVersionMax, "at most 18874368.")]
-    public void Entry_OfMegabytes_FitsAsFarAsAllReplicasAcceptIt(int services, uint version, string? excess)
+    [InlineData(25, null)]
+    [InlineData(73, "at most 18874368.")]
+    public void Entry_OfMegabytes_FitsUpToTheLimit(int services, string? excess)
     {
-        string? found = EntrySize.FindExcess(Define("", 0, services), version);
+        string? found = EntrySize.FindExcess(Define("", 0, services));
 
         if (excess is null)
             found.Should().BeNull();

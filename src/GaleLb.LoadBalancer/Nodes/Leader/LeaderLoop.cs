@@ -45,7 +45,6 @@ internal sealed class LeaderLoop(
         {
             health.Follow();
             _leads = null;
-            await upkeep.RaiseThroughLeaderAsync(status, stop);
             return;
         }
         if (_leads != status.Term && !await BecomeLeaderAsync(status.Term, stop))

@@ -28,12 +28,10 @@ internal sealed class GroupGuard(
         GroupContent content = request.Copy();
         ImmutableArray<NodeSource> present = state.SourcesOf(group);
         KeepServices(content, service => selfPorts.FindTaken(state, service, group));
-        if (state.StateVersion < StateVersions.SourceOwners)
-            KeepNodes(content, node => present.Any(source => source.Name == node.Name) ? FindForeign(state, node, group) : null);
         if (scope is not null)
         {
             OwnPorts ownPorts = ownPortsIn(state);
-            await KeepSourcesAsync(content, present, scope.Targets, ownPorts, state, aborted);
+            await KeepSourcesAsync(content, present, scope.Targets, ownPorts, aborted);
             KeepAllowedTargets(content, group, scope.Targets, ownPorts, state);
         }
 
@@ -41,8 +39,7 @@ internal sealed class GroupGuard(
 
         // A command lists all sources, so it must repeat those that stay as they are.
         IEnumerable<NodeSource> sources = content.Settings.Sources.Concat(present.Where(source => IsKept(content, source.Name)));
-        if (state.StateVersion >= StateVersions.TargetLimits)
-            sources = sources.Select(source => source with { Limits = scope?.Targets ?? LimitsOfOperator(source, present) });
+        sources = sources.Select(source => source with { Limits = scope?.Targets ?? LimitsOfOperator(source, present) });
         content.Settings = content.Settings with { Sources = [.. sources] };
         return content;
     }
@@ -51,24 +48,15 @@ internal sealed class GroupGuard(
     private static TargetLimits LimitsOfOperator(NodeSource source, ImmutableArray<NodeSource> present) =>
         present.FirstOrDefault(same => same == source with { Limits = same.Limits })?.Limits ?? TargetLimits.None;
 
-    /// <summary>The rules of earlier state versions miss this if the group has a source with the node's name.</summary>
-    private static Problem? FindForeign(ClusterState state, NodeDefinition node, string group) =>
-        state.FindNode(node.Name) is { } other && other.Group != group
-            ? Problem.Invalid("name", $"node '{node.Name}' exists outside of the group") : null;
-
     private async Task KeepSourcesAsync(
-        GroupContent content, ImmutableArray<NodeSource> present, TargetLimits limits, OwnPorts ownPorts, ClusterState state,
-        CancellationToken aborted)
+        GroupContent content, ImmutableArray<NodeSource> present, TargetLimits limits, OwnPorts ownPorts, CancellationToken aborted)
     {
         HashSet<IPEndPoint> known = [.. present.SelectMany(source => source.NameServers)];
         if (content.Settings.Sources.Any(source => FindInServers(source) is not null))
             known.UnionWith(await ReadMachineServersAsync(aborted));
-        bool canStoreLimits = limits.Networks.IsEmpty || state.StateVersion >= StateVersions.TargetLimits;
         content.Settings = content.Settings with
         {
-            Sources = Keep(
-                content, FileEntry.Nodes, content.Settings.Sources, source => source.Name,
-                source => canStoreLimits ? FindInServers(source) : Problem.TooNew("dns")),
+            Sources = Keep(content, FileEntry.Nodes, content.Settings.Sources, source => source.Name, FindInServers),
         };
 
         Problem? FindInServers(NodeSource source) => Invalid(

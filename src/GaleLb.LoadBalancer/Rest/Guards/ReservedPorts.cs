@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.State.Services;
 
@@ -14,7 +13,7 @@ internal sealed class ReservedPorts(
     ImmutableArray<ushort> controlPorts, ImmutableArray<ushort> protectedPorts, Func<IPAddress, bool> isOwnAddress)
 {
     /// <summary>Why clients could not reach a service; null if they can.</summary>
-    public string? Refusal(ServiceDefinition service, Membership membership, uint stateVersion)
+    public string? Refusal(ServiceDefinition service, Membership membership)
     {
         IEnumerable<string> ofControl = controlPorts.Where(Has).Select(port => $"gale-lb itself listens on port {port}");
         IEnumerable<string> ofProtected =
@@ -24,11 +23,9 @@ internal sealed class ReservedPorts(
             return null;
         if (service.Addresses.IsEmpty)
             return $"{taken}; expected another port, or addresses that are no replica's own";
-        if (service.Addresses.FirstOrDefault(address => isOwnAddress(address) || IsOfMember(address)) is { } own)
-            return $"{taken}, and {own} is a replica's own address; expected another port or address";
-        return stateVersion >= StateVersions.ControlPortsAtServices
-            ? null
-            : $"{taken}; a service can have it from state version {StateVersions.ControlPortsAtServices} on";
+        return service.Addresses.FirstOrDefault(address => isOwnAddress(address) || IsOfMember(address)) is { } own
+            ? $"{taken}, and {own} is a replica's own address; expected another port or address"
+            : null;
 
         bool Has(ushort port) => service.Ports.Has(port);
 

@@ -51,11 +51,9 @@ internal sealed class NodeRequestParser(NodeAccess access, LocalNodes localNodes
             throw Problem.Invalid(wrong.Field, wrong.Message);
         if (FindObstacle(address, isOfOperator) is { } obstacle)
             throw Problem.Invalid("address", obstacle);
-        if (node.SecondAddress is not null && store.State.StateVersion < StateVersions.SecondAddresses)
-            throw Problem.TooNew(SecondReport.Field);
         if (FindObstacleOfSecond(node, isOfOperator) is { } ofSecond)
             throw Problem.Invalid(SecondReport.Field, ofSecond);
-        return store.State.StateVersion >= StateVersions.DefinedNodes ? node : throw Problem.TooNew("address");
+        return node;
     }
 
     private static IPAddress? ReadSecond(string? text) => text is null ? null : RequestValues.ReadAddress(text)

@@ -59,9 +59,7 @@ internal sealed class ServiceRequestParser(
             throw Problem.Invalid(wrong.Field, wrong.Message);
         RefuseCollision(service);
         return service.For(stateVersion)
-            ?? throw Problem.TooNew(service.HealthCheck?.StateVersionMin > ServiceKeys.All.StateVersionMinOf(service)
-                ? "check"
-                : ServiceKeys.All.Keys.MaxBy(key => key.StateVersionMinOf(service))!.Name);
+            ?? throw Problem.TooNew(ServiceKeys.All.Keys.MaxBy(key => key.StateVersionMinOf(service))!.Name);
     }
 
     /// <summary>Refuses a change in the policy that another value beside the policy would override.</summary>
@@ -98,7 +96,7 @@ internal sealed class ServiceRequestParser(
     /// <summary>Refuses services at ports of replicas or at addresses of machines, since clients could not reach them.</summary>
     public void RefuseCollision(ServiceDefinition service)
     {
-        if (reservedPorts.Refusal(service, replica.Status.Membership, store.State.StateVersion) is { } refusal)
+        if (reservedPorts.Refusal(service, replica.Status.Membership) is { } refusal)
             throw Conflict("port", refusal);
         if (machines.FindObstacle(store.State, service) is { } taken)
             throw Conflict("addresses", taken);

@@ -22,9 +22,9 @@ internal sealed class AccessApi(
     {
         routes.Map(ApiEndpoints.Tokens, request => states.ReadAsync(request, List));
         routes.Map(ApiEndpoints.CreateToken, CreateAsync);
-        routes.Map(ApiEndpoints.RevokeToken, (request, name) => RunAsync(request, options => Revoke(name, options.Force)));
+        routes.Map(ApiEndpoints.RevokeToken, (request, name) => runner.RunAsync(request, options => Revoke(name, options.Force)));
         routes.Map(ApiEndpoints.FinishSecurity, FinishAsync);
-        routes.Map(ApiEndpoints.ReopenSecurity, request => RunAsync(request, options => Reopen(options.Force)));
+        routes.Map(ApiEndpoints.ReopenSecurity, request => runner.RunAsync(request, options => Reopen(options.Force)));
     }
 
     private static Problem Refused(string detail, string? field = null) => new(StatusCodes.Status409Conflict, "Refused", detail, field);
@@ -80,17 +80,10 @@ internal sealed class AccessApi(
         if (tokens is null)
             return Refused("tokens need [security] cluster_key, which this replica lacks; see docs/operations/security.md");
         (string token, TokenRecord record) = tokens.Create(wanted.Name ?? "", TokenRoles.Parse(wanted.Role ?? ""));
-        await runner.RequireVersionAsync(StateVersions.Tokens, request);
         IResult result = await runner.CarryOutAsync(request, options, _ => new AddToken(record), report: null);
         (result as JsonHttpResult<WriteDocument>)?.Value!.Token = token;
         request.HttpContext.Response.Headers.CacheControl = "no-store";
         return result;
-    }
-
-    private async Task<IResult> RunAsync(HttpRequest request, Func<RequestOptions, Command> build)
-    {
-        await runner.RequireVersionAsync(StateVersions.Tokens, request);
-        return await runner.RunAsync(request, build);
     }
 
     private RevokeToken Revoke(string name, bool force)
@@ -125,7 +118,7 @@ internal sealed class AccessApi(
             ?? throw Refused("this replica has no TLS yet, which needs a restart; see docs/operations/security.md");
         await runner.CatchUpAsync(request);
         AccessState before = states.State.Access;
-        IResult result = await RunAsync(request, options => Finish(credentials, before.SecuredBy == credentials, options.Force));
+        IResult result = await runner.RunAsync(request, options => Finish(credentials, before.SecuredBy == credentials, options.Force));
         (result as JsonHttpResult<WriteDocument>)?.Value!.Detail = DescribeFinish(before, credentials);
         (result as JsonHttpResult<DryRunDocument>)?.Value!.Detail = DescribeFinish(before, credentials);
         return result;

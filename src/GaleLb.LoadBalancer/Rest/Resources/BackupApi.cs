@@ -93,12 +93,10 @@ internal sealed class BackupApi(
         if (!await ReadBarrier.PassAsync(parts.Replica, time, request.HttpContext.RequestAborted))
             return Problem.NoLeader("No leader could confirm that this replica is up to date. Start a majority of the replicas first.");
         ClusterState state = parts.Store.State;
-        if (!state.IsBootstrapped || state.IsBootstrapIncomplete)
-            return Problem.NoLeader("The cluster is still being created; try again in a moment.");
+        if (state.IsBelowFloor || state.IsBootstrapIncomplete)
+            return Problem.NoLeader($"Try again in a moment: {CommandProposer.BelowFloor}.");
         if (restore.Deflated.Length > RestoreState.DeflatedBytesMaxIn(state.StateVersion))
             return Problem.Invalid("body", RestoreState.TooLarge);
-        if (state.StateVersion < StateVersions.Restore)
-            return Problem.TooNew("body");
         ClusterSettings baseline = FileAddresses.BaselineAfter(state, saved);
         if (!baseline.IsSameAs(state.Baseline) && !state.IsMachineOnly)
             restore = restore with { Members = members.List() };

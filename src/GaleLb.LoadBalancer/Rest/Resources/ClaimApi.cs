@@ -35,7 +35,7 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
             body => (RequestFields.Read(body, request.ContentType, RestJson.Default.ClaimsRequest), XxHash64.HashToUInt64(body)));
         string[] pools = ReadPools(wanted, ApiAccess.GroupOf(request));
         AddressClaim[] claims = ReadClaims(wanted);
-        await runner.RequireVersionAsync(StateVersions.Pools, request);
+        await runner.RequireFloorAsync(request);
         for (int attempt = 1; attempt <= AttemptsMax; attempt++)
         {
             await runner.CatchUpAsync(request);

@@ -97,7 +97,7 @@ internal sealed class ConfigApi(
             warnings.Add($"{BodyName}: exec, on_hold and on_release are not applied; copy the file to all replicas, and reload each");
         RequestOptions options = RequestOptions.Read(request, ApiEndpoints.ApplyConfig);
         ClusterSettings settings = Require(file);
-        await runner.RequireVersionAsync(StateVersions.AppliedFiles, request);
+        await runner.RequireFloorAsync(request);
         settings = settings.SpelledFor(states.State.StateVersion);
         bool prunes = TableQuery.Flag(request, "prune");
         return obstacles.Find(settings) ?? obstacles.FindOnBalancers(settings, prunes) ?? await runner.CarryOutAsync(
@@ -141,15 +141,9 @@ internal sealed class ConfigApi(
     private StageSettings Stage(ClusterSettings settings)
     {
         ClusterSettings held = settings.For(states.State.StateVersion);
-        if (settings.Services.FirstOrDefault(s => !held.Services.Any(h => h.Name == s.Name)) is { } left)
-            throw Problem.TooNew($"services.{left.Name}");
-        if (held.Pools.Length < settings.Pools.Length)
-            throw Problem.TooNew("pools");
-        if (held.Floating.Length < settings.Floating.Length)
-            throw Problem.TooNew("floating");
-        return held.Nodes.Length == settings.Nodes.Length && held.Sources.Length == settings.Sources.Length
-            ? new StageSettings(held)
-            : throw Problem.TooNew("nodes");
+        return settings.Services.FirstOrDefault(s => !held.Services.Any(h => h.Name == s.Name)) is { } left
+            ? throw Problem.TooNew($"services.{left.Name}")
+            : new StageSettings(held);
     }
 
     private static StagedDocument Describe(StagedSettings staged, string digest, ClusterSettings baseline) => new()

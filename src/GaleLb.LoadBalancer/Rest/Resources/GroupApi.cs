@@ -68,7 +68,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         RequestOptions options = RequestOptions.Read(request, ApiEndpoints.ReplaceGroup);
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
-        await runner.RequireVersionAsync(StateVersions.Groups, request);
+        await runner.RequireFloorAsync(request);
         // The addresses of the services may just have been assigned through another replica.
         if (ApiAccess.GroupOf(request)?.Pools is not null)
             await runner.CatchUpAsync(request);
@@ -109,7 +109,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
     {
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
-        await runner.RequireVersionAsync(StateVersions.Groups, request);
+        await runner.RequireFloorAsync(request);
         if (request.Headers.ContainsKey(BindingRequest.Header))
             await runner.CatchUpAsync(request);
         return GroupBindingApi.FindRefusal(request, name, states.State) ?? await runner.CarryOutAsync(

@@ -38,8 +38,6 @@ internal sealed class GroupBindingApi(StateReader states, ControllerReports repo
     private IResult Describe(string name)
     {
         ClusterState state = states.State;
-        if (state.StateVersion < StateVersions.GroupBindings)
-            return new Problem(StatusCodes.Status404NotFound, "Not found", $"Bindings need state version {StateVersions.GroupBindings}.");
         return Results.Json(
             states.Describe(state, new BindingDocument { Controller = state.ControllerOf(name) }), RestJson.Answers.BindingDocument);
     }
@@ -48,7 +46,6 @@ internal sealed class GroupBindingApi(StateReader states, ControllerReports repo
     {
         RequestOptions options = RequestOptions.Read(request);
         string controller = (await RequestBody.ReadAsync(request, RestJson.Default.BindingRequest)).Controller ?? "";
-        await runner.RequireVersionAsync(StateVersions.GroupBindings, request);
         await runner.CatchUpAsync(request);
         ClusterState state = states.State;
         GroupRecord? group = state.Groups.GetValueOrDefault(name);

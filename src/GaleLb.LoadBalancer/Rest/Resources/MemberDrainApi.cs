@@ -34,7 +34,6 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, L
         RequestOptions options = ClusterApi.ReadOptions(request);
         // The guard must know of a drain that another replica has just answered.
         await runner.CatchUpAsync(request);
-        await runner.RequireVersionAsync(StateVersions.MemberDrains, request);
         if (ClusterApi.FindMemberOfPath(parts.Replica.Status.Membership.Members, id) is not { Vacant: false } member)
             return Problem.NotFound("member", id);
         if (isDrained && options.Wait is { } whole)

@@ -56,10 +56,8 @@ internal sealed class NodeApi(
         routes.Map(ApiEndpoints.UnbanNode, (request, id) => runner.RunAsync(request, _ => new UnbanNode(id)));
     }
 
-    private async Task<IResult> SetDrainsAsync(HttpRequest request, bool isDrained)
-    {
-        await runner.RequireVersionAsync(StateVersions.JointDrains, request);
-        return await runner.RunAsync(request, RestJson.Default.DrainRequest, (body, options) =>
+    private Task<IResult> SetDrainsAsync(HttpRequest request, bool isDrained) =>
+        runner.RunAsync(request, RestJson.Default.DrainRequest, (body, options) =>
         {
             if (!options.Conditions.IsEmpty)
                 throw Problem.BadRequest("If-Match and If-None-Match apply to one node; expected neither in a request for several.");
@@ -67,11 +65,10 @@ internal sealed class NodeApi(
                 ? new SetNodeDrains([.. names], isDrained, options.Force)
                 : throw Problem.Invalid("nodes", $"the names of 1 to {SetNodeDrains.NodesMax} nodes expected");
         });
-    }
 
     private DefineNode Define(string id, NodeRequest body, RequestOptions options) => new(definitions.Read(id, body))
     {
-        IsGuarded = !options.Force && states.State.StateVersion >= StateVersions.StricterCommandGuards,
+        IsGuarded = !options.Force,
     };
 
     private async Task<NodeCounts?> CountAsync(HttpRequest request) =>

@@ -92,10 +92,7 @@ internal sealed class ServiceNodeApi(
     private async Task<NodeCounts> CountAsync(ServiceRecord service, CancellationToken cancellation)
     {
         if (!NodeConnections.IsDirect(service))
-        {
-            return NodeCounts.Sum(
-                await connections.CountAsync(new ConnectionQuery { Service = service.Name }, cancellation), needsDirect: false);
-        }
+            return NodeCounts.Sum(await connections.CountAsync(new ConnectionQuery { Service = service.Name }, cancellation));
 
         // A replica's number is its part of the service's open_connections, which has none of L2 and L3.
         NodeCounts all = await nodeConnections.CountAsync(cancellation);

@@ -48,23 +48,6 @@ public sealed class LeaderLoopTests
         side.Store.AppliedIndex.Should().Be(versionRaised, "there is nothing more to say");
     }
 
-    /// <summary>A new cluster begins with the first state version. That version cannot store whether a target port was set.</summary>
-    [Fact]
-    public async Task Round_NewClusterWhoseFileNeedsALaterVersion_HasAllOfItsFileInTheEnd()
-    {
-        await using NodeSide side = new(founded: false, services: "[[services]]\nname = \"db\"\nport = 5432\ntarget_port = 5432");
-
-        await side.RoundAsync();
-        (side.State.IsBootstrapIncomplete, ClusterSettingsStatus.Of(side.State))
-            .Should().Be((true, null), "no replica is to be refused for the rest of its file");
-        await side.RoundAsync();
-        LogIndex done = side.Store.AppliedIndex;
-        await side.RoundAsync();
-
-        side.State.FindService("db")!.Definition.TargetPortSet.Should().BeTrue();
-        (side.State.IsBootstrapIncomplete, side.Store.AppliedIndex).Should().Be((false, done));
-    }
-
     [Fact]
     public async Task Round_NodeHeard_IsRegisteredAndRoutedAfterItsPasses()
     {
@@ -381,31 +364,6 @@ public sealed class LeaderLoopTests
         await side.RoundAsync();
 
         side.State.NodeHealth.ChecksTimeoutMs.Should().Be(expected);
-    }
-
-    [Theory]
-    [InlineData("", 2)]
-    [InlineData("later release", 0)]
-    [InlineData("no contact", 0)]
-    [InlineData("no confirmation", 0)]
-    [InlineData("held meanwhile", 0)]
-    public async Task Round_EarlierLeaderWaitsForAPlaceholder_ProposesTheVersionEveryTwoSeconds(string obstacle, int proposals)
-    {
-        await using PeerDouble leader = await PeerDouble.StartAsync(Second);
-        await using NodeSide side = await NodeSide.LinkedToAsync(leader);
-        leader.Called = _ => new ProposeResponse { Outcome = ProposeResponse.Types.Outcome.Unknown };
-        side.Apply(new RaiseStateVersion(5));
-        side.AddMember(Second, leader.Address);
-        side.AddMember(new MemberId(0x33), "127.0.0.3:9090", isVacant: true);
-        side.Meet(new Introduction(leader.Introduction) { StateVersionMax = obstacle == "later release" ? 7u : 6u });
-        (side.Replica.Role, side.Replica.Follows) = (RaftRole.Follower, Second);
-        (side.Replica.HasLeaderContact, side.Replica.Confirms) = (obstacle != "no contact", obstacle != "no confirmation");
-        if (obstacle == "held meanwhile")
-            side.Replica.NotYetApplied.Enqueue(new CommandEnvelope(StateVersionHold.Command(isHeld: true)));
-
-        await side.RunAsync(3);
-
-        side.Told.Lines.Should().HaveCount(proposals).And.NotContain(line => !line.StartsWith("State version 6 was not committed"));
     }
 
     [Fact]

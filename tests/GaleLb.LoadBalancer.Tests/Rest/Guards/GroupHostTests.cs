@@ -18,17 +18,4 @@ public sealed class GroupHostTests
         (await cluster.PutAsync("operator", Host)).Should().BeEmpty();
         cluster.State.Sources.Should().ContainSingle(source => source.IsHost);
     }
-
-    [Theory]
-    [InlineData("groups/shop")]
-    [InlineData("config")]
-    public async Task Put_HostBeforeItsStateVersion_IsRefused(string path)
-    {
-        await using TenantCluster cluster = await TenantCluster.StartAsync(StateVersions.HostNames - 1);
-
-        ApiAnswer answer = await cluster.SendAsync("operator", "PUT", $"{path}?force=true", TenantCluster.Service("web", 80) + Host);
-
-        cluster.State.Sources.Should().BeEmpty();
-        answer.Json.ToString().Should().Contain("version");
-    }
 }

@@ -215,33 +215,6 @@ public sealed class GroupTargetTests
     }
 
     [Fact]
-    public async Task Version7_RefusesWhatItsRulesCannotCheck()
-    {
-        await using TenantCluster cluster = await StartAsync(version: 7);
-        (await cluster.PutAsync("local", cluster.Source("db"))).Should().BeEmpty();
-        cluster.Api.Replica.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Parse(Ordinary), 0, 100, []))).IsOk.Should().BeTrue();
-
-        (await cluster.PutAsync("plain", Node("db", "10.98.5.2"))).Should().Equal("nodes.db.name: node 'db' exists outside of the group");
-        (await cluster.PutAsync("narrow", cluster.Source("new"))).Should().ContainSingle().Which.Should().Contain("later state version");
-    }
-
-    [Fact]
-    public async Task Version7_OwnNodeWithTheNameOfASource_IsNotForeign()
-    {
-        const string name = $"db-{Ordinary}";
-        await using TenantCluster cluster = await StartAsync(version: 7);
-        cluster.Dns.Set("db.example", Ordinary);
-        await cluster.PutAsync("local", cluster.Source("db"));
-        await cluster.FollowAsync();
-        (await cluster.PutAsync("local", cluster.Source("db") + cluster.Source(name))).Should().BeEmpty();
-        cluster.State.Nodes[name].Group.Should().Be("shop");
-
-        (await cluster.PutAsync("local", Node(name, Ordinary, "weight = 5"))).Should().BeEmpty();
-
-        cluster.State.Nodes[name].Weight.Should().Be(5);
-    }
-
-    [Fact]
     public async Task Service_WhoseSourceHasFoundAMember_GetsAnOwnPortOnlyIfTheSourceGoes()
     {
         await using TenantCluster cluster = await StartAsync();

@@ -26,6 +26,6 @@ public sealed class ReservedPortsTests
         ServiceDefinition service = new(
             "web", address is null ? [] : [IPAddress.Parse(address)], port, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, port);
 
-        (ports.Refusal(service, members, ClusterState.StateVersionMax) ?? "accepted").Should().StartWith(expected ?? "accepted");
+        (ports.Refusal(service, members) ?? "accepted").Should().StartWith(expected ?? "accepted");
     }
 }

@@ -10,29 +10,20 @@ namespace GaleLb.LoadBalancer.Tests.Rest.Requests;
 [Trait("Category", "Extended")]
 public sealed class LargeRequestTests : IAsyncLifetime
 {
-    private const uint Released = 7;
-
     private ApiHarness _api = null!;
 
     public async Task InitializeAsync()
     {
         _api = await ApiHarness.StartAsync();
-        _api.Replica.Apply(new RaiseStateVersion(Released));
     }
 
     public async Task DisposeAsync() => await _api.DisposeAsync();
 
     [Fact]
-    public async Task Put_ChangeOfMegabytes_IsTakenOnceAllReplicasAcceptItsEntry()
+    public async Task Put_ChangeOfMegabytes_IsTakenAndExportedWhole()
     {
-        (await _api.SendAsync("PUT", "groups/prod", Group(25))).Being(413)["detail"].Should().Contain($"{EntrySize.FormerBytesMax}");
-        _api.State.Services.Should().HaveCount(1);
-
-        (await _api.SendAsync("PUT", "groups/prod", Group(8))).Being(200);
         (await _api.SendAsync("PUT", "groups/prod", Group(25))).Being(200);
-        (await ExportAsync("?group=prod")).Split('\n')[1].Should().StartWith("# Warning: ").And.Contain("Only galectl backup");
 
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         string export = await ExportAsync("?group=prod");
         (await _api.SendAsync("DELETE", "groups/prod?force=true")).Being(200);
         await ApplyAsync("groups/prod", export);

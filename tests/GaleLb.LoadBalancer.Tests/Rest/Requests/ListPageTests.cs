@@ -94,6 +94,7 @@ public sealed class ListPageTests(ListPageTests.Replica replica) : IClassFixture
         {
             Api = (await ApiHarness.StartAsync()).WithRoutable(11);
             (await Api.SendAsync("POST", "services", """{"name":"mail","port":25,"addresses":["192.0.2.1"]}""")).Being(200);
+            Api.PassChecks("mail");
             (await Api.SendAsync("POST", "nodes/node-2/drain")).Being(200);
             (await Api.SendAsync("PUT", "nodes/node-5/weight", """{"weight":5}""")).Being(200);
             (await Api.SendAsync("POST", "blacklist", """{"node":"node-10","reason":"disk"}""")).Being(200);

@@ -108,7 +108,7 @@ public sealed class PreconditionTests : IAsyncLifetime
     [Fact]
     public async Task IfMatch_OfAnOldOrMissingResource_SaysWhich()
     {
-        (await _api.SendAsync("GET", "nodes/node-1", ifMatch: "\"1\"")).Being(412)["detail"].Should().Contain("last changed at index 3");
+        (await _api.SendAsync("GET", "nodes/node-1", ifMatch: "\"1\"")).Being(412)["detail"].Should().Contain("last changed at index 4");
         (await _api.SendAsync("POST", "services", """{"name":"web","port":443}""", ifMatch: "*")).Being(412)["detail"]
             .Should().Contain("it does not exist");
     }
@@ -116,7 +116,7 @@ public sealed class PreconditionTests : IAsyncLifetime
     [Theory]
     [InlineData("If-Match", "*", 200)]
     [InlineData("If-None-Match", "\"1\"", 200)]
-    [InlineData("If-Match", "\"1\", \"3\"", 412)]
+    [InlineData("If-Match", "\"1\", \"4\"", 412)]
     public async Task Post_ResourceChangesAfterTheCheck_FailsOnlyIfItsTagWasNamed(string header, string value, int status)
     {
         _api.Replica.Delays = _ => !_api.Replica.Apply(new SetNodeWeight("node-1", 7, Force: false)).IsOk;
@@ -139,7 +139,7 @@ public sealed class PreconditionTests : IAsyncLifetime
 
     [Theory]
     [InlineData(null, 200)]
-    [InlineData("\"3\"", 200)]
+    [InlineData("\"4\"", 200)]
     [InlineData("\"99\"", 503)]
     [InlineData("*", 503)]
     public async Task Post_WhileReadsAreNotConfirmed_FailsOnlyIfItsConditionNeedsARead(string? ifMatch, int status)

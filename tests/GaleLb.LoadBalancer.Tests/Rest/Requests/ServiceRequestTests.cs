@@ -34,11 +34,9 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Post_AProtectedPortAtAServiceAddress_IsServedOnceAllReplicasCan()
+    public async Task Post_AProtectedPortAtAServiceAddress_IsServed()
     {
         const string Git = """{"name":"git","port":22,"addresses":["203.0.113.10"]}""";
-        (await _api.SendAsync("POST", "services", Git)).Being(409)["detail"].Should().EndWith("from state version 7 on");
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.ControlPortsAtServices));
 
         (await _api.SendAsync("POST", "services", Git)).Being(200)["outcome"].Should().Be("committed");
     }
@@ -57,7 +55,8 @@ public sealed class ServiceRequestTests : IAsyncLifetime
         web.Addresses.Select(a => a.ToString()).Should().Equal("203.0.113.10", "2001:db8::1");
         ApiAnswer shown = await _api.GetAsync("services/web");
         shown.Being(200).ETag.Should().Be($"\"{answer["index"]}\"");
-        shown["nodes"].Should().Be("2");
+        _api.PassChecks("web");
+        (await _api.GetAsync("services/web"))["nodes"].Should().Be("2");
     }
 
     [Fact]
@@ -75,15 +74,9 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Post_LeastLoad_NeedsItsStateVersion()
+    public async Task Put_WithoutTheScheduler_KeepsItOnlyWithIfMatch()
     {
         const string Body = """{"name":"web","port":80,"scheduler":"least_load"}""";
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.LeastLoad - 1));
-        ApiAnswer refused = await _api.SendAsync("POST", "services", Body);
-        refused.Being(409)["field"].Should().Be("scheduler");
-        refused["detail"].Should().Contain("upgrade all of them first");
-
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.LeastLoad));
         (await _api.SendAsync("POST", "services", Body)).Being(200);
 
         ApiAnswer shown = await _api.GetAsync("services/web");
@@ -116,9 +109,6 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     public async Task Put_ProxyProtocol_IsShownAndKeptByWhoDoesNotKnowIt()
     {
         const string Body = """{"name":"mail","port":25,"proxy_protocol":true}""";
-        ApiAnswer early = (await _api.SendAsync("POST", "services", Body)).Being(409);
-        early["field"].Should().Be("proxy_protocol");
-        early["detail"].Should().Contain("upgrade all of them first");
         RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", """{"name":"dns","port":53,"protocol":"udp","proxy_protocol":true}"""))
             .Being(422)["field"]
@@ -137,7 +127,6 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     public async Task Put_NetworksOfClients_AreShownAndKeptUntilTheyAreCleared()
     {
         const string Body = """{"name":"db","port":5432,"allow":["198.51.100.0/24","2001:db8::7"]}""";
-        (await _api.SendAsync("POST", "services", Body)).Being(409)["field"].Should().Be("allow");
         RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", Body.Replace("100.0/24", "100.7/24", StringComparison.Ordinal))).Being(422)["field"]
             .Should().Be("allow");
@@ -158,7 +147,6 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     public async Task Put_BackupNodes_AreShownAndKeptByWhoDoesNotKnowThem()
     {
         const string Body = """{"name":"shop","port":80,"backup_nodes":["page"],"min_nodes":2}""";
-        (await _api.SendAsync("POST", "services", Body)).Being(409)["field"].Should().Be("backup_nodes");
         RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", """{"name":"shop","port":80,"min_nodes":2}""")).Being(422)["field"]
             .Should().Be("min_nodes");
@@ -184,7 +172,6 @@ public sealed class ServiceRequestTests : IAsyncLifetime
             {"name":"db","port":80,"nodes":["a",{"name":"b*","weight":"5"}],"flow_grace":"0s","idle_timeout":"90s",
              "client_limits":{"perSecond":5,"except":"10.0.0.0/8"}}
             """;
-        (await _api.SendAsync("POST", "services", Body)).Being(409)["field"].Should().Be("nodes");
         RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", Body)).Being(200);
 
@@ -219,7 +206,6 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     public async Task Put_SlowStart_IsShownAndKeptByWhoDoesNotKnowIt()
     {
         const string Body = """{"name":"shop","port":80,"slow_start":"30s"}""";
-        (await _api.SendAsync("POST", "services", Body)).Being(409)["field"].Should().Be("slow_start");
         RaiseWithoutServices();
         (await _api.SendAsync("POST", "services", """{"name":"shop","port":80,"slow_start":"30"}""")).Being(422)["field"]
             .Should().Be("slow_start");
@@ -233,17 +219,6 @@ public sealed class ServiceRequestTests : IAsyncLifetime
         shown["slow_start"].Should().Be("30s");
         (await _api.SendAsync("PUT", "services/shop", """{"name":"shop","port":81,"slow_start":"0s"}""", shown.ETag)).Being(200);
         _api.State.FindService("shop")!.Definition.SlowStartMs.Should().Be(0);
-    }
-
-    /// <summary>
-    /// At that state version, the log entry has no field for it, because members of an earlier release must be able to read the entry.
-    /// </summary>
-    [Fact]
-    public async Task Post_TargetPortGivenBeforeItsStateVersion_IsTakenAsTheDefault()
-    {
-        (await _api.SendAsync("POST", "services", """{"name":"db","port":5432,"target_port":5432}""")).Being(200);
-
-        _api.State.FindService("db")!.Definition.TargetPortSet.Should().BeFalse();
     }
 
     /// <summary>The galectl of the previous release reads all fields and sends them back with every change.</summary>
@@ -267,7 +242,6 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [InlineData("""{"name":"rtp","port":"10000-10999","last_port":10999}""")]
     public async Task Post_ARange_IsShownByItsFirstAndLastPort(string body)
     {
-        (await _api.SendAsync("POST", "services", body)).Being(409)["detail"].Should().Contain("upgrade all of them first");
         RaiseWithoutServices();
 
         (await _api.SendAsync("POST", "services", body)).Being(200);
@@ -392,7 +366,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [InlineData("""{"name":"web","port":80,"idle_timeout":"0s"}""", 422, "idle_timeout", "not \"0s\"")]
     [InlineData("""{"name":"web","port":80,"addresses":["2001:db8::1%1"]}""", 422, "addresses", "IP addresses such as")]
     [InlineData("""{"name":"web","port":80,"proxy_protocol":"yes"}""", 422, "proxy_protocol", "true or false expected")]
-    [InlineData("""{"name":"web","port":"80-90"}""", 409, "port", "later state version")]
+    [InlineData("""{"name":"web","port":[80,90]}""", 409, "port", "later state version")]
     public async Task Post_ABadService_IsRefusedByFieldAndChangesNothing(string body, int status, string? field, string detail)
     {
         _api.Replica.Membership = _api.Replica.Membership.With(new Member(new MemberId(0x22), "10.98.2.2:9090", MemberRole.Voter));
@@ -404,11 +378,6 @@ public sealed class ServiceRequestTests : IAsyncLifetime
             answer["field"].Should().Be(field);
         _api.State.Services.Keys.Should().Equal("default");
     }
-
-    [Fact]
-    public async Task Post_ALongNameBeforeItsStateVersion_NamesTheField() =>
-        (await _api.SendAsync("POST", "services", $$"""{"name":"{{new string('a', NameRules.ShortNameMax + 1)}}","port":80}"""))
-            .Being(409)["field"].Should().Be("name");
 
     [Theory]
     [InlineData("\"scheduler\":\"first\",\"failback\":false", "", "failback", "false")]

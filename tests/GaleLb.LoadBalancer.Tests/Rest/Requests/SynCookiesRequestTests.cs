@@ -9,14 +9,9 @@ public sealed class SynCookiesRequestTests
     private const string Off = ",\"syn_cookies\":false";
 
     [Fact]
-    public async Task Put_SynCookies_AppliesFromItsStateVersionAndStaysUntilTheServiceIsReplaced()
+    public async Task Put_SynCookies_StaysUntilTheServiceIsReplaced()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
-        api.Replica.Apply(new RaiseStateVersion(StateVersions.SynCookies - 1));
-        (await PutAsync(api, Off)).Status.Should().BeOneOf(409, 422);
-        HasCookies(api).Should().BeFalse();
-
-        api.Replica.Apply(new RaiseStateVersion(StateVersions.SynCookies));
         HasCookies(api).Should().BeTrue();
 
         (await PutAsync(api, Off)).Being(200);

@@ -107,15 +107,6 @@ public sealed class ApplyApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Put_BeforeAllReplicasAreUpgraded_IsRefused()
-    {
-        await using ApiHarness old = await ApiHarness.StartAsync();
-        old.Replica.Apply(new RaiseStateVersion(6));
-
-        (await old.SendAsync("PUT", "config", Web)).Being(409)["title"].Should().Be("Not yet");
-    }
-
-    [Fact]
     public async Task Put_TwiceWithTheSameTag_LetsOneWin()
     {
         string tag = (await _api.GetAsync("config")).ETag!;
@@ -245,14 +236,12 @@ public sealed class ApplyApiTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(9, "unstage", true)]
-    [InlineData(9, "force", false)]
-    [InlineData(9, "ignore_guards", false)]
-    [InlineData(8, "force", false)]
-    public async Task Put_ThePresentFileWhileAnotherIsStaged_WithdrawsThatOnRequest(uint version, string parameter, bool withdraws)
+    [InlineData("unstage", true)]
+    [InlineData("force", false)]
+    [InlineData("ignore_guards", false)]
+    public async Task Put_ThePresentFileWhileAnotherIsStaged_WithdrawsThatOnRequest(string parameter, bool withdraws)
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
-        api.Replica.Apply(new RaiseStateVersion(version));
         (await api.SendAsync("PUT", "config", Web + Node)).Being(200);
         api.Replica.Apply(new StageSettings(api.State.Baseline with { Nodes = [] })).IsOk.Should().BeTrue();
 

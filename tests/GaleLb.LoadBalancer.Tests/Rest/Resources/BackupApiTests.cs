@@ -61,15 +61,12 @@ public sealed class BackupApiTests
     }
 
     [Theory]
-    [InlineData(7, "?force=true", false, 200, "the state of cluster")]
-    [InlineData(7, "", false, 409, "in use")]
-    [InlineData(7, "?force=true", true, 422, "checksum")]
-    [InlineData(6, "?force=true", false, 409, "galectl cluster release")]
-    public async Task Restore_OfABackup_ChangesTheStateOnlyIfItSucceeds(
-        uint version, string query, bool isDamaged, int status, string words)
+    [InlineData("?force=true", false, 200, "the state of cluster")]
+    [InlineData("", false, 409, "in use")]
+    [InlineData("?force=true", true, 422, "checksum")]
+    public async Task Restore_OfABackup_ChangesTheStateOnlyIfItSucceeds(string query, bool isDamaged, int status, string words)
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
-        api.Replica.Apply(new RaiseStateVersion(version));
         byte[] file = await SaveAsync(api.WithRoutable(2));
         file[40] ^= isDamaged ? (byte)1 : (byte)0;
         api.Replica.Apply(new RemoveNode("node-1", Force: true));
@@ -120,14 +117,13 @@ public sealed class BackupApiTests
 
     [Fact]
     [Trait("Category", "Extended")]
-    public async Task Restore_TooLargeForAnEntryOfTheStateVersion_NamesTheOfflineRestore()
+    public async Task Restore_TooLargeForAnEntry_NamesTheOfflineRestore()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
-        api.Replica.Apply(new RaiseStateVersion(7));
         ClusterState state = api.State;
         Random random = new(1);
         byte[] reason = new byte[1200]; // cannot be compressed
-        for (int i = 0; i * reason.Length <= EntrySize.FormerBytesMax; i++)
+        for (int i = 0; i * reason.Length <= StateSize.OwnerBytesMax; i++)
         {
             random.NextBytes(reason);
             ClientPrefix client = new(new IPAddress([10, 200, (byte)(i >> 8), (byte)i]), 32);
@@ -162,7 +158,7 @@ public sealed class BackupApiTests
         (await api.SendAsync("POST", "cluster/recover?force=true")).Being(409)["detail"].Should().Contain("has a leader");
         LoseQuorum(api);
         api.Time.Advance(TimeSpan.FromSeconds(5));
-        api.Network.ProcessHandshake(new Introduction { MemberId = 0x22, Address = Other, Consensus = "dotnext" }, dialled: null);
+        api.Network.ProcessHandshake(new() { MemberId = 0x22, Address = Other, StateVersionMax = Given.Newest }, dialled: null);
 
         (await api.SendAsync("POST", "cluster/recover?force=true")).Being(409)["detail"].Should().Contain($"still run, at {Other}");
         (await api.GetAsync("cluster"))["no_quorum"].Should().Be("null");
@@ -181,7 +177,7 @@ public sealed class BackupApiTests
         api.Replica.Membership = api.Replica.Membership.With(new Member(new MemberId(0x99), Other, placeholder, Vacant: true));
 
         api.Network.ProcessHandshake(
-            new Introduction { MemberId = 0x22, Address = Other, Consensus = "dotnext", Empty = isEmpty }, dialled: null)
+            new Introduction { MemberId = 0x22, Address = Other, StateVersionMax = Given.Newest, Empty = isEmpty }, dialled: null)
             .Should().Be(!isRefused);
     }
 
@@ -211,7 +207,7 @@ public sealed class BackupApiTests
         using HttpResponseMessage response =
             await api.SendRawAsync("POST", "/api/v1/restore?force=true", new ByteArrayContent(await SaveAsync(former)));
 
-        (await response.Content.ReadAsStringAsync()).Should().Contain("The cluster is still being created");
+        (await response.Content.ReadAsStringAsync()).Should().Contain("the cluster is still being created");
         (await api.GetAsync("backup")).Being(503)["detail"].Should().Be("the cluster is still being created");
     }
 

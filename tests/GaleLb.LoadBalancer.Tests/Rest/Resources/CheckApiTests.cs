@@ -16,7 +16,6 @@ public sealed class CheckApiTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _api = await ApiHarness.StartAsync();
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.Checks)).IsOk.Should().BeTrue();
     }
 
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
@@ -32,9 +31,6 @@ public sealed class CheckApiTests : IAsyncLifetime
             """{"type":"dns","query":"example.com","query_type":"SOA"}""",
             """{"type":"mysql","user":"u","query":"SELECT 1","expect":"1"}""",
         ];
-        ApiAnswer early = await _api.SendAsync("POST", "services", $$"""{"name":"db","port":53,"check":{{checks[0]}}}""");
-        early["field"].Should().Be("check", "state version 6 cannot store it");
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks)).IsOk.Should().BeTrue();
         (await _api.SendAsync("POST", "services", """{"name":"db","port":53}""")).Being(200);
         foreach (string check in checks)
         {
@@ -53,14 +49,11 @@ public sealed class CheckApiTests : IAsyncLifetime
     [InlineData("""{"timeout":"3s"}""")]
     [InlineData("""{"interval":"500ms"}""")]
     [InlineData("""{"type":"postgresql","user":"u","database":"d","tls":true,"login":false}""")]
-    [InlineData("""{"type":"grpc","service":"shop.Orders","tls":true}""", StateVersions.GrpcChecks)]
-    public async Task Check_UnknownToReleasedReplicas_WaitsForTheStateVersion(string check, uint version = StateVersions.PostgreSqlChecks)
+    [InlineData("""{"type":"grpc","service":"shop.Orders","tls":true}""")]
+    public async Task Check_WithALongTimeoutOrALogin_IsTaken(string check)
     {
         string service = $$"""{"name":"db","port":5432,"check":{{check}}}""";
-        _api.Replica.Apply(new RaiseStateVersion(version - 1)).IsOk.Should().BeTrue();
-        (await _api.SendAsync("POST", "services", service))["field"].Should().Be("check");
 
-        _api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
         (await _api.SendAsync("POST", "services", service)).Being(200);
     }
 

@@ -37,7 +37,7 @@ public sealed class ClusterApiTests : IAsyncLifetime
         cluster.Column("members", "reachable").Should().Equal("True", $"{isReachable}");
         cluster.Column("members", "role").Should().Equal("leader", "voter");
         cluster.Column("members", "version").Should().Equal("1.0", "0.9");
-        cluster.Column("members", "match_index").Should().Equal("1", "7");
+        cluster.Column("members", "match_index").Should().Equal($"{_api.State.AppliedIndex}", "7");
         cluster["waiting"].Should().Be("[]");
         (await _api.GetAsync("status"))["raft"].Should().Contain($"\"members\":2,\"members_reachable\":{(isReachable ? 2 : 1)},");
     }
@@ -108,7 +108,7 @@ public sealed class ClusterApiTests : IAsyncLifetime
         bool hasLeader, bool isWaiting, string? refusal, int silentFor, string reason)
     {
         (_api.Replica.HasLeaderContact, _api.Replica.Bootstrap) = (hasLeader, new BootstrapStatus(isWaiting, "waits"));
-        _api.Meet(new Introduction { MemberId = Two.Value, Address = Other, Consensus = "dotnext" }, refusal);
+        _api.Meet(new Introduction { MemberId = Two.Value, Address = Other, StateVersionMax = Given.Newest }, refusal);
         _api.Time.Advance(TimeSpan.FromSeconds(silentFor));
 
         (await _api.GetAsync("status"))["waiting"].Should().Be(reason);

@@ -44,16 +44,6 @@ public sealed class ConfigApiTests : IAsyncLifetime
         _api.State.NodeHealth.ChecksTimeoutMs.Should().Be(5000);
     }
 
-    /// <summary>Without them, the staged settings would equal no file.</summary>
-    [Fact]
-    public async Task Put_NodesThatEarlierReleasesCannotRead_AreRefused()
-    {
-        string file = SampleOptions.Text(services: "[[nodes]]\nname = \"db\"\nip = \"10.98.2.21\"");
-
-        (await _api.SendAsync("PUT", "config/staged", file)).Being(409)["field"].Should().Be("nodes");
-        _api.State.Staged.Should().BeNull();
-    }
-
     [Fact]
     public async Task Delete_WhatIsStaged_IsWithdrawnOnce()
     {
@@ -135,11 +125,11 @@ public sealed class ConfigApiTests : IAsyncLifetime
         _api.State.AppliedIndex.Should().Be(before);
     }
 
-    [Theory]
-    [InlineData("[[nodes]]\nname = 'db'\nfile = '/nodes'", "nodes")]
-    [InlineData("[[services]]\nname = 'rtp'\nport = '10000-10999'", "services.rtp")]
-    public async Task Put_ASourceOrRangeThatEarlierReleasesCannotRead_IsRefused(string part, string field) =>
-        (await _api.SendAsync("PUT", "config/staged", SampleOptions.Text(services: part))).Being(409)["field"].Should().Be(field);
+    /// <summary>Without the service, the staged settings would equal no file.</summary>
+    [Fact]
+    public async Task Put_AServiceThatTheFloorCannotStore_IsRefused() =>
+        (await _api.SendAsync("PUT", "config/staged", SampleOptions.Text(services: "[[services]]\nname = 'web'\nport = [80, 443]")))
+        .Being(409)["field"].Should().Be("services.web");
 
     [Fact]
     public async Task Get_DuringARollout_SaysWhichFileEachReplicaHas()

@@ -113,13 +113,10 @@ public sealed class ConnectionLogApiTests
     }
 
     [Fact]
-    public async Task LogConnections_FromItsStateVersionOn_ReachesTheTable()
+    public async Task LogConnections_OfAService_ReachesTheTable()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
         const string service = """{"name":"default","port":8080,"log_connections":true}""";
-        api.Replica.Apply(new RaiseStateVersion(StateVersions.ConnectionLog - 1));
-        (await api.SendAsync("PUT", "services/default", service)).Status.Should().BeOneOf(409, 422);
-        api.Replica.Apply(new RaiseStateVersion(StateVersions.ConnectionLog));
         (await api.GetAsync("connections/log"))["note"].Should().Be("no service has log_connections");
         api.Open();
         string digest = api.Tables.View.Table.Digest;

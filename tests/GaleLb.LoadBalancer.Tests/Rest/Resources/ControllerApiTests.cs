@@ -18,13 +18,9 @@ public sealed class ControllerApiTests : IAsyncLifetime
     public async Task DisposeAsync() => await _api.DisposeAsync();
 
     [Fact]
-    public async Task Put_LongName_NeedsStateVersion7()
+    public async Task Put_LongName_IsTakenUpToItsLimit()
     {
         string name = new('x', NameRules.ServiceNameMax);
-        _api.Replica.Apply(new RaiseStateVersion(6));
-        (await AddAsync(name)).Being(409)["field"].Should().Be("name");
-
-        _api.Replica.Apply(new RaiseStateVersion(7));
 
         (await AddAsync(name)).Being(200);
         (await _api.GetAsync($"services/{name}")).Being(200)["name"].Should().Be(name);

@@ -58,7 +58,7 @@ public sealed class DataDirectoryApiTests : IAsyncLifetime
     public async Task Recover_Forced_StartsAndNamesTheIgnoredReplicas()
     {
         WriteLog();
-        _api.Network.ProcessHandshake(new Introduction { MemberId = 0x22, Address = Other, Consensus = "dotnext" }, dialled: null);
+        _api.Network.ProcessHandshake(new() { MemberId = 0x22, Address = Other, StateVersionMax = Given.Newest }, dialled: null);
 
         ApiAnswer answer = (await _api.SendAsync("POST", "cluster/recover?force=true&ignore_running=true")).Being(200);
 

@@ -15,7 +15,6 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _api = (await ApiHarness.StartAsync()).WithRoutable(1);
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.DefinedNodes)).IsOk.Should().BeTrue();
     }
 
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
@@ -69,13 +68,11 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(10, "", 409, "10.98.2.21")]
-    [InlineData(10, "?dry_run=true", 409, "10.98.2.21")]
-    [InlineData(10, "?force=true", 200, "10.98.2.22")]
-    [InlineData(9, "", 200, "10.98.2.22")]
-    public async Task Put_LastNodeGetsAnotherAddress_NeedsForce(uint version, string query, int status, string address)
+    [InlineData("", 409, "10.98.2.21")]
+    [InlineData("?dry_run=true", 409, "10.98.2.21")]
+    [InlineData("?force=true", 200, "10.98.2.22")]
+    public async Task Put_LastNodeGetsAnotherAddress_NeedsForce(string query, int status, string address)
     {
-        _api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
         (await _api.SendAsync("PUT", "nodes/db-1", """{"address":"10.98.2.21"}""")).Being(200);
         _api.Replica.Apply(new NodeRoutable("db-1", _api.State.Nodes["db-1"].LastChange)).IsOk.Should().BeTrue();
         (await _api.SendAsync("DELETE", "nodes/node-1")).Being(200);
@@ -126,19 +123,9 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Put_BeforeAllReplicasAreUpgraded_IsRefused()
-    {
-        await using ApiHarness old = await ApiHarness.StartAsync();
-
-        (await old.SendAsync("PUT", "nodes/db-1", """{"address":"10.98.2.21"}""")).Being(409)["title"].Should().Be("Not yet");
-        (await old.GetAsync("nodes/db-1")).Being(404);
-    }
-
-    [Fact]
     public async Task Get_BypassedNode_NamesTheService()
     {
         await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(3);
-        api.Replica.Apply(new RaiseStateVersion(StateVersions.UnreachableSuspects)).IsOk.Should().BeTrue();
 
         api.Replica.Apply(new SetBypass("node-1", "default", IsBypassed: true)).IsOk.Should().BeTrue();
 

@@ -66,7 +66,7 @@ public sealed class DifferencesTests : IAsyncLifetime
     {
         FileSettings file = new(SampleOptions.Of(checksTimeout: checksTimeout, enforce: true));
         Introduction said = new() { MemberId = 0x22, Address = Other, ConfigDigest = file.Digest, EnforceSingleConfiguration = true };
-        said.Consensus = "dotnext";
+        said.StateVersionMax = Given.Newest;
         said.Settings.AddRange(file.List.Select(s => new Setting { Key = s.Key, Value = s.Value }));
         return said;
     }

@@ -21,7 +21,6 @@ public sealed class FloatingApiTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _api = await ApiHarness.StartAsync(new ReplicaSetup(Failover: AddressFailover.Arp));
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.FloatingAddresses));
         _api.Time.Advance(TimeSpan.FromSeconds(1));
         _api.Replica.Membership = _api.Replica.Membership.With(new Member(Other, "10.98.2.2:9090", MemberRole.Voter));
         _api.Meet(new() { MemberId = Other.Value, Address = "10.98.2.2:9090" });

@@ -68,12 +68,11 @@ public sealed class GroupBindingApiTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(7u, "plain", 404, 409)]
-    [InlineData(8u, "plain", 200, 200)]
-    [InlineData(8u, "blog", 200, 403)]
-    public async Task Bind_WithAToken_NeedsVersion8AndItsOwnGroup(uint version, string token, int read, int written)
+    [InlineData("plain", 200, 200)]
+    [InlineData("blog", 200, 403)]
+    public async Task Bind_WithAToken_NeedsItsOwnGroup(string token, int read, int written)
     {
-        await using TenantCluster cluster = await TenantCluster.StartAsync(version);
+        await using TenantCluster cluster = await TenantCluster.StartAsync();
         (await cluster.SendAsync(token, "GET", "groups/shop/binding")).Being(read);
         await cluster.PutAsync("operator", TenantCluster.Service("web", 80));
 

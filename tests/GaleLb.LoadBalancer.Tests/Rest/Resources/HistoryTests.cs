@@ -106,6 +106,7 @@ public sealed class HistoryTests : IAsyncLifetime
         _api.Replica.Apply(new AddService(new State.Services.ServiceDefinition(
             "web", [System.Net.IPAddress.Parse("203.0.113.10")], 8080, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple,
             8080))).IsOk.Should().BeTrue();
+        _api.PassChecks("web");
         _api.Tables.Release();
         _api.Tables.Reconcile();
         ApiAnswer before = (await _api.GetAsync(Packet)).Being(200);

@@ -17,11 +17,8 @@ public sealed class JointDrainApiTests : IAsyncLifetime
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Post_SeveralNodes_DrainsThemFromTheNewStateVersionOn()
+    public async Task Post_SeveralNodes_DrainsThem()
     {
-        (await _api.SendAsync("POST", "drain", Two)).Being(409)["title"].Should().Be("Not yet");
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.JointDrains));
-
         (await _api.SendAsync("POST", "drain?dry_run=true", Two)).Being(200)["services"].Should().Contain("node-3");
         Drained.Should().BeEmpty();
         (await _api.SendAsync("POST", "drain", Two)).Being(200);
@@ -38,8 +35,6 @@ public sealed class JointDrainApiTests : IAsyncLifetime
     [InlineData(Two, "\"1\"", 400, "apply to one node")]
     public async Task Post_WrongRequest_ChangesNothing(string body, string? ifMatch, int status, string detail)
     {
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.JointDrains));
-
         (await _api.SendAsync("POST", "drain", body, ifMatch)).Being(status)["detail"].Should().Contain(detail);
 
         Drained.Should().BeEmpty();

@@ -251,19 +251,10 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
         (await answer.Content.ReadAsStringAsync()).Should().Contain("drained");
     }
 
-    [Fact]
-    public async Task Drain_EarlierStateVersion_IsRefused()
-    {
-        await using ApiHarness old = await ApiHarness.StartAsync();
-
-        (await old.SendAsync("POST", $"{Own}/drain?force=true")).Being(409)["detail"].Should().Match("*later state version*try again*");
-    }
-
     private async Task StartAsync(AddressFailover failover)
     {
         _api = await ApiHarness.StartAsync(new ReplicaSetup(Failover: failover));
         _api.Replica.Membership = _api.Replica.Membership.With(new Member(Two, "127.0.0.2:9090", MemberRole.Voter));
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.MemberDrains));
         Report(Good);
     }
 

@@ -119,20 +119,16 @@ public sealed class MemberHistoryTests : IAsyncLifetime
         _api.Replica.Transfers.Should().BeEmpty();
     }
 
-    /// <summary>A leader of release 43fe317 recorded the request. When it is repeated, the members support state version 5.</summary>
-    [Theory]
-    [InlineData(4u)]
-    [InlineData(5u)]
-    public async Task RequestRecordedByTheRelease_IsRecognizedDuringAndAfterTheUpgrade(uint version)
+    /// <summary>A leader of release 43fe317 recorded the request without its kind.</summary>
+    [Fact]
+    public async Task RequestRecordedByTheRelease_IsRecognizedAfterTheUpgrade()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
         api.Replica.Membership = _api.Replica.Membership;
         api.Replica.Progress.AddRange(_api.Replica.Progress);
-        api.Replica.Apply(new RaiseStateVersion(3)).IsOk.Should().BeTrue();
         await RecordAsync(api, new RecordMemberCommand($"{SoleReplica.Id}", "hand leadership to 127.0.0.1:9090"), "transfer");
         await RecordAsync(api, new RecordMemberCommand($"{Three}", "remove 10.98.2.51:9090"), "remove");
         await RecordAsync(api, new RecordMemberCommand("0000000000000099", "remove 10.98.2.153:9090"), "removed");
-        api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
         LogIndex before = api.State.AppliedIndex;
 
         (await api.SendAsync("POST", "cluster/transfer-leadership", "{}", key: "transfer")).Being(200)["detail"]
@@ -143,23 +139,6 @@ public sealed class MemberHistoryTests : IAsyncLifetime
         api.Replica.Transfers.Should().BeEmpty();
         api.Replica.Membership.Members.Should().HaveCount(2);
         api.State.AppliedIndex.Should().Be(before.Next(), "only the removal that had not been carried out is");
-    }
-
-    /// <summary>Replicas of release 43fe317 find repeated requests by these texts and support no other form of the entry.</summary>
-    [Fact]
-    public async Task RequestDuringAnUpgrade_IsRecordedAsTheReleaseReadsIt()
-    {
-        await using ApiHarness api = await ApiHarness.StartAsync();
-        api.Replica.Membership = _api.Replica.Membership;
-        api.Replica.Progress.AddRange(_api.Replica.Progress);
-        api.Replica.Apply(new RaiseStateVersion(3)).IsOk.Should().BeTrue();
-
-        (await api.SendAsync("POST", "cluster/transfer-leadership", $$"""{"to":"{{Two}}"}""", key: "transfer")).Being(200);
-        (await api.SendAsync("DELETE", $"cluster/members/{Three}", key: "remove")).Being(200);
-
-        api.State.Events.Where(e => e.Kind == EventKind.MemberOrdered).Select(e => (e.Subject, e.Cause, e.MemberRequest)).Should().Equal(
-            ($"{Two}", "hand leadership to 10.98.2.34:9090", MemberRequestKind.None),
-            ($"{Three}", "remove 10.98.2.51:9090", MemberRequestKind.None));
     }
 
     [Theory]
@@ -231,19 +210,6 @@ public sealed class MemberHistoryTests : IAsyncLifetime
         (await _api.SendAsync("DELETE", "cluster/members/0000000000000099")).Being(404);
 
         _api.State.AppliedIndex.Should().Be(before);
-    }
-
-    [Fact]
-    public async Task WhileAMemberCouldNotReadIt_TheRequestIsCarriedOutWithoutAnEvent()
-    {
-        await using ApiHarness old = await ApiHarness.StartAsync();
-        old.Replica.Membership = _api.Replica.Membership;
-        old.Replica.Progress.AddRange(_api.Replica.Progress);
-
-        (await old.SendAsync("DELETE", $"cluster/members/{Three}")).Being(200);
-
-        old.Replica.Membership.Members.Should().HaveCount(2);
-        (await old.GetAsync("events")).Json.GetRawText().Should().NotContain("member_ordered");
     }
 
     private static Task<ProposalResult> RecordAsync(ApiHarness api, RecordMemberCommand request, string key) => api.Replica.ProposeAsync(

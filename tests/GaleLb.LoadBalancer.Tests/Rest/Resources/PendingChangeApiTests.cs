@@ -76,21 +76,18 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
         (Web.Pending, _api.State.Nodes["w"].ForwardedPort).Should().Be((null, 81));
     }
 
-    [Theory]
-    [InlineData(8, "force", 409)]
-    [InlineData(9, "ignore_guards", 200)]
-    public async Task Put_WithoutTheLastNode_NamesTheNarrowestParameterThatWorks(uint version, string parameter, int status)
+    [Fact]
+    public async Task Put_WithoutTheLastNode_NamesTheNarrowestParameterThatWorks()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
-        api.Replica.Apply(new RaiseStateVersion(version));
         (await api.SendAsync("PUT", "config", FileWith(80))).Being(200);
         api.Replica.Apply(new NodeRoutable("w", api.State.Nodes["w"].LastChange));
         string file = FileWith(80).Split("[[nodes]]")[0];
 
         ApiAnswer refusal = (await api.SendAsync("PUT", "config", file)).Being(409);
 
-        $"{refusal["field"]}: {refusal["detail"]}".Should().Match($"force: * set {parameter} to do it anyway");
-        (await api.SendAsync("PUT", "config?ignore_guards=true", file, key: "once")).Being(status);
+        $"{refusal["field"]}: {refusal["detail"]}".Should().Match("force: * set ignore_guards to do it anyway");
+        (await api.SendAsync("PUT", "config?ignore_guards=true", file, key: "once")).Being(200);
     }
 
     [Theory]
@@ -123,15 +120,6 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
 
         (await _api.SendAsync("PUT", "config?require_checks=true", FileWith(81), key: "once")).Being(409)["detail"]
             .Should().Contain("was withdrawn or replaced");
-    }
-
-    [Fact]
-    public async Task Put_RequiringChecksBeforeStateVersion8_IsRefused()
-    {
-        await using ApiHarness old = await ApiHarness.StartAsync();
-        old.Replica.Apply(new RaiseStateVersion(7));
-
-        (await old.SendAsync("PUT", "config?require_checks=true", FileWith(80))).Being(409)["title"].Should().Be("Not yet");
     }
 
     [Theory]

@@ -167,17 +167,6 @@ public sealed class PoolApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Requests_BeforeAllReplicasAreUpgraded_AreRefused()
-    {
-        await using ApiHarness old = await ApiHarness.StartAsync();
-        old.Replica.Apply(new RaiseStateVersion(6));
-
-        (await old.SendAsync("PUT", "groups/prod/addresses", Web)).Being(409)["title"].Should().Be("Not yet");
-        (await old.SendAsync("PUT", "config/staged", SampleOptions.Text(services: Pools["services = []".Length..])))
-            .Being(409)["field"].Should().Be("pools");
-    }
-
-    [Fact]
     public async Task Tokens_OfTwoGroupsWithOnePool_CannotTouchEachOther()
     {
         await using ApiHarness api = await StartAsync("group:prod pools:public,secret prod\ngroup:test pools:public test\ngroup:free free");

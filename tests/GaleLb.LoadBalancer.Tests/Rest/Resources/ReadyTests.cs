@@ -101,7 +101,7 @@ public sealed class ReadyTests : IAsyncLifetime
 
     /// <summary>Nobody is elected until a second replica is upgraded, so whoever waits for readiness must learn not to.</summary>
     [Fact]
-    public async Task Ready_BesideMembersOfAnOlderReleaseOnTheBuiltInEngine_SaysToUpgradeThem()
+    public async Task Ready_BesideMembersBelowTheFloor_SaysToUpgradeThem()
     {
         const string Old = "10.98.2.2:9090";
         _api.Replica.HasLeaderContact = false;
@@ -111,10 +111,10 @@ public sealed class ReadyTests : IAsyncLifetime
         {
             Introduction = new Introduction { MemberId = 0x22, Address = Old, Version = "0.1.0", StateVersionMax = 5 },
             IntroducedAt = _api.Time.GetTimestamp(),
-            Refusal = "it uses another engine",
+            Refusal = "it is too old",
         });
 
-        await SaysAsync($"{Old} runs release 0.1.0 on the consensus engine", "upgrade the other replicas without waiting");
+        await SaysAsync($"{Old} runs release 0.1.0, which is too old", "stop all replicas and upgrade them together");
     }
 
     /// <summary>The log in the copied directory names the machine that it comes from.</summary>

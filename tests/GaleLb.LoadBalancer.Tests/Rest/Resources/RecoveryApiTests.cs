@@ -215,7 +215,7 @@ public sealed class RecoveryApiTests : IAsyncLifetime
 
     private void Meet(Introduction theirs)
     {
-        (theirs.Consensus, theirs.StateVersionMax) = ("dotnext", ClusterState.StateVersionMax);
+        theirs.StateVersionMax = ClusterState.StateVersionMax;
         _api.Network.ProcessHandshake(theirs, dialled: null);
     }
 

@@ -271,7 +271,7 @@ public sealed class WatchTests : IAsyncLifetime
     [InlineData(true)]
     public async Task Nodes_WithANewLoadShare_AreSentOnce(bool isAlsoDrained)
     {
-        LogIndex seen = _api.Replica.Apply(new RaiseStateVersion(StateVersions.LeastLoad)).Index;
+        LogIndex seen = _api.State.AppliedIndex;
         _api.Replica.Apply(new SetLoadShare("node-1", 50)).IsOk.Should().BeTrue();
         if (isAlsoDrained)
             await _api.SendAsync("POST", "nodes/node-1/drain");
