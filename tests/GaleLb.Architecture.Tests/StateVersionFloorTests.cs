@@ -28,6 +28,18 @@ public sealed partial class StateVersionFloorTests
         string.Join('\n', uses).Should().BeEmpty();
     }
 
+    [Fact]
+    public void Released_IsUsedOnlyByCodecsAndDispatchers()
+    {
+        string[] allowed =
+        [
+            "Formats/DefinitionFormats.cs", "Texts/CurrentTexts.cs", "Texts/StateText.cs", "Rules/CommandRules.cs", "Rules/StagingRules.cs",
+        ];
+
+        Repository.Files("src", "*.cs").Where(path => !path.StartsWith(State + "Released/", StringComparison.Ordinal))
+            .Where(path => UseOfReleased().IsMatch(Repository.Read(path))).Should().BeEquivalentTo(allowed.Select(path => State + path));
+    }
+
     [Theory]
     [InlineData("if (state.StateVersion < StateVersions.Groups)", true)]
     [InlineData("await runner.RequireVersionAsync(State.StateVersions.Notes, request);", true)]
@@ -50,6 +62,9 @@ public sealed partial class StateVersionFloorTests
     }
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@"State\.Released\b|\bReleased\.(Untagged|Released|\w+Rules)", RegexOptions.ExplicitCapture, Timeout.Infinite)]
+    private static partial Regex UseOfReleased();
 
     [GeneratedRegex(@"const uint (?<name>\w+) = (?<number>\d+);", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Constant();

@@ -1,8 +1,8 @@
-using GaleLb.State.Formats.Untagged;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
+using GaleLb.State.Released;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 

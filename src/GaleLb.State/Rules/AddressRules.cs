@@ -13,25 +13,15 @@ namespace GaleLb.State.Rules;
 /// <summary>Which replica may hold a service address.</summary>
 internal static class AddressRules
 {
-    public static CommandAnswer Apply(Transition t, Command command)
+    public static CommandAnswer Apply(Transition t, Command command) => command switch
     {
-        if (t.State.StateVersion < StateVersions.AddressFailover)
-        {
-            return t.Conflict(
-                $"addresses are assigned from state version {StateVersions.AddressFailover} on; "
-                + $"the current version is {t.State.StateVersion}");
-        }
-
-        return command switch
-        {
-            AssignAddress assign => Assign(t, assign),
-            MoveAddress move => Move(t, move),
-            SetSourceAddresses set => SetSources(t, set),
-            InheritSourceAddress inherit => Inherit(t, inherit),
-            SetFailoverTime set => SetTime(t, set),
-            _ => t.Invalid("kind", $"{command.Kind} has no rule"),
-        };
-    }
+        AssignAddress assign => Assign(t, assign),
+        MoveAddress move => Move(t, move),
+        SetSourceAddresses set => SetSources(t, set),
+        InheritSourceAddress inherit => Inherit(t, inherit),
+        SetFailoverTime set => SetTime(t, set),
+        _ => t.Invalid("kind", $"{command.Kind} has no rule"),
+    };
 
     private static CommandAnswer Assign(Transition t, AssignAddress command)
     {
@@ -105,8 +95,6 @@ internal static class AddressRules
 
     private static CommandAnswer SetTime(Transition t, SetFailoverTime command)
     {
-        if (t.State.StateVersion < StateVersions.FailoverTimes)
-            return t.Conflict($"failover_time needs state version {StateVersions.FailoverTimes}");
         if (!command.Time.IsValid)
             return t.Invalid("time", $"{FailoverTime.Shortest} to {FailoverTime.Longest} expected");
         FailoverTimes times = t.State.FailoverTimes;

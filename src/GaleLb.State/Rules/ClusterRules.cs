@@ -1,13 +1,11 @@
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
-using GaleLb.State.Pools;
-using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Texts;
 
 namespace GaleLb.State.Rules;
 
-/// <summary>The bootstrap, state versions, and records of requests about members.</summary>
+/// <summary>The founding, state versions, and records of requests about members.</summary>
 internal static class ClusterRules
 {
     /// <summary>Applies the file to an empty cluster, as a reload would. After a refusal, the caller has to discard the state.</summary>
@@ -23,42 +21,6 @@ internal static class ClusterRules
         t.Record(EventKind.ClusterFounded, command.ClusterId.ToString(), new(TextCode.ServiceCount, command.Settings.Services.Length));
         t.Record(EventKind.StateVersionRaised, "", new(TextCode.VersionRaised, command.Version));
         return new BaselinePlan(t, command.Settings, command.Settings, prunes: false).CarryOut(Overrides.IgnoreGuards) ?? t.Ok();
-    }
-
-    public static CommandAnswer ApplyBootstrap(Transition t, Bootstrap command)
-    {
-        if (t.State.IsBootstrapped)
-            return CompleteBootstrap(t, command);
-        if (command.ClusterId.IsNone)
-            return t.Invalid("cluster_id", "a cluster id is not zero");
-        if (CheckSettings(t, command.Settings) is { } refusal)
-            return refusal;
-        t.State = t.State with
-        {
-            ClusterId = command.ClusterId,
-            HashSeed = command.HashSeed,
-            NodeHealth = command.Settings.NodeHealth,
-            Baseline = command.Settings,
-            Pools = PoolState.Empty with { Defined = PoolRules.After(t.State, command.Settings) },
-            Floating = FloatingRules.After(t.State, command.Settings),
-            SettingsLastChange = t.Index,
-        };
-        t.Record(EventKind.ClusterFounded, command.ClusterId.ToString(), new(TextCode.ServiceCount, command.Settings.Services.Length));
-        foreach (ServiceDefinition service in command.Settings.Services)
-            ServiceRules.Add(t, service);
-        return t.Ok();
-    }
-
-    /// <summary>Adds the part of the leader's configuration file that the first state version could not store.</summary>
-    private static CommandAnswer CompleteBootstrap(Transition t, Bootstrap command)
-    {
-        bool canRepeat = t.State.StateVersion >= StateVersions.RepeatedBootstrap && t.State.IsBootstrapIncomplete;
-        if (!canRepeat || command.ClusterId != t.State.ClusterId)
-            return t.Conflict($"the cluster is already bootstrapped, with id {t.State.ClusterId}");
-        if ((CheckSettings(t, command.Settings) ?? ReleasedOverlayRules.Check(t, command.Settings)) is { } refusal)
-            return refusal;
-        ReleasedOverlayRules.Activate(t, command.Settings);
-        return t.Ok();
     }
 
     public static CommandAnswer Apply(Transition t, Command command) => command switch

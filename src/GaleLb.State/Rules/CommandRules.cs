@@ -3,6 +3,7 @@ using System.IO.Hashing;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Released;
 
 namespace GaleLb.State.Rules;
 
@@ -65,7 +66,7 @@ public static class CommandRules
         if (command is FoundCluster founding)
             return transition.Attempt(() => ClusterRules.Found(transition, founding));
         if (command is Bootstrap bootstrap)
-            return ClusterRules.ApplyBootstrap(transition, bootstrap);
+            return BootstrapRules.Apply(transition, bootstrap);
         if (!transition.State.IsBootstrapped)
             return transition.Conflict("the cluster has not been bootstrapped");
         return MachineOnlyRules.Refuse(transition, command) ?? command switch

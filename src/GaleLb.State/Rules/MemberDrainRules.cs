@@ -11,8 +11,6 @@ internal static class MemberDrainRules
 {
     public static CommandAnswer Apply(Transition t, SetMemberDrain command)
     {
-        if (t.State.StateVersion < StateVersions.MemberDrains)
-            return t.Conflict($"the drain of a replica needs state version {StateVersions.MemberDrains}");
         ImmutableArray<MemberId> drained = t.State.DrainedMembers;
         if (drained.Contains(command.Member) == command.IsDrained)
             return t.Ok(TextCode.NothingToChange);

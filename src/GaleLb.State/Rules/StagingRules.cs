@@ -1,5 +1,6 @@
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
+using GaleLb.State.Released;
 using GaleLb.State.Settings;
 using GaleLb.State.Texts;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using GaleLb.State.Released;
 
 namespace GaleLb.State.Texts;
 

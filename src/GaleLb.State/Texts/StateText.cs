@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.State.Formats;
+using GaleLb.State.Released;
 
 namespace GaleLb.State.Texts;
 

@@ -73,11 +73,6 @@ public sealed class InvalidCommandTests
     }
 
     [Fact]
-    public void Move_DryRunBeforeVersion5_NamesTheVersion() =>
-        DryRun(Cluster.BootstrappedAt(4).State, new MoveAddress(Public, new MemberId(1))).Message
-            .Should().Be("addresses are assigned from state version 5 on; the current version is 4");
-
-    [Fact]
     public void Bootstrap_WithoutAnId_IsRefused() =>
         new Cluster().Apply(new Bootstrap(default, 42, _cluster.State.Baseline)).Field.Should().Be("cluster_id");
 

@@ -1,7 +1,8 @@
 using GaleLb.State.Commands;
+using GaleLb.State.Rules;
 using GaleLb.State.Settings;
 
-namespace GaleLb.State.Rules;
+namespace GaleLb.State.Released;
 
 /// <summary>Refuses long names of services as long as a replica may run a release that refuses them.</summary>
 internal static class LongNameRules

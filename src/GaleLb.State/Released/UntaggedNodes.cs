@@ -1,8 +1,9 @@
 using System.Net;
+using GaleLb.State.Formats;
 using GaleLb.State.Nodes;
 using GaleLb.State.Texts;
 
-namespace GaleLb.State.Formats.Untagged;
+namespace GaleLb.State.Released;
 
 /// <summary>The encoding of nodes and their sources in state versions 1 to 7. It never changes.</summary>
 internal static class UntaggedNodes

@@ -1,9 +1,10 @@
+using GaleLb.State.Formats;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Texts;
 
-namespace GaleLb.State.Formats.Untagged;
+namespace GaleLb.State.Released;
 
 /// <summary>The encoding of a service in state versions 1 to 7. It never changes.</summary>
 internal static class UntaggedService

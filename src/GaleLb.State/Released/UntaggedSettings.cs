@@ -1,9 +1,10 @@
+using GaleLb.State.Formats;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Settings;
 using GaleLb.State.Texts;
 
-namespace GaleLb.State.Formats.Untagged;
+namespace GaleLb.State.Released;
 
 /// <summary>The encoding of settings in state versions 1 to 7. It never changes.</summary>
 internal static class UntaggedSettings

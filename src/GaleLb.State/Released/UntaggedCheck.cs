@@ -1,7 +1,8 @@
+using GaleLb.State.Formats;
 using GaleLb.State.Services;
 using GaleLb.State.Texts;
 
-namespace GaleLb.State.Formats.Untagged;
+namespace GaleLb.State.Released;
 
 /// <summary>The encoding of a health check in state versions 1 to 7. It never changes.</summary>
 internal static class UntaggedCheck

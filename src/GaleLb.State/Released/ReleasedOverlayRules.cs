@@ -2,10 +2,11 @@ using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Nodes;
+using GaleLb.State.Rules;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
-namespace GaleLb.State.Rules;
+namespace GaleLb.State.Released;
 
 /// <summary>
 /// Replaces the baseline without guards, as the second part of a bootstrap does, and as staged settings did before state version

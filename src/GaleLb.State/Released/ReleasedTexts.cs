@@ -1,4 +1,6 @@
-namespace GaleLb.State.Texts;
+using GaleLb.State.Texts;
+
+namespace GaleLb.State.Released;
 
 /// <summary>
 /// The sentences in states before version 6. Replicas of earlier releases store the same ones, so never change them. To correct a sentence,
