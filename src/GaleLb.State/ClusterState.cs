@@ -187,7 +187,7 @@ public sealed record ClusterState
     /// <summary>Whether the settings are still the incomplete ones of a bootstrap with <see cref="Bootstrap.PartialOrigin"/>.</summary>
     public bool IsBootstrapIncomplete => IsBootstrapped
         && EventsAfter(SettingsLastChange.Previous())
-            .FirstOrDefault() is { Kind: EventKind.ClusterFounded, Origin: Bootstrap.PartialOrigin };
+            .FirstOrDefault() is { Kind: EventKind.ClusterFounded, Origin.Kind: OriginKind.PartialBootstrap };
 
     /// <summary>Returns the sources of a group, or those of the files if the name is empty.</summary>
     public ImmutableArray<NodeSource> SourcesOf(string group) =>

@@ -223,6 +223,9 @@ public static class StateVersions
     /// <summary>One entry creates a cluster with its state version and its whole file.</summary>
     public const uint Founding = 12;
 
+    /// <summary>Commands and events store the parts of their origin as fields, and no longer as one text.</summary>
+    public const uint OriginFields = 12;
+
     /// <summary>What operators get with each version above the floor, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [

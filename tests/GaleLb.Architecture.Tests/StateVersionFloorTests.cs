@@ -33,7 +33,8 @@ public sealed partial class StateVersionFloorTests
     {
         string[] allowed =
         [
-            "Formats/DefinitionFormats.cs", "Texts/CurrentTexts.cs", "Texts/StateText.cs", "Rules/CommandRules.cs", "Rules/StagingRules.cs",
+            "Formats/DefinitionFormats.cs", "Texts/CurrentTexts.cs", "Texts/StateText.cs", "Events/EventOrigin.cs",
+            "Rules/CommandRules.cs", "Rules/StagingRules.cs",
         ];
 
         Repository.Files("src", "*.cs").Where(path => !path.StartsWith(State + "Released/", StringComparison.Ordinal))

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Decisions.Leases;
 using GaleLb.Simulation.Tests.Leases;
-using GaleLb.State;
 using GaleLb.State.Addresses;
 
 namespace GaleLb.Simulation.Tests;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.State.Commands;
+using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
@@ -15,6 +16,8 @@ internal sealed class Cluster
     public static readonly ServiceDefinition Web = Service("web", 8080);
 
     public static readonly NodeList AllNodes = new([new("*")]);
+
+    public static readonly EventOrigin Rest = EventOrigin.OfRequest(IPAddress.Loopback, "deploy");
 
     private readonly ClusterStateMachine _machine = new();
 

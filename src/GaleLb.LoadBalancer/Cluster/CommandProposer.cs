@@ -136,7 +136,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
         }
     }
 
-    private CommandEnvelope Sign(CommandEnvelope envelope) => envelope with { Origin = EventOrigin.Sign(envelope.Origin, replica.Self) };
+    private CommandEnvelope Sign(CommandEnvelope envelope) => envelope with { Origin = envelope.Origin.At(replica.Self) };
 
     private static bool LeadsToFloor(Command command) => command is FoundCluster or Bootstrap or RaiseStateVersion;
 

@@ -12,6 +12,7 @@ using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Events;
 using GaleLb.State.Log;
 using GaleLb.State.Settings;
 
@@ -60,6 +61,8 @@ internal sealed class FileReloader(
 
     /// <summary>Does the same, but fails and withdraws a changed check or port that no node passes.</summary>
     public Task<ReloadResult> ReloadIfChecksPassAsync(CancellationToken stop) => ReloadAsync(requiresChecks: true, stop);
+
+    private EventOrigin Origin => EventOrigin.OfFile("reload", replica.Self);
 
     private async Task<ReloadResult> ReloadAsync(bool requiresChecks, CancellationToken stop)
     {
@@ -228,7 +231,7 @@ internal sealed class FileReloader(
     {
         ChangedServices changed = pending.Of(command: null, index);
         if (requiresChecks)
-            return await pending.RequireAsync(changed, replica.Self, $"reload {replica.Self}", stop);
+            return await pending.RequireAsync(changed, replica.Self, Origin, stop);
         lines.AddRange(await pending.AwaitAsync(changed, pending.UsualTimeout, stop));
         return null;
     }
@@ -249,7 +252,7 @@ internal sealed class FileReloader(
             return new CommandResult(null, excess, Unknown: false);
         using TimeLimit timeout = new(ProposalTimeout, Time, stop);
         return await proposer.SubmitAsync(
-            new CommandEnvelope(command) { Origin = $"reload {replica.Self}", IfMatch = state.SettingsLastChange }, timeout.Token);
+            new CommandEnvelope(command) { Origin = Origin, IfMatch = state.SettingsLastChange }, timeout.Token);
     }
 
     private void EndFinishedSecurityChange()

@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Events;
 using GaleLb.State.Log;
 using GaleLb.State.Settings;
 
@@ -39,7 +40,8 @@ internal sealed class MajorityFileRecorder(
         ReloadSettings command = new(state.Baseline, files.List(), MemberId.None, File: nothing, Edited: nothing);
         using TimeLimit timeout = new(ProposalTimeout, Time, stop);
         CommandResult result = await proposer.SubmitAsync(
-            new CommandEnvelope(command) { Origin = $"replica {replica.Self}", IfMatch = state.SettingsLastChange }, timeout.Token);
+            new CommandEnvelope(command) { Origin = EventOrigin.OfFile("replica", replica.Self), IfMatch = state.SettingsLastChange },
+            timeout.Token);
         if (result.Answer is { IsOk: true })
         {
             Log.LogWarning("A majority of the replicas runs with a file that is not applied; they serve with the settings in the log");

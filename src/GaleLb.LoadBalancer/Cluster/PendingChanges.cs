@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.Platform;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Events;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
@@ -58,7 +59,7 @@ internal sealed class PendingChanges(
     }
 
     /// <summary>Lets the changes take effect whatever their results are. Returns the entry of that; null if there is none.</summary>
-    public async Task<LogIndex?> ForceAsync(ChangedServices changed, string origin)
+    public async Task<LogIndex?> ForceAsync(ChangedServices changed, EventOrigin origin)
     {
         Batch forced = new([.. StillPending(changed, store.State).Select(s => new RetryCheck(s.Name, s.CheckChange, Force: true))]);
         return forced.Commands.IsEmpty ? null : (await SubmitAsync(new CommandEnvelope(forced) { Origin = origin })).Answer?.Index;
@@ -73,7 +74,7 @@ internal sealed class PendingChanges(
 
     /// <summary>Withdraws the changes that no node passes. Returns why the request fails; null if all are in effect.</summary>
     /// <param name="member">The replica whose file has the changes, or none.</param>
-    public async Task<string?> RequireAsync(ChangedServices changed, MemberId member, string origin, CancellationToken cancellation)
+    public async Task<string?> RequireAsync(ChangedServices changed, MemberId member, EventOrigin origin, CancellationToken cancellation)
     {
         await AwaitAsync(changed, RequiredTimeout, cancellation);
         for (int attempt = 1; ; attempt++)

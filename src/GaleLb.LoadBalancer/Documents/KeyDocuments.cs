@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using GaleLb.Api;
 using GaleLb.Configuration.Writing;
-using GaleLb.State;
 using GaleLb.State.Keys;
 using GaleLb.State.Services;
 

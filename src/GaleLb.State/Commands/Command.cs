@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.State.Events;
 using GaleLb.State.Log;
 using GaleLb.State.Settings;
 
@@ -26,7 +27,7 @@ public sealed record Bootstrap(ClusterId ClusterId, ulong HashSeed, ClusterSetti
     /// The origin of a bootstrap with a part of the leader's configuration file, because the first state version cannot store the rest.
     /// Once the state version allows it, the leader repeats the command with the whole file.
     /// </summary>
-    public const string PartialOrigin = "leader, in part";
+    public static readonly EventOrigin PartialOrigin = new("leader, in part", OriginKind.PartialBootstrap);
 }
 
 /// <summary>

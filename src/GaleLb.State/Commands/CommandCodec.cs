@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using GaleLb.State.Events;
 using GaleLb.State.Formats;
 using GaleLb.State.Log;
 using GaleLb.State.Texts;
@@ -17,6 +18,9 @@ public static partial class CommandCodec
 
     /// <summary>With tagged fields. The former version stays valid, since a command can be under way when the version is raised.</summary>
     private const byte TaggedFormatVersion = 2;
+
+    /// <summary>With tagged fields, and with the fields of the origin.</summary>
+    private const byte OriginFormatVersion = 3;
     private const int LogTimeOffset = 1;
     private const int WallTimeOffset = 9;
     private const int StampEnd = 17;
@@ -30,7 +34,7 @@ public static partial class CommandCodec
             throw new ArgumentException($"State version {stateVersion} cannot store the key {key}.", nameof(envelope));
         CanonicalWriter writer = new();
         FieldCodec codec = Writing(writer, stateVersion);
-        Envelope(ref codec, envelope);
+        Envelope(ref codec, envelope, FormatOf(stateVersion));
         return writer.ToArray();
     }
 
@@ -46,7 +50,7 @@ public static partial class CommandCodec
         try
         {
             error = null;
-            return Envelope(ref codec, null);
+            return Envelope(ref codec, null, FormatOf(stateVersion));
         }
         catch (InvalidDataException) when (codec.Error is not null)
         {
@@ -61,8 +65,8 @@ public static partial class CommandCodec
     /// <exception cref="InvalidDataException">The bytes are too short for a command, or have another version.</exception>
     public static byte[] Stamp(ReadOnlySpan<byte> command, LogTime logTime, long wallTimeMs)
     {
-        if (command.Length <= StampEnd || command[0] is not (FormatVersion or TaggedFormatVersion))
-            throw new InvalidDataException($"command: a command of format version {FormatVersion} or {TaggedFormatVersion} expected.");
+        if (command.Length <= StampEnd || command[0] is < FormatVersion or > OriginFormatVersion)
+            throw new InvalidDataException($"command: a command of format version {FormatVersion} to {OriginFormatVersion} expected.");
         byte[] stamped = command.ToArray();
         BinaryPrimitives.WriteInt64LittleEndian(stamped.AsSpan(LogTimeOffset), logTime.Milliseconds);
         BinaryPrimitives.WriteInt64LittleEndian(stamped.AsSpan(WallTimeOffset), wallTimeMs);
@@ -112,9 +116,15 @@ public static partial class CommandCodec
     private static FieldCodec Writing(CanonicalWriter writer, uint stateVersion) =>
         new(writer, ClusterState.StateVersionMax) { IsFormerCommand = stateVersion <= LastUntagged };
 
-    private static CommandEnvelope Envelope(scoped ref FieldCodec codec, CommandEnvelope? value)
+    private static byte FormatOf(uint stateVersion) => stateVersion switch
     {
-        byte newest = codec.IsTagged ? TaggedFormatVersion : FormatVersion;
+        >= StateVersions.OriginFields => OriginFormatVersion,
+        > LastUntagged => TaggedFormatVersion,
+        _ => FormatVersion,
+    };
+
+    private static CommandEnvelope Envelope(scoped ref FieldCodec codec, CommandEnvelope? value, byte newest)
+    {
         byte version = codec.U8(newest);
         if (version < FormatVersion || version > newest)
             throw codec.Bad(new(TextCode.FormatVersion, newest, version));
@@ -123,9 +133,9 @@ public static partial class CommandCodec
         if (!codec.IsWriting && logTime.Milliseconds < 0)
             throw codec.Bad(new(TextCode.BadTime, logTime.Milliseconds));
         long wallTime = codec.I64(value?.WallTimeMs);
-        string origin = codec.Text(value?.Origin);
-        if (!codec.IsWriting && origin.Length > CommandEnvelope.OriginMax)
-            throw codec.Bad(new(TextCode.OriginTooLong, CommandEnvelope.OriginMax, origin.Length));
+        EventOrigin origin = EventOrigin.Fields(ref codec, value?.Origin, hasFields: version == OriginFormatVersion);
+        if (!codec.IsWriting && origin.ToString().Length is > CommandEnvelope.OriginMax and var length)
+            throw codec.Bad(new(TextCode.OriginTooLong, CommandEnvelope.OriginMax, length));
         string? key = codec.OptionalText(value?.IdempotencyKey);
         if (!codec.IsWriting && key?.Length > CommandEnvelope.IdempotencyKeyMax)
             throw codec.Bad(new(TextCode.KeyTooLong, CommandEnvelope.IdempotencyKeyMax, key.Length));

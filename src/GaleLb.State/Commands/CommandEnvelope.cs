@@ -1,3 +1,4 @@
+using GaleLb.State.Events;
 using GaleLb.State.Log;
 
 namespace GaleLb.State.Commands;
@@ -17,8 +18,7 @@ public sealed record CommandEnvelope(Command Command)
     /// <summary>The leader's wall-clock time in Unix milliseconds, for display only.</summary>
     public long WallTimeMs { get; init; }
 
-    /// <summary>The source of the command, such as "leader" or "rest 10.0.0.1".</summary>
-    public string Origin { get; init; } = "leader";
+    public EventOrigin Origin { get; init; } = "leader";
 
     /// <summary>A repeated request with the same key gets the first response and changes nothing.</summary>
     public string? IdempotencyKey { get; init; }

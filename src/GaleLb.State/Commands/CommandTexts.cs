@@ -25,7 +25,7 @@ public static class CommandTexts
 
     private static IEnumerable<(string Field, string Text, int LengthMax)> Of(CommandEnvelope envelope) =>
     [
-        ("origin", envelope.Origin, CommandEnvelope.OriginMax),
+        ("origin", envelope.Origin.ToString(), CommandEnvelope.OriginMax),
         ("idempotency_key", envelope.IdempotencyKey ?? "", CommandEnvelope.IdempotencyKeyMax),
         .. Of(envelope.Command),
     ];

@@ -55,7 +55,7 @@ public enum EventKind : byte
 /// <paramref name="Origin"/> is the source of the change, and <paramref name="Text"/> the reason for it.
 /// </summary>
 public sealed record StateEvent(
-    LogIndex Index, LogTime LogTime, long WallTimeMs, EventKind Kind, string Subject, string Origin, StateText Text)
+    LogIndex Index, LogTime LogTime, long WallTimeMs, EventKind Kind, string Subject, EventOrigin Origin, StateText Text)
 {
     public string Cause => Text.ToString();
 

@@ -66,12 +66,8 @@ internal static class RestoreRules
     {
         if (state.ClusterId == saved.ClusterId)
             return "the backup is of this cluster";
-        if (state.Events.FindLast(e => !IsAboutMembers(e) && e.Origin.StartsWith("rest ", StringComparison.Ordinal))
-            is { } change)
-        {
+        if (state.Events.FindLast(e => !IsAboutMembers(e) && e.Origin.Kind == OriginKind.Request) is { } change)
             return $"a request has changed it at index {change.Index}";
-        }
-
         if (state.Nodes.Values.FirstOrDefault(node => !node.IsStatic && saved.FindNode(node.Name) is null) is { } unknown)
             return $"it has the node '{unknown.Name}', which the backup lacks";
         return !state.Nodes.IsEmpty && state.LogTime.Milliseconds > NewForMs ? "it has nodes, and has run for more than an hour" : null;

@@ -179,7 +179,8 @@ public static partial class StateSnapshotCodec
     {
         StateEvent read = new(
             codec.Index(value?.Index), codec.Time(value?.LogTime), codec.I64(value?.WallTimeMs), EventKind(ref codec, value?.Kind),
-            codec.Text(value?.Subject), codec.Text(value?.Origin), codec.StateText(value?.Text));
+            codec.Text(value?.Subject), EventOrigin.Fields(ref codec, value?.Origin, codec.StateVersion >= StateVersions.OriginFields),
+            codec.StateText(value?.Text));
         if (read.Kind != Events.EventKind.MemberOrdered || codec.StateVersion < StateVersions.MemberRequests)
             return read;
         MemberRequestKind request = (MemberRequestKind)codec.U8((byte?)value?.MemberRequest);

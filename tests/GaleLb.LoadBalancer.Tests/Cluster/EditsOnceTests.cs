@@ -45,7 +45,7 @@ public sealed class EditsOnceTests : IAsyncLifetime
         await ReloadAsync(Late, Limited);
 
         Service.Allow.Should().BeEmpty();
-        _cluster.State.Events[^1].Should().Match<StateEvent>(e => e.Subject == "file" && e.Origin.Contains($"{Late.Replica.Self}"));
+        _cluster.State.Events[^1].Should().Match<StateEvent>(e => e.Subject == "file" && e.Origin.Replica == Late.Replica.Self);
         Late.Findings.Texts().Should().ContainSingle().Which.Should().Match("*differs from it in services.web.allow*galectl apply*");
     }
 

@@ -14,7 +14,6 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
-using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -339,13 +338,13 @@ public sealed class FileReloaderTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(0, "test", true, "this replica has no leader")]
-    [InlineData(ClusterState.StateVersionMax, "test", false, "this replica has no leader")]
-    [InlineData(ClusterState.StateVersionFloor - 1, "test", true, CommandProposer.BelowFloor)]
-    [InlineData(ClusterState.StateVersionMax, Bootstrap.PartialOrigin, true, "the cluster has only a part of its first file")]
-    public async Task Reload_ClusterCannotTakeIt_FailsWithTheReason(uint version, string origin, bool hasLeader, string reason)
+    [InlineData(0, false, true, "this replica has no leader")]
+    [InlineData(ClusterState.StateVersionMax, false, false, "this replica has no leader")]
+    [InlineData(ClusterState.StateVersionFloor - 1, false, true, CommandProposer.BelowFloor)]
+    [InlineData(ClusterState.StateVersionMax, true, true, "the cluster has only a part of its first file")]
+    public async Task Reload_ClusterCannotTakeIt_FailsWithTheReason(uint version, bool isPartial, bool hasLeader, string reason)
     {
-        await CreateClusterAsync(version, origin);
+        await CreateClusterAsync(version, isPartial);
         _replica.Confirms = hasLeader;
         await EditAsync(Web + Db);
 
@@ -355,11 +354,11 @@ public sealed class FileReloaderTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(0, "test")]
-    [InlineData(ClusterState.StateVersionMax, Bootstrap.PartialOrigin)]
-    public async Task Round_BeforeTheBootstrapIsComplete_WarnsOfNoDifference(uint version, string origin)
+    [InlineData(0, false)]
+    [InlineData(ClusterState.StateVersionMax, true)]
+    public async Task Round_BeforeTheBootstrapIsComplete_WarnsOfNoDifference(uint version, bool isPartial)
     {
-        await CreateClusterAsync(version, origin);
+        await CreateClusterAsync(version, isPartial);
 
         await EditAsync(Web + Db);
 
@@ -598,7 +597,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     }
 
     /// <param name="version">The state version; 0 for an empty log.</param>
-    private Task CreateClusterAsync(uint version, string origin = "test")
+    private Task CreateClusterAsync(uint version, bool isPartial = false)
     {
         _store = new StateStore(new LogClock(new ManualTime()));
         _replica = new SoleReplica(_store)
@@ -607,7 +606,8 @@ public sealed class FileReloaderTests : IAsyncLifetime
         };
         if (version > 0)
         {
-            _replica.Apply(new CommandEnvelope(new Bootstrap(new ClusterId(0xC1), 42, Settings(Web))) { Origin = origin });
+            CommandEnvelope bootstrap = new(new Bootstrap(new ClusterId(0xC1), 42, Settings(Web)));
+            _replica.Apply(isPartial ? bootstrap with { Origin = Bootstrap.PartialOrigin } : bootstrap);
             _replica.Apply(new RaiseStateVersion(version));
         }
 

@@ -115,7 +115,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
 
         await AnswerAsync(new(Expel()) { Origin = new string('x', length) });
 
-        _side.State.EventsAfter(before).First().Origin.Should().Be(origin);
+        _side.State.EventsAfter(before).First().Origin.ToString().Should().Be(origin);
     }
 
     [Theory]

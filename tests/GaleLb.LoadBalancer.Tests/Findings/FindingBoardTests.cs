@@ -4,7 +4,6 @@ using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Log;

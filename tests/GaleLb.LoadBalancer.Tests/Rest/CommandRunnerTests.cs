@@ -3,7 +3,6 @@ using GaleLb.LoadBalancer.Tests.Rest.Resources;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Nodes;
 using Microsoft.AspNetCore.Http;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;

@@ -6,8 +6,6 @@ using GaleLb.Platform.Credentials;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;
-using GaleLb.State;
-using GaleLb.State.Commands;
 using Grpc.Core;
 using Grpc.Health.V1;
 using Grpc.HealthCheck;

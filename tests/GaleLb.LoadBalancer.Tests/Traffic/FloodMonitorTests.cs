@@ -2,8 +2,6 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.LoadBalancer.Traffic;
-using GaleLb.State;
-using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Tests.Traffic;
 

@@ -164,7 +164,7 @@ public sealed class CommandCodecTests
     {
         LogTime = new LogTime(12_345),
         WallTimeMs = 1_700_000_000_000,
-        Origin = "rest 10.0.0.1",
+        Origin = Cluster.Rest.At(new MemberId(0x11)),
         IdempotencyKey = command is UnbanNode ? null : "key",
         IfMatch = command is UnbanNode ? null : new LogIndex(3),
     };

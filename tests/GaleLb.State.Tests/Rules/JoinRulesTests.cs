@@ -119,8 +119,8 @@ public sealed class JoinRulesTests
     [Fact]
     public void Restore_IntoAClusterThatMachinesHaveOnlyJoined_NeedsNoForce()
     {
-        _cluster.Apply(new CommandEnvelope(new AddJoinToken(A with { Name = "c" }, ValidityMs)) { Origin = "rest 127.0.0.1" });
-        _cluster.Apply(new CommandEnvelope(new InviteReplica(Second, A)) { Origin = "rest 10.0.0.2" });
+        _cluster.Apply(new CommandEnvelope(new AddJoinToken(A with { Name = "c" }, ValidityMs)) { Origin = Cluster.Rest });
+        _cluster.Apply(new CommandEnvelope(new InviteReplica(Second, A)) { Origin = Cluster.Rest });
         ClusterState saved = Cluster.BootstrappedAt(StateVersions.JoinTokens).State with { ClusterId = new ClusterId(0xBAC) };
 
         _cluster.Apply(RestoreState.Of(saved, force: false)).IsOk.Should().BeTrue();

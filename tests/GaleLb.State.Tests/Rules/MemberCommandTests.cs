@@ -15,10 +15,10 @@ public sealed class MemberCommandTests
         cluster.Apply(new RaiseStateVersion(2)).IsOk.Should().BeTrue();
         ClusterState before = cluster.Wait(10).State;
 
-        cluster.Apply(new CommandEnvelope(Removal) { Origin = "rest 10.98.2.9" }).IsOk.Should().BeTrue();
+        cluster.Apply(new CommandEnvelope(Removal) { Origin = Cluster.Rest }).IsOk.Should().BeTrue();
 
         cluster.State.Events[^1].Should().Be(new StateEvent(
-            before.AppliedIndex.Next(), new LogTime(10), 1_700_000_000_010, EventKind.MemberOrdered, Removal.Member, "rest 10.98.2.9",
+            before.AppliedIndex.Next(), new LogTime(10), 1_700_000_000_010, EventKind.MemberOrdered, Removal.Member, Cluster.Rest,
             Removal.Text));
         (cluster.State with { AppliedIndex = before.AppliedIndex, LogTime = before.LogTime, Events = before.Events }).Should().Be(before);
     }

@@ -356,6 +356,6 @@ public sealed class NodeLifecycleTests
         StateEvent down = cluster.State.Events.Single(e => e.Kind == EventKind.NodeDown);
         down.Cause.Should().Be("no heartbeat within checks_timeout, failure 1 of 2");
         down.Index.Value.Should().BeGreaterThan(0);
-        down.Origin.Should().Be("leader");
+        down.Origin.Source.Should().Be("leader");
     }
 }

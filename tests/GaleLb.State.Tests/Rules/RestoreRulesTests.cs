@@ -76,7 +76,7 @@ public sealed class RestoreRulesTests
         ClusterState saved = Old().State;
         Cluster cluster = use == "the backup is of this cluster" ? Old() : Fresh();
         if (use == "a request has changed it")
-            cluster.Apply(new CommandEnvelope(new BlockClients(Noise, null, "")) { Origin = "rest 127.0.0.1" });
+            cluster.Apply(new CommandEnvelope(new BlockClients(Noise, null, "")) { Origin = Cluster.Rest });
         else if (use == "which the backup lacks")
             cluster.Route("other", "10.0.9.9");
         else if (use == "more than an hour")
@@ -192,7 +192,7 @@ public sealed class RestoreRulesTests
     public void Restore_OldClusterThatHasOnlyAdmittedMembers_NeedsNoForce()
     {
         Cluster fresh = Fresh().Wait(3_600_001);
-        fresh.Apply(new CommandEnvelope(new RecordMemberCommand("lb-2", "admit")) { Origin = "rest 127.0.0.1" }).IsOk.Should().BeTrue();
+        fresh.Apply(new CommandEnvelope(new RecordMemberCommand("lb-2", "admit")) { Origin = Cluster.Rest }).IsOk.Should().BeTrue();
 
         fresh.Apply(RestoreState.Of(Old().State, force: false)).IsOk.Should().BeTrue();
     }

@@ -3,7 +3,6 @@ using GaleLb.Api;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
-using GaleLb.State;
 using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 

@@ -1,6 +1,7 @@
 using GaleLb.Api;
 using GaleLb.Configuration;
 using GaleLb.State.Commands;
+using GaleLb.State.Events;
 
 namespace GaleLb.LoadBalancer.Rest.Requests;
 
@@ -11,7 +12,7 @@ namespace GaleLb.LoadBalancer.Rest.Requests;
 /// <param name="Wait">How long to wait until the kernels of all reachable replicas have the change; null to not wait.</param>
 /// <param name="Origin">The caller, for the event history.</param>
 internal sealed record RequestOptions(
-    Preconditions Conditions, string? IdempotencyKey, bool Force, bool DryRun, TimeSpan? Wait, string Origin)
+    Preconditions Conditions, string? IdempotencyKey, bool Force, bool DryRun, TimeSpan? Wait, EventOrigin Origin)
 {
     /// <summary>A parameter of requests that apply a file or a group.</summary>
     public const string RequireChecks = "require_checks";
@@ -56,7 +57,7 @@ internal sealed record RequestOptions(
         string? key = request.Headers["Idempotency-Key"].FirstOrDefault();
         if (key is { Length: 0 or > CommandEnvelope.IdempotencyKeyMax })
             throw Problem.Invalid("Idempotency-Key", $"1 to {CommandEnvelope.IdempotencyKeyMax} characters expected");
-        string origin = RequestOrigin.Of(request);
+        EventOrigin origin = RequestOrigin.Of(request);
         return new RequestOptions(conditions, key, force, dryRun, wait, origin) { RequiresChecks = requiresChecks, Overrides = overrides };
     }
 

@@ -219,7 +219,7 @@ internal sealed class ClusterApi(
         RequestOptions options = ReadOptions(request);
         MembersRequest asked = build(options);
         asked.DryRun = options.DryRun;
-        asked.Origin = options.Origin;
+        asked.Origin = options.Origin.ToString();
         asked.IdempotencyKey = options.IdempotencyKey ?? "";
         return await CarryOutAsync(asked, outcome, options, request.HttpContext.RequestAborted);
     }

@@ -71,7 +71,7 @@ internal sealed class ClusterConnectionApi(StateReader states, ClusterConnection
         ForwardingTable table = states.TableOf(states.State);
         ConnectionQuery query = Query(request, table);
         bool isDryRun = TableQuery.Flag(request, "dry_run");
-        string origin = RequestOrigin.Of(request);
+        string origin = RequestOrigin.Of(request).ToString();
         if (TableQuery.Flag(request, "surplus"))
             return Results.Json(await surplus.AnswerAsync(request, query, isDryRun, origin), RestJson.Answers.EndedConnectionsDocument);
         if (request.Query.ContainsKey("over"))

@@ -1,6 +1,5 @@
 using System.Net;
 using GaleLb.Api;
-using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Documents;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
@@ -16,7 +15,7 @@ internal sealed class EventDocuments(EventList history, Membership members)
 
     public EventDocument Of(StateEvent source)
     {
-        EventOrigin origin = EventOrigin.Read(source.Origin);
+        EventOrigin origin = source.Origin;
         string? machine = MachineOf(origin);
         string text = IsEmptyEntry(source) ? $"The leader wrote an empty entry in {source.Cause}" : EventSentence.Of(source, AddressOf);
         return new()
@@ -40,15 +39,15 @@ internal sealed class EventDocuments(EventList history, Membership members)
     {
         { Token: { } token } => $" (from {machine}, by token {token})",
         { Caller: not null } => $" (from {machine})",
-        { IsOfFile: true } => $" (from the file of {machine})",
+        { Kind: OriginKind.File } => $" (from the file of {machine})",
         _ => "",
     };
 
     /// <summary>A caller on loopback is on the machine of the replica that has taken its request.</summary>
     private string? MachineOf(EventOrigin origin)
     {
-        bool isOnReplica = origin.Caller is not { } caller || IPAddress.IsLoopback(caller);
-        return isOnReplica && origin.Replica is { } replica ? AddressOf(replica) : origin.Caller?.ToString();
+        bool isOnReplica = !IPAddress.TryParse(origin.Caller, out IPAddress? caller) || IPAddress.IsLoopback(caller);
+        return isOnReplica && !origin.Replica.IsNone ? AddressOf($"{origin.Replica}") : origin.Caller;
     }
 
     /// <summary>The state records each empty entry as an election, but only the first one of a term follows one.</summary>

@@ -1,5 +1,4 @@
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State;
 
 namespace GaleLb.LoadBalancer.Tests.Rest.Guards;
 

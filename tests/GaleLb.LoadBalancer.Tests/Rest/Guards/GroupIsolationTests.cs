@@ -83,7 +83,7 @@ public sealed class GroupIsolationTests
             Func<Task<string>> act = Pick<Func<Task<string>>>([RequestAsync, FollowAsync, DecideAsync]);
             if (random.Next(4) > 0)
                 return await act();
-            _late.AddRange((await cluster.DelayAsync(act)).OrderBy(envelope => envelope.Origin, StringComparer.Ordinal));
+            _late.AddRange((await cluster.DelayAsync(act)).OrderBy(envelope => envelope.Origin.Source, StringComparer.Ordinal));
             return "a delayed proposal";
         }
 

@@ -1,6 +1,5 @@
 using System.Net;
 using GaleLb.LoadBalancer.Rest.Guards;
-using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Services;

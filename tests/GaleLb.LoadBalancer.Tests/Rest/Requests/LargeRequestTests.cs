@@ -3,7 +3,6 @@ using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Rest.Requests;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
-using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Tests.Rest.Requests;
 

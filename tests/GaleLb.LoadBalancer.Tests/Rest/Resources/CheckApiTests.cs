@@ -2,8 +2,6 @@ using System.Text.Json;
 using GaleLb.LoadBalancer.Nodes.Heartbeats;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.State;
-using GaleLb.State.Commands;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Rest.Resources;

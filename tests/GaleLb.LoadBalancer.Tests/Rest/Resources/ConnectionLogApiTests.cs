@@ -5,8 +5,6 @@ using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Rest.Resources;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.State;
-using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using static GaleLb.LoadBalancer.Tests.Support.SampleRecords;
 

@@ -1,7 +1,6 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Rpc.V1;
 using GaleLb.State.Backups;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;

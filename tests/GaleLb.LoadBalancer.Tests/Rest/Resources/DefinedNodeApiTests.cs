@@ -1,5 +1,4 @@
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;

@@ -3,7 +3,6 @@ using GaleLb.Configuration.Options;
 using GaleLb.Decisions.Leases;
 using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;

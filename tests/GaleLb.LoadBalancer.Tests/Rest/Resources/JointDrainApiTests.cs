@@ -1,6 +1,4 @@
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State;
-using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Tests.Rest.Resources;
 

@@ -5,7 +5,6 @@ using GaleLb.Decisions.Leases;
 using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;

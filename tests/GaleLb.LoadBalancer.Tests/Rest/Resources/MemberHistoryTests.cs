@@ -4,7 +4,6 @@ using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Events;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest.Resources;

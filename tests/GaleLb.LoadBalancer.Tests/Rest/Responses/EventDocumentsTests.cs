@@ -148,7 +148,8 @@ public sealed class EventDocumentsTests
 
     private EventDocument Add(EventKind kind, string subject, StateText text, string origin = "test")
     {
-        StateEvent added = new(new LogIndex((ulong)_history.Count + 1), default, 0, kind, subject, origin, text);
+        StateEvent added = new(
+            new LogIndex((ulong)_history.Count + 1), default, 0, kind, subject, EventOrigin.FromReleasedText(origin), text);
         _history = _history.Add(added);
         Membership members = new([new Member(new MemberId(0x11), "10.0.0.1:9090", MemberRole.Voter)]);
         return new EventDocuments(_history, members).Of(added);
