@@ -36,9 +36,6 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
 {
     private const int Held = 100;
 
-    /// <summary>Releases before this state version cannot follow an upgraded member from the built-in engine.</summary>
-    private const int FollowsFromVersion = 6;
-
     private readonly List<string> _written = [];
 
     private ImmutableArray<IPEndPoint> Services => fixture.HasFailover
@@ -51,7 +48,6 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
     {
         await WriteThroughEachAsync();
         await WaitForServicesAsync();
-        bool mayWait = (await Cluster.Api(1).GetAsync("/api/v1/state")).GetProperty("state_version").GetInt32() < FollowsFromVersion;
         await using var held = new HeldConnections(TimeSpan.FromMilliseconds(500));
         await held.OpenAsync(Held, Services);
         await using var opened = new Load(
@@ -69,14 +65,9 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
         {
             (await Cluster.Replica(replica).TerminateAsync()).Should().Be(0);
             Cluster.StartReplica(replica);
-            await Eventually.HoldsAsync(
-                $"lb-{replica} is ready as the new release",
-                async () => await Cluster.Api(replica).IsReadyAsync() || (mayWait && await AsksToGoOnAsync(replica)));
-            if (!mayWait)
-            {
-                await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
-                await WriteThroughEachAsync();
-            }
+            await Eventually.HoldsAsync($"lb-{replica} is ready as the new release", () => Cluster.Api(replica).IsReadyAsync());
+            await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
+            await WriteThroughEachAsync();
         }
 
         await Cluster.MendAsync();
@@ -100,12 +91,6 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
 
     private Task<TimeSpan> WaitForServicesAsync() => Eventually.HoldsAsync("each service address answers", async () =>
         (await Task.WhenAll(Services.Select(service => ClientRequests.ManyAsync(service, 1)))).All(answers => answers[0].Failure is null));
-
-    private async Task<bool> AsksToGoOnAsync(int replica)
-    {
-        using var ready = await Cluster.Api(replica).SendAsync(HttpMethod.Get, "/readyz");
-        return (await ready.Content.ReadAsStringAsync()).Contains("upgrade the other replicas without waiting", StringComparison.Ordinal);
-    }
 
     /// <summary>Writes through each replica, with the galectl of both releases. Replicas of both releases must accept that.</summary>
     private async Task WriteThroughEachAsync()

@@ -43,7 +43,12 @@ public sealed class ClusterKeyTests(UnsecuredClusterFixture fixture) : ClusterTe
         Daemon.KillTogether([.. Cluster.AllReplicas.Select(Cluster.Replica)]);
         Cluster.StartReplica(1);
         await Eventually.HoldsAsync("root passes the access rules without a quorum", async () =>
-            (await TryWithinAsync("10s", "cluster", "hold")).Errors.Contains("no known leader", StringComparison.Ordinal));
+        {
+            // Unless it has a snapshot, the replica first asks for the state that it has not replayed yet.
+            string errors = (await TryWithinAsync("10s", "cluster", "hold")).Errors;
+            return errors.Contains("no known leader", StringComparison.Ordinal)
+                || errors.Contains("No leader could confirm", StringComparison.Ordinal);
+        });
     });
 
     private static Task<CommandResult> TryAsync(params string[] words) => TryWithinAsync("1m", words);
