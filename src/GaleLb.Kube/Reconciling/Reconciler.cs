@@ -4,6 +4,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
 using GaleLb.Platform;
+using GaleLb.State;
 
 namespace GaleLb.Kube.Reconciling;
 
@@ -13,9 +14,6 @@ namespace GaleLb.Kube.Reconciling;
 /// </summary>
 internal sealed class Reconciler
 {
-    /// <summary>An earlier state version rejects keys of the planned services, and a rejected service is removed.</summary>
-    private const uint StateVersionMin = 11;
-
     /// <summary>GaleLB is asked for changes this often.</summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WaitingInterval = TimeSpan.FromMilliseconds(100);
@@ -165,7 +163,8 @@ internal sealed class Reconciler
             return await WarnWithoutLeaderAsync(first, cancellation) ? TimeSpan.Zero : IdleInterval;
         _statuses.Told.Clear();
         _hadLeaderAt = _time.GetTimestamp();
-        if (status.Replica.StateVersion is not >= StateVersionMin)
+        // An earlier state version rejects keys of the planned services, and a rejected service is removed.
+        if (status.Replica.StateVersion is not >= ClusterState.StateVersionFloor)
         {
             Become(Role.BesideOlderCluster);
             _binding.Interrupt();
@@ -261,7 +260,8 @@ internal sealed class Reconciler
                 Role.Substitute => $"this instance writes the group {_options.Group}, because no other one does",
                 Role.WithoutSegment => "this instance writes nothing: its replica forwards on no private interface",
                 Role.BesideOlderCluster =>
-                    $"this instance writes nothing until the cluster has state version {StateVersionMin}; finish the upgrade of gale-lb",
+                    $"this instance writes nothing until the cluster has state version {ClusterState.StateVersionFloor}; finish the "
+                    + "upgrade of gale-lb",
                 _ => "this instance stands by",
             });
         }
