@@ -1,7 +1,5 @@
 using System.Net;
 using GaleLb.DataPlane.Kernel;
-using GaleLb.DataPlane.Layout;
-using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
