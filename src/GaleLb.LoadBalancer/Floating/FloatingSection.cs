@@ -45,10 +45,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
 
     private bool _hasResult;
     private bool _hasEverPassed;
-    private bool? _passes;
-
-    /// <summary>The number of results in a row that contradict <see cref="_passes"/>.</summary>
-    private int _streak;
+    private CheckCounter _counter;
 
     /// <summary>The passes in a row since results were last forgotten, as at a boot. It stays when it has reached rise.</summary>
     private int _firstPasses;
@@ -66,11 +63,11 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     public Tenure? Tenure { get; private set; }
 
     /// <summary>Whether the checks have failed fall times, and have not passed rise times since.</summary>
-    public bool HasFailed => _passes == false;
+    public bool HasFailed => _counter.State == CheckOutcome.Failed;
 
     /// <summary>Why the checks say nothing about the server, or will not after a restart; null if they do.</summary>
     public string? Doubt => _obstacle?.Reason
-        ?? (_isOnTrial && _passes == false ? $"the checks have not passed since they were changed: {_failure}" : _ofFile?.FileFault);
+        ?? (_isOnTrial && HasFailed ? $"the checks have not passed since they were changed: {_failure}" : _ofFile?.FileFault);
 
     private bool IsRising => HasChecks && _firstPasses < Definition.CheckInForce.Rise;
 
@@ -138,12 +135,12 @@ internal sealed class FloatingSection(FloatingDefinition definition)
         else
             _failure = result.Detail;
         CountSinceStart(passed);
-        bool isStarting = _passes is null && now < check.Tenure?.Since + TimeSpan.FromMilliseconds(Definition.StartTimeMs);
+        bool isStarting = _counter.State is null && now < check.Tenure?.Since + TimeSpan.FromMilliseconds(Definition.StartTimeMs);
         if (isStarting && !passed)
             return;
-        _streak = passed == _passes ? 0 : _streak + 1;
-        if (_passes is null || _streak >= (passed ? Definition.CheckInForce.Rise : Definition.CheckInForce.Fall))
-            (_passes, _streak) = (passed, 0);
+        // The first result decides at once. Only a candidate waits for more passes, by IsRising.
+        CountingRule rule = new(_counter.State is null ? 1 : Definition.CheckInForce.Rise, Definition.CheckInForce.Fall);
+        _counter = _counter.After(passed ? CheckOutcome.Passed : CheckOutcome.Failed, rule);
     }
 
     /// <summary>Returns what the checks say, and why they do not pass.</summary>
@@ -157,7 +154,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
             return (now < failedAt + RetryTime ? Suitability.Refuses : Suitability.Retries, _failure);
         if (Definition.StartsWithAddress && Tenure is null)
             return (Suitability.Passes, "");
-        if (_passes != false)
+        if (!HasFailed)
             return Tenure is null ? JudgeCandidate() : (Suitability.Passes, "");
         if (_isOnTrial)
             return (WithoutEvidence(), _failure);
@@ -170,13 +167,13 @@ internal sealed class FloatingSection(FloatingDefinition definition)
             _firstPasses = passed ? _firstPasses + 1 : 0;
         // After a boot, the server may start later than its checks. Those failures must not keep it from a free address.
         if (passed && !_hasEverPassed)
-            (_hasEverPassed, _passes) = (true, null);
+            (_hasEverPassed, _counter) = (true, default);
     }
 
     /// <summary>No address fails back to a server that is about to fail, or that has only just started.</summary>
     private (Suitability Suitability, string Detail) JudgeCandidate()
     {
-        if (_streak > 0)
+        if (_counter.Last == CheckOutcome.Failed)
             return (Suitability.Retries, _failure);
         return (IsRising ? Suitability.Retries : Suitability.Passes, "");
     }
@@ -184,7 +181,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
     /// <summary>A holder gives way only to a server that is known to work. None that needs the address is.</summary>
     private Suitability WithoutEvidence() => (Tenure, Definition) switch
     {
-        (not null, { StartsWithAddress: true }) when _passes == true || _isOnTrial => Suitability.Unknown,
+        (not null, { StartsWithAddress: true }) when _counter.State == CheckOutcome.Passed || _isOnTrial => Suitability.Unknown,
         (not null, { StaysIfAllFail: true }) => Suitability.LastResort,
         (null, { StaysIfAllFail: true }) when _obstacle is { CanHold: true } => Suitability.LastResort,
         _ => Suitability.Yields,
@@ -195,24 +192,24 @@ internal sealed class FloatingSection(FloatingDefinition definition)
         if (Tenure is null)
             Forget();
         else
-            _isOnTrial |= _passes == true && _streak == 0;
+            _isOnTrial |= _counter is { State: CheckOutcome.Passed, Last: CheckOutcome.Passed };
     }
 
-    private void Forget() => (_hasResult, _passes, _streak, _firstPasses) = (false, null, 0, 0);
+    private void Forget() => (_hasResult, _counter, _firstPasses) = (false, default, 0);
 
     private Tenure Begin(ulong epoch, TimeSpan now)
     {
         // The address was in use before this section had its first result.
         _isOnTrial = !_hasResult && _generation == 0;
         if (Definition.StartsWithAddress)
-            _passes = null;
+            _counter = default;
         return new Tenure(epoch, now);
     }
 
     private void End(TimeSpan now)
     {
         (Tenure, _isOnTrial) = (null, false);
-        if (_passes == false && Definition.StartsWithAddress)
+        if (HasFailed && Definition.StartsWithAddress)
             _failedAt = now;
     }
 }
