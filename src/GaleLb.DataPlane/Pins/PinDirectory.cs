@@ -164,7 +164,20 @@ internal sealed class PinDirectory(string path)
     {
         if (!Directory.Exists(BpfFs))
             throw new DataPlaneException($"{BpfFs} does not exist: the kernel lacks BPF, or /sys is not mounted");
-        if (LibC.mount("bpf", BpfFs, "bpf", 0, "mode=700") != 0)
-            throw new DataPlaneException(BpfException.LastError($"mount the BPF file system at {BpfFs} (needs CAP_SYS_ADMIN)").Message);
+        // A second mount would hide the pins of a process that starts at the same moment, so both lock the mount point.
+        int point = LibC.open(BpfFs, LibC.OpenCloseOnExec);
+        if (point < 0)
+            throw new DataPlaneException(BpfException.LastError($"open {BpfFs}").Message);
+        try
+        {
+            if (LibC.flock(point, LibC.LockExclusive) != 0)
+                throw new DataPlaneException(BpfException.LastError($"lock {BpfFs}").Message);
+            if (!IsBpfFs(BpfFs) && LibC.mount("bpf", BpfFs, "bpf", 0, "mode=700") != 0)
+                throw new DataPlaneException(BpfException.LastError($"mount the BPF file system at {BpfFs} (needs CAP_SYS_ADMIN)").Message);
+        }
+        finally
+        {
+            _ = LibC.close(point);
+        }
     }
 }
