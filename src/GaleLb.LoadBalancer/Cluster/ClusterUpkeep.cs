@@ -21,6 +21,9 @@ internal sealed class ClusterUpkeep(
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long a new cluster waits for the version of a member. It would otherwise begin as one that is being upgraded.</summary>
+    private static readonly TimeSpan IntroductionWait = TimeSpan.FromSeconds(10);
+
     /// <summary>Trying a large file takes time from the decisions about nodes.</summary>
     private static readonly TimeSpan SwitchInterval = TimeSpan.FromSeconds(1);
 
@@ -36,6 +39,9 @@ internal sealed class ClusterUpkeep(
     /// <summary>The founding that this replica has proposed, until its entries for older programs are committed.</summary>
     private FoundCluster? _founding;
 
+    /// <summary>When this replica first could have founded the cluster.</summary>
+    private long? _firstChanceAt;
+
     /// <summary>
     /// Founds the cluster with one entry. If a member cannot read that, or the rules refuse the file, the cluster begins in the first state
     /// version with what that supports. The rest follows once the version has been raised.
@@ -44,6 +50,9 @@ internal sealed class ClusterUpkeep(
     {
         // A witness passes leadership on. Its file may lack the services.
         if (identity.IsWitness)
+            return;
+        _firstChanceAt ??= time.GetTimestamp();
+        if (CommonVersion(replica.Status) is null && time.GetElapsedTime(_firstChanceAt.Value) < IntroductionWait)
             return;
         Span<byte> random = stackalloc byte[16];
         RandomNumberGenerator.Fill(random);
@@ -107,12 +116,14 @@ internal sealed class ClusterUpkeep(
     /// <summary>Returns the state version to propose; null if none is due. Neither a pin nor a member keeps it below the floor.</summary>
     private uint? DueVersion(ReplicaStatus status)
     {
-        ClusterState state = store.State;
-        uint? common = versions.Current.IsHeld ? null : SupportedVersions.Due(
-            state, store.VersionMax, status.Membership, status.Self, network.Directory,
-            network.Directory.All.Where(peer => identity.Peers.Contains(peer.Address) && network.IsReachable(peer)));
-        return state.IsBelowFloor ? Math.Max(common ?? 0, ClusterState.StateVersionFloor) : common;
+        uint? common = versions.Current.IsHeld ? null : CommonVersion(status);
+        return store.State.IsBelowFloor ? Math.Max(common ?? 0, ClusterState.StateVersionFloor) : common;
     }
+
+    /// <inheritdoc cref="SupportedVersions.Due"/>
+    private uint? CommonVersion(ReplicaStatus status) => SupportedVersions.Due(
+        store.State, store.VersionMax, status.Membership, status.Self, network.Directory,
+        network.Directory.All.Where(peer => identity.Peers.Contains(peer.Address) && network.IsReachable(peer)));
 
     /// <summary>Returns whether all members have machine_only, if that is known and the log says otherwise; otherwise null.</summary>
     private bool? DueMachineOnly(Membership membership)

@@ -44,12 +44,25 @@ public sealed class FoundingTests : IAsyncDisposable
         _side.Told.Lines.Should().BeEmpty();
     }
 
+    [Fact]
+    public async Task Round_MemberIntroducesItselfLate_StillFoundsInTheNewestVersion()
+    {
+        Meet(version: null);
+        await _side.RunAsync(9);
+        _side.Meet(new Introduction { MemberId = 0x22, Address = OtherAddress, StateVersionMax = ClusterState.StateVersionMax });
+
+        await _side.RoundAsync();
+
+        Kinds.Should().Equal(CommandKind.FoundCluster);
+    }
+
     [Theory]
-    [InlineData(ClusterState.StateVersionFloor)]
-    [InlineData(null)]
-    public async Task Round_MemberOfTheFloorOrUnknown_BootstrapsInTwoParts(uint? theirs)
+    [InlineData(ClusterState.StateVersionFloor, 0)]
+    [InlineData(null, 10)]
+    public async Task Round_MemberOfTheFloorOrLongUnknown_BootstrapsInTwoParts(uint? theirs, int seconds)
     {
         Meet(theirs);
+        await _side.RunAsync(seconds);
 
         await _side.RoundAsync();
         (_side.State.IsBootstrapIncomplete, ClusterSettingsStatus.Of(_side.State))
