@@ -6,7 +6,7 @@ public static class ApiPhrases
     /// <summary>Stands for the name of the file in messages about a request's body.</summary>
     public const string BodyName = "body";
 
-    /// <summary>Occurs in the rejection of a service whose addresses the group has not claimed. gale-kube 0.5.0 reads it.</summary>
+    /// <summary>Occurs in the rejection of a service whose addresses the group has not claimed.</summary>
     public const string LacksAssignment = "addresses expected that are assigned to the group";
 
     public const string NothingToChange = "nothing to change";

@@ -105,13 +105,11 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         AddressClaims claims = new(await client.ClaimAsync(Serialize(admitted), isDryRun: true, cancellation));
         PlanFacts facts = FactsOfDryRun(view, segment, kept);
         facts = facts with { Nodes = GroupPlan.Of(options, cluster, [], claims, facts).Group.Nodes!.Select(n => n.Name!).ToHashSet() };
-        IReadOnlyList<AssignmentDocument> assigned = view.GroupIndex is null ? [] : await client.ReadAddressesAsync(cancellation);
         for (int attempt = 1; ; attempt++)
         {
             GroupPlan plan = GroupPlan.Of(options, cluster, admitted.Services, claims, facts);
             WriteDocument answer = await TryAsync(plan.Group, view, cancellation);
-            HashSet<string> unassigned = FindUnassignedFields(plan.Group, assigned);
-            RejectionDocument[] rejected = [.. (answer.Report?.Rejected ?? []).Where(rejection => !unassigned.Contains(rejection.Field))];
+            RejectionDocument[] rejected = [.. (answer.Report?.Rejected ?? []).Where(rejection => !LacksAssignment(rejection))];
             if (attempt > AttemptsMax || rejected.Length == 0)
                 return plan;
             facts = facts with { Rejections = facts.Rejections.With(plan.Group, rejected) };
@@ -122,11 +120,8 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services };
 
     /// <summary>A token that names pools admits only assigned addresses, and a dry run of the claims has assigned none.</summary>
-    private static HashSet<string> FindUnassignedFields(GroupRequest group, IReadOnlyList<AssignmentDocument> assigned)
-    {
-        HashSet<string> addresses = [.. assigned.Select(assignment => assignment.Address)];
-        return [.. group.Services!.Where(s => !addresses.IsSupersetOf(s.Addresses!)).Select(s => $"services.{s.Name}.addresses")];
-    }
+    private static bool LacksAssignment(RejectionDocument rejection) =>
+        rejection.Detail.Contains(ApiPhrases.LacksAssignment, StringComparison.Ordinal);
 
     private Task<WriteDocument> TryAsync(GroupRequest group, BalancerView view, CancellationToken cancellation) => client.ReplaceAsync(
         JsonSerializer.SerializeToUtf8Bytes(group, BalancerJson.Default.GroupRequest), view.GroupIndex, wait: null, isDryRun: true,
