@@ -110,7 +110,7 @@ public sealed class InitCommandTests : IAsyncLifetime, IDisposable
 
         string line = run.Lines.Should().ContainSingle().Which;
         line.Should().StartWith("galectl join 10.0.0.2 ");
-        _replica.Received.Last().Body.Should().Contain(ClusterKey.Read(_machine.Root + KeyPath).DigestOf("join", line.Split(' ')[^1]));
+        _replica.Received[^1].Body.Should().Contain(ClusterKey.Read(_machine.Root + KeyPath).DigestOf("join", line.Split(' ')[^1]));
     }
 
     private async Task ShouldChangeNothingAsync(string arguments, int code, string words)
