@@ -22,12 +22,20 @@ internal sealed class FaultInjector
         _intervalMax = world.Pick([300, 900, 2000]);
         foreach (FaultKinds kind in FaultKindNames.All)
             Kinds |= world.Random.Next(3) == 0 ? FaultKinds.None : kind & ~without;
+        SkipDraw();
     }
 
     public FaultKinds Kinds { get; }
 
     /// <summary>Draws the speed of a clock in percent. Leases allow a difference of a tenth.</summary>
     public int ClockRate() => _world.Pick([100, 105, 110]) is var rate && Kinds.HasFlag(FaultKinds.Clocks) ? rate : 100;
+
+    /// <summary>Draws the failover time with which a machine begins.</summary>
+    public FailoverTime FirstTime()
+    {
+        SkipDraw();
+        return DrawTime();
+    }
 
     /// <summary>Draws how long a message takes; null if it is lost.</summary>
     public TimeSpan? MessageDelay() =>
@@ -96,7 +104,7 @@ internal sealed class FaultInjector
         }
     }
 
-    public FailoverTime DrawTime() => Kinds.HasFlag(FaultKinds.FailoverTimes)
+    private FailoverTime DrawTime() => Kinds.HasFlag(FaultKinds.FailoverTimes)
         ? _world.Pick([FailoverTime.Shortest, FailoverTime.Shortest, FailoverTime.Default, new(1500), new(5000), FailoverTime.Longest])
         : FailoverTime.Default;
 
@@ -134,6 +142,9 @@ internal sealed class FaultInjector
     /// <summary>Prefers the leader and holders of addresses.</summary>
     private Machine DrawVictim() => _world.Pick(
         [.. _world.Machines, .. _world.Machines.Where(m => m.Kernel.UsesAny), .. _world.Machines.Where(m => m == _world.Leader)]);
+
+    /// <summary>The rare seeds of PromiseTests reproduce their schedules only with this number of draws at the start.</summary>
+    private void SkipDraw() => _world.Random.Next(2);
 
     private bool Happens(FaultKinds kind, int oneIn) => _world.Random.Next(oneIn) == 0 && Kinds.HasFlag(kind);
 }

@@ -23,7 +23,7 @@ internal sealed class World
         MemberId[] ids = [.. Enumerable.Range(1, replicas ?? Pick([2, 3, 3, 3, 4, 5, 5])).Select(number => new MemberId((ulong)number))];
         Membership members = new(ids.Select(id => new Member(id, $"10.0.0.{id.Value}:9090", MemberRole.Voter)));
         ModelEntry log = new(Term.Zero, members, ClusterState.Empty);
-        Machines = [.. ids.Select(id => new Machine(this, id, Faults.ClockRate(), log) { FailoverTime = Faults.DrawTime() })];
+        Machines = [.. ids.Select(id => new Machine(this, id, Faults.ClockRate(), log) { FailoverTime = Faults.FirstTime() })];
     }
 
     public Random Random { get; }
