@@ -54,6 +54,17 @@ public sealed class InvitedReplicasTests : IAsyncLifetime
         _api.State.Invitations.Should().BeEmpty();
     }
 
+    [Fact]
+    public async Task Successor_BeforeTheVersionOfInvitations_JoinsWithoutOne()
+    {
+        await using ApiHarness earlier = await ApiHarness.StartAsync();
+        InvitedReplicas invited = new(earlier.Store, earlier.Proposer, NullLogger<InvitedReplicas>.Instance);
+
+        (await invited.KeepListedAsync(new Join(New, new MemberId(0x44), Dead), CancellationToken.None)).Should().BeTrue();
+
+        earlier.State.Invitations.Should().BeEmpty();
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Text;
 using System.Text.Json;
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Platform.Credentials;
@@ -31,6 +32,17 @@ public sealed class JoinApiTests : IAsyncLifetime
     {
         await _api.DisposeAsync();
         await _keys.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Token_OfTheFormerKey_IsKnownButFetchesNoKey()
+    {
+        string token = await StartAsync();
+
+        ClusterTokens changing = new(ClusterKey.Read(_keys.Key("b")), () => Key, _api.Store, _api.Facts.CatchUp);
+
+        changing.Find(token).Should().NotBeNull();
+        changing.FindJoin(token).Should().BeNull();
     }
 
     [Fact]
