@@ -26,20 +26,21 @@ internal sealed class AddressChoice(GalectlEnvironment environment)
     }
 
     /// <summary>Asks for the source address. A script gets an error instead, since it might wait forever.</summary>
-    public async Task<IPAddress> AskForSourceAsync(CancellationToken cancellation)
+    /// <param name="alternative">Empty, or a full stop and a further sentence.</param>
+    public async Task<IPAddress> AskForSourceAsync(string alternative, CancellationToken cancellation)
     {
         const string Why = "Connections survive the loss of this machine only if it opens them from an address that can move";
         string? answer = null;
         if (environment.Columns is not null)
         {
-            await environment.Output.WriteAsync($"{Why}.\nType an unused address of its subnet, outside the range of DHCP: ");
+            await environment.Output.WriteAsync($"{Why}{alternative}.\nType an unused address of its subnet, outside the range of DHCP: ");
             await environment.Output.FlushAsync(cancellation);
             // Reading the console blocks, and ignores the token.
             answer = await Task.Run(environment.Input().ReadLine, cancellation).WaitAsync(cancellation);
         }
 
         return string.IsNullOrWhiteSpace(answer)
-            ? throw new UsageException($"{SourceName} is missing. {Why}; expected an unused address of its subnet")
+            ? throw new UsageException($"{SourceName} is missing. {Why}; expected an unused address of its subnet{alternative}")
             : Parse(SourceName, answer.Trim())!;
     }
 

@@ -58,7 +58,7 @@ internal sealed class InitCommand(GalectlEnvironment environment)
         Installation.RequireFreeMachine(environment.Machine);
         ClusterKey? former = parsed.GetValue(_key) is { } path ? ClusterKey.Read(path) : null;
         InterfaceIp? clients = service is null ? null : _choice.FindSubnetOf(_address.Name, service);
-        IPAddress source = given ?? await _choice.AskForSourceAsync(cancellation);
+        IPAddress source = given ?? await _choice.AskForSourceAsync(alternative: "", cancellation);
         if (source.Equals(service))
             throw new UsageException($"{_source.Name}: {source} is also {_address.Name}; expected two unused addresses");
         InterfaceIp own = _choice.FindSubnetOf(_source.Name, source);

@@ -42,7 +42,11 @@ internal sealed class Installation
             throw new SetupException($"this needs systemd and the package gale-lb; see docs/operations/install.md ({missing})");
         string file = _machine.Root + MachineFile.Path;
         if (File.Exists(file) && !IsReplaceable(File.ReadAllText(file)))
-            throw new SetupException($"{MachineFile.Path} was edited, and is not overwritten; move it aside, and repeat the command");
+        {
+            throw new SetupException(
+                $"{MachineFile.Path} was edited, and is not overwritten; move it aside, repeat the command, and then add your edits again");
+        }
+
         if (File.Exists(_machine.Root + MachineFile.KeyPath) && ClusterKey.Read(_machine.Root + MachineFile.KeyPath).Id != keyId)
         {
             string restore = keyId is null ? $". To restore a backup of its cluster, add --cluster-key {MachineFile.KeyPath}" : "";

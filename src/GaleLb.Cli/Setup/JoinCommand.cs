@@ -57,7 +57,7 @@ internal sealed class JoinCommand(GalectlEnvironment environment)
         JoinDocument plan = await member.PlanAsync(request, cancellation);
         IPAddress? former = plan.FormerSourceAddress is null ? null : IPAddress.Parse(plan.FormerSourceAddress);
         if (!isWitness)
-            source ??= former ?? await _choice.AskForSourceAsync(cancellation);
+            source ??= former ?? await _choice.AskForSourceAsync($". To succeed a dead member, use {_replace.Name} instead", cancellation);
         if (source is not null && _choice.FindSubnetOf(_source.Name, source).Interface != own.Interface)
             throw new UsageException($"{_source.Name}: {source} is on another interface; expected an address beside {own}");
         string clients = isWitness ? own.Interface : FindPublicInterface(parsed.GetValue(_public), plan, own);

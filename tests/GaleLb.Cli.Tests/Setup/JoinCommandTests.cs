@@ -78,6 +78,7 @@ public sealed class JoinCommandTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [InlineData("", "--source-address is missing")]
+    [InlineData("", "use --replace instead")]
     [InlineData("--source-address 10.0.0.53", "02:00:00:00:00:53")]
     [InlineData("--source-address 192.0.2.52", "another interface")]
     [InlineData(Source + " --witness", "expected neither")]

@@ -94,7 +94,12 @@ internal sealed class ConfigApi(
         if (bytes > ConfigurationFile.BytesMax)
             warnings.Add($"{BodyName}: {ExportWarnings.TooLargeForReplicas}");
         if (file.Options is { Programs.IsEmpty: false })
-            warnings.Add($"{BodyName}: exec, on_hold and on_release are not applied; copy the file to all replicas, and reload each");
+        {
+            warnings.Add(
+                $"{BodyName}: exec, on_hold and on_release are not applied; write them with their section's name into the lb.toml of each "
+                + "replica, and reload it");
+        }
+
         RequestOptions options = RequestOptions.Read(request, ApiEndpoints.ApplyConfig);
         ClusterSettings settings = Require(file);
         await runner.RequireFloorAsync(request);

@@ -47,7 +47,11 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery recovery, SlowRea
     {
         ReplicaStatus status = parts.Replica.Status;
         if (status.LeaderContact)
-            return Refuse("the cluster has a leader, so it needs no recovery. To replace a lost member: galectl cluster replace ID");
+        {
+            string command = parts.Identity.IsMachineOnly ? "galectl invite" : "galectl cluster replace ID";
+            return Refuse($"the cluster has a leader, so it needs no recovery. To replace a lost member: {command}");
+        }
+
         if (!parts.Machine.HasReplicaAddress())
         {
             string? cause = QuorumLossAdvice.FindOwnCause(status, parts.Network, parts.Machine);
