@@ -84,6 +84,15 @@ public sealed class MachineOnlyTests
     }
 
     [Fact]
+    public void Apply_ServiceWithAWrongPort_IsNotReportedAgainByItsNodes()
+    {
+        const string Applied = "services = [{ name = 'web', port = 0 }]\nnodes = [{ name = 'a', ip = '10.0.0.11', services = ['web'] }]";
+
+        ConfigurationFile.ReadSettings("applied", Encoding.UTF8.GetBytes(Applied), Read(File).Options!).Errors
+            .Should().ContainSingle().Which.Key.Should().Be("services[0].port");
+    }
+
+    [Fact]
     public void MachineFile_FromAMember_TakesOnlyTheCommonKeys()
     {
         LoadBalancerOptions member =

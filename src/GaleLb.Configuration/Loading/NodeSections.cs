@@ -12,10 +12,11 @@ namespace GaleLb.Configuration.Loading;
 /// <summary>Converts the <c>[[nodes]]</c> sections, and checks rules between them and other sections.</summary>
 internal static class NodeSections
 {
+    /// <param name="areServicesWhole">False if a service is left out for an error. A node may then name it.</param>
     /// <returns>The nodes and sources that are complete. For the others, errors were already reported.</returns>
     public static (ImmutableArray<NodeDefinition> Nodes, ImmutableArray<NodeSource> Sources) Read(
-        IEnumerable<SectionValues> sections, ImmutableArray<ServiceSection> services, SectionValues quorum, SectionValues security,
-        LocalNodeRules localNodes)
+        IEnumerable<SectionValues> sections, ImmutableArray<ServiceSection> services, bool areServicesWhole, SectionValues quorum,
+        SectionValues security, LocalNodeRules localNodes)
     {
         Dictionary<string, SectionValues> names = new(StringComparer.Ordinal);
         List<(NodeDefinition Node, SectionValues Section)> nodes = [];
@@ -26,7 +27,11 @@ internal static class NodeSections
             NodeParameters parameters = section.Get(NodeKeys.Parameters);
             NodeSource origin = section.Get(NodeKeys.Source);
             CheckOrigin(section, origin.NameServers);
-            CheckServices(section, parameters.Services, serviceNames);
+            if (areServicesWhole)
+            {
+                CheckServices(section, parameters.Services, serviceNames);
+            }
+
             if (!section.IsGiven(NodeKeys.Name))
             {
                 continue;
