@@ -39,6 +39,9 @@ public sealed record AddressDocument
     /// <summary>Why the holder got it: first, holder_lost, handed_over or moved.</summary>
     public string? Reason { get; set; }
 
+    /// <summary>Whether the holder has reported since its assignment that it uses the address. Absent without a holder.</summary>
+    public bool? IsTaken { get; set; }
+
     /// <summary>Whether the answering replica uses the address now.</summary>
     public bool IsHere { get; set; }
 

@@ -42,6 +42,20 @@ public sealed class AddressMoveCommandTests : IAsyncLifetime
         run.Error.Should().Contain($"10.0.0.{holder}:9090 holds 203.0.113.10, because 10.0.0.2 did not take it");
     }
 
+    [Theory]
+    [InlineData(2, 0, "10.0.0.2 holds 203.0.113.10")]
+    [InlineData(3, 1, "10.0.0.3:9090 holds 203.0.113.10, because 10.0.0.2 did not take it")]
+    public async Task Move_AssignedButNotTaken_WaitsForTheReplicaThatTakesIt(int taker, int code, string text)
+    {
+        _replica.Answer(Read, Held(by: 2, isTaken: false)).Answer(Read, Held(by: taker));
+
+        GalectlRun run = await MoveAsync();
+
+        run.ExitCode.Should().Be(code);
+        (run.Output + run.Error).Should().Contain(text);
+        _replica.Received.Should().HaveCount(3);
+    }
+
     [Fact]
     public async Task Move_ThatDoesNotEnd_GivesUpAndSaysHowToWithdrawIt()
     {
@@ -89,9 +103,9 @@ public sealed class AddressMoveCommandTests : IAsyncLifetime
         _replica.Received.Should().BeEmpty();
     }
 
-    private static string Held(int by, int? next = null, string address = "203.0.113.10") => $$"""
+    private static string Held(int by, int? next = null, string address = "203.0.113.10", bool isTaken = true) => $$"""
         {"addresses":[{"address":"{{address}}","holder":"000000000000001{{by}}","holder_address":"10.0.0.{{by}}:9090",
-        "next":{{(next is null ? "null" : $"\"000000000000001{next}\"")}}}]}
+        "is_taken":{{(isTaken ? "true" : "false")}},"next":{{(next is null ? "null" : $"\"000000000000001{next}\"")}}}]}
         """;
 
     private Task<GalectlRun> MoveAsync(params string[] options) =>

@@ -83,6 +83,9 @@ internal sealed class AddressMoveCommand(ApiCall call, IPAddress address, string
         string holder = found.HolderAddress ?? id;
         if (found.Next is not null)
             return $"{holder} still holds {address}, and hands it over later. To keep it there: galectl addresses move {address} {holder}";
+        // The log names a holder before that one has its lease. If it stays silent, the leader chooses another.
+        if (found.IsTaken == false)
+            return $"{holder} is to hold {address}, but has not taken it; galectl health shows why";
         return ReplicaNames.IsNameOf((id, holder), replica)
             ? null
             : throw new ApiException($"{holder} holds {address}, because {replica} did not take it; galectl health shows why");

@@ -44,6 +44,9 @@ internal sealed class AddressApi(
         ReplicaFitness[] all = [fitness.View.Own, .. fitness.View.Others.Values];
         ILookup<IpKey, string> services = ServiceAddresses.ServicesAt(state);
         Func<IPAddress, bool> isUnserved = UnservedAddresses.In(findings.View);
+        Dictionary<MemberId, (ulong Index, IReadOnlySet<IPAddress>? Served)> reports = PeerReports.Read(network).ToDictionary(
+            report => new MemberId(report.MemberId), report => (report.KernelIndex, FindingCodec.Read(report).Served));
+        reports[replica.Self] = (state.AppliedIndex.Value, here);
         return Results.Json(
             states.Describe(state, new AddressesDocument
             {
@@ -54,6 +57,10 @@ internal sealed class AddressApi(
 
         AddressAssignment? FindAssignment(IpKey address) =>
             state.Addresses.GetValueOrDefault(address) is { } assigned && (assigned.IsSource || !IsRouted) ? assigned : null;
+
+        // The last report of a replica that has fallen silent can still name an address that it held earlier.
+        bool IsTaken(AddressAssignment assigned) => reports.GetValueOrDefault(assigned.Holder) is (var index, { } served)
+            && index >= assigned.Epoch.Value && served.Contains(assigned.Address);
 
         AddressDocument Describe(IPAddress address, AddressAssignment? assigned) => new()
         {
@@ -68,6 +75,7 @@ internal sealed class AddressApi(
             Next = assigned is { Next: { IsNone: false } next } && !state.DrainedMembers.Contains(next) ? next.ToString() : null,
             Epoch = assigned?.Epoch.Value,
             Reason = assigned is null or { Holder.IsNone: true, IsSource: false } ? null : Word(assigned.Reason),
+            IsTaken = assigned is null or { Holder.IsNone: true } ? null : IsTaken(assigned),
             IsHere = here.Contains(address),
             Unserved = assigned is not { IsSource: true } && isUnserved(address),
             LastClientAgoMs = (long?)all.Min(one => one.Addresses.GetValueOrDefault(address).Idle)?.TotalMilliseconds,

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using GaleLb.Decisions.Leases;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
@@ -28,7 +29,41 @@ public sealed class AddressApiTests : IAsyncLifetime
         address.GetProperty("address").GetString().Should().Be("192.0.2.1");
         address.GetProperty("services").EnumerateArray().Select(s => s.GetString()).Should().Equal("vip");
         address.GetProperty("holder").ValueKind.Should().Be(JsonValueKind.Null);
+        address.GetProperty("is_taken").ValueKind.Should().Be(JsonValueKind.Null);
         address.GetProperty("is_here").GetBoolean().Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Get_AddressAssignedToThisReplica_IsTakenOnceItHasTheLease()
+    {
+        Assign();
+        (await IsTakenAsync()).Should().BeFalse();
+
+        _api.DataPlane.HoldAddresses([new(IPAddress.Parse("192.0.2.1"), TimeSpan.MaxValue)]);
+
+        (await IsTakenAsync()).Should().BeTrue();
+    }
+
+    [Theory]
+    [InlineData("192.0.2.1", 0, true)]
+    [InlineData("192.0.2.1", 1, false)]
+    [InlineData("192.0.2.2", 0, false)]
+    public async Task Get_AddressAssignedToAnotherReplica_IsTakenOnceALaterReportNamesIt(string served, ulong behind, bool isTaken)
+    {
+        Assign(Other);
+        (await IsTakenAsync()).Should().BeFalse();
+        ulong epoch = (await Addresses()).Single().GetProperty("epoch").GetUInt64();
+        ReplicaFindings report = new("127.0.0.2:9090", true, [], 0, []) { Served = new HashSet<IPAddress> { IPAddress.Parse(served) } };
+
+        _api.Meet(new()
+        {
+            MemberId = Other.Value,
+            Address = report.Replica,
+            KernelIndex = epoch - behind,
+            Fitness = new() { Findings = FindingCodec.Write(report) },
+        });
+
+        (await IsTakenAsync()).Should().Be(isTaken);
     }
 
     [Theory]
@@ -188,9 +223,11 @@ public sealed class AddressApiTests : IAsyncLifetime
         (await _api.SendAsync("POST", "services", """{"name":"vip","port":443,"addresses":["192.0.2.1"]}""")).Being(200);
     }
 
-    private void Assign() => _api.Replica.Apply(
-        new AssignAddress(IPAddress.Parse("192.0.2.1"), LogIndex.Zero, SoleReplica.Id, AssignmentReason.First, new Term(1))).IsOk.Should()
-            .BeTrue();
+    private void Assign(MemberId? to = null) => _api.Replica.Apply(
+        new AssignAddress(IPAddress.Parse("192.0.2.1"), LogIndex.Zero, to ?? SoleReplica.Id, AssignmentReason.First, new Term(1))).IsOk
+            .Should().BeTrue();
+
+    private async Task<bool> IsTakenAsync() => (await Addresses()).Single().GetProperty("is_taken").GetBoolean();
 
     private async Task<List<JsonElement>> Addresses() =>
         [.. (await _api.GetAsync("addresses")).Being(200).Json.GetProperty("addresses").EnumerateArray()];
