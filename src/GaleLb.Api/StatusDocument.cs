@@ -74,8 +74,8 @@ public sealed record RaftDocument
     [OneOf("complete", "in_doubt", "incomplete")]
     public string Log { get; set; } = "";
 
-    /// <summary>The consensus engine, as in load_balancer_quorum.consensus.</summary>
-    [OneOf("builtin", "dotnext")]
+    /// <summary>The consensus engine.</summary>
+    [OneOf("dotnext")]
     public string Engine { get; set; } = "";
 }
 

@@ -82,7 +82,7 @@ internal sealed partial class ClusterPeer
     private void Note(Message answer)
     {
         Reported = answer.Sender.GetValueOrDefault();
-        Applied.Record(answer.Sender?.Applied ?? Match, _replica.Log.Committed.Index, _replica.Now);
+        Applied.Record(Reported.Applied, _replica.Log.Committed.Index, _replica.Now);
     }
 
     /// <summary>Stops waiting for answers that have come or are overdue.</summary>

@@ -137,9 +137,6 @@ public sealed partial class DotNextReplica
             EndRepetition(mayCampaign: false);
         }
 
-        // A leader of 0.2.0 repeats a rejected request without a pause.
-        if (differs && request.PreviousDigest == 0)
-            await Task.Delay(_options.Tick, _time, token);
         bool accepted = !differs && result.Value.Result is HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm;
         LogIndex last = new(request.PreviousIndex.Value + (ulong)request.Entries.Length);
         // Wait even if the request has no entries: earlier entries count as replicated, but may not be on disk yet.

@@ -78,7 +78,7 @@ public sealed partial class DotNextReplica : IReplica
             throw;
         }
 
-        // An earlier engine may have confirmed leaders until now.
+        // An earlier process may have confirmed leaders until now.
         _contacts = new LeaderContacts(Term, Term, TimeSpan.Zero, TimeSpan.Zero);
         _members = new MembershipInLog(_log);
         _observers = new ObserverReplication(

@@ -5,8 +5,8 @@ using GaleLb.State.Log;
 namespace GaleLb.Storage;
 
 /// <summary>
-/// Keeps <see cref="Snapshot.EarlierDigests"/> beside the snapshot's file, where releases up to 0.3.0 ignore them. A missing or unreadable
-/// file only detects fewer differences between histories, so it prevents no start.
+/// Keeps <see cref="Snapshot.EarlierDigests"/> beside the snapshot's file. A missing or unreadable file only detects fewer differences
+/// between histories, so it prevents no start.
 /// </summary>
 internal static class DigestFile
 {

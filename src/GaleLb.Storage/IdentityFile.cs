@@ -3,10 +3,7 @@ using GaleLb.State.Log;
 
 namespace GaleLb.Storage;
 
-/// <summary>
-/// The member id of a data directory, and the consensus engine. The file is created last, so its presence shows that the directory is
-/// complete.
-/// </summary>
+/// <summary>The member id of a data directory. The file is created last, so its presence shows that the directory is complete.</summary>
 internal static class IdentityFile
 {
     public const string Name = "identity";
@@ -17,23 +14,22 @@ internal static class IdentityFile
     public const uint Version = 2;
     public const int FileBytes = 64;
 
+    private const byte DotNextEngine = 1;
+
     private static ReadOnlySpan<byte> Magic => "GALEIDN\n"u8;
 
-    /// <summary>
-    /// Encodes the file. Releases that only have the built-in engine read only version 1, so that they reject directories of other engines.
-    /// </summary>
-    public static byte[] Encode(MemberId self, ConsensusKind engine)
+    public static byte[] Encode(MemberId self)
     {
         byte[] bytes = new byte[FileBytes];
         Magic.CopyTo(bytes);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), engine == ConsensusKind.BuiltIn ? 1 : Version);
-        bytes[12] = (byte)engine;
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Version);
+        bytes[12] = DotNextEngine;
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(16), self.Value);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(60), Crc32C.Compute(bytes.AsSpan(0, 60)));
         return bytes;
     }
 
-    public static (MemberId Self, ConsensusKind Engine) Read(IDisk disk)
+    public static MemberId Read(IDisk disk)
     {
         Span<byte> bytes = stackalloc byte[FileBytes];
         int read = disk.Read(Name, 0, bytes);
@@ -46,6 +42,6 @@ internal static class IdentityFile
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
         if (version > Version)
             throw StorageException.Newer(disk, Name, version, Version);
-        return (new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..])), (ConsensusKind)bytes[12]);
+        return new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]));
     }
 }

@@ -7,7 +7,6 @@ namespace GaleLb.Storage;
 public sealed record RaftRecovery
 {
     public HardState HardState { get; init; }
-    public SnapshotMetadata? Snapshot { get; init; }
 
     /// <summary>The log after the snapshot, without gaps.</summary>
     public ImmutableArray<Entry> Entries { get; init; } = [];

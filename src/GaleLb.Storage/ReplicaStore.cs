@@ -17,13 +17,12 @@ public sealed record StoreOptions
 }
 
 /// <summary>What recovery found in the data directory, for log and status.</summary>
-/// <param name="Created">Whether the directory was new.</param>
 /// <param name="TruncatedBytes">The size of an incomplete batch that was removed from the end of the WAL; 0 if there was none.</param>
 /// <param name="TailSuspect">
 /// Whether an intact record followed the removed part. Then the disk reordered writes, or the last batch was damaged.
 /// </param>
 /// <param name="Damage">Why the log was renamed as damaged; null if it was not.</param>
-public sealed record RecoveryReport(bool Created, long TruncatedBytes, bool TailSuspect, string? Damage)
+public sealed record RecoveryReport(long TruncatedBytes, bool TailSuspect, string? Damage)
 {
     /// <summary>Messages for the operator when the replica starts.</summary>
     public IEnumerable<string> Notes(LogLoss loss)
@@ -72,7 +71,7 @@ public sealed class ReplicaStore
         _wal = wal;
         _snapshots = snapshots;
         Snapshot = snapshot;
-        Recovery = new RaftRecovery { HardState = hardState.State, Snapshot = snapshot?.Metadata, Entries = entries, Loss = loss };
+        Recovery = new RaftRecovery { HardState = hardState.State, Entries = entries, Loss = loss };
         Report = report;
     }
 
@@ -98,38 +97,26 @@ public sealed class ReplicaStore
     public static ReplicaStore Open(IDisk disk, StoreOptions options, Func<MemberId> newId)
     {
         IReadOnlyList<string> files = disk.List();
-        bool created = !files.Contains(IdentityFile.Name, StringComparer.Ordinal);
-        if (created)
+        if (!files.Contains(IdentityFile.Name, StringComparer.Ordinal))
             Create(disk, files, options, newId());
 
-        (MemberId self, ConsensusKind engine) = IdentityFile.Read(disk);
-        // A directory of the built-in engine has the same files, and is taken over in place.
-        if (engine != ConsensusKind.DotNext)
-            Assign(disk, self, ConsensusKind.DotNext);
-
+        MemberId self = IdentityFile.Read(disk);
         try
         {
-            return Recover(disk, options, self, created, damage: null);
+            return Recover(disk, options, self, damage: null);
         }
         catch (StorageException failure) when (options.SetDamageAside && DamagedLog.Concerns(failure))
         {
             DamagedLog.SetAside(disk, options, self);
-            return Recover(disk, options, self, created, failure.Finding);
+            return Recover(disk, options, self, failure.Finding);
         }
     }
 
-    /// <summary>Returns the consensus engine that the identity of a directory names.</summary>
-    /// <exception cref="StorageException">The identity file is damaged or of a newer format.</exception>
-    public static ConsensusKind EngineOf(IDisk disk) => IdentityFile.Read(disk).Engine;
-
-    /// <summary>
-    /// Copies a directory into an empty one, for another engine. Both engines use the same files: only the identity says which one, and it
-    /// is written last.
-    /// </summary>
+    /// <summary>Copies a directory into an empty one. The identity is written last.</summary>
     /// <exception cref="StorageException">
     /// The directory is damaged or has no log, or the other one is not empty, or cannot be written.
     /// </exception>
-    public static void Export(IDisk from, IDisk to, ConsensusKind engine)
+    public static void Export(IDisk from, IDisk to)
     {
         const int ChunkBytes = 1 << 20;
         StoredLog log = StoredLog.Read(from);
@@ -149,24 +136,24 @@ public sealed class ReplicaStore
             to.Execute(DiskOperation.Sync(file));
         }
 
-        Assign(to, log.Self, engine);
+        Assign(to, log.Self);
     }
 
     /// <summary>Deletes log and snapshots of a stopped replica. It then gets them from the others, as after damage.</summary>
     /// <exception cref="StorageException">The directory cannot be written.</exception>
     public static void DiscardLog(IDisk disk, StoreOptions options) =>
-        DamagedLog.Replace(disk, options, IdentityFile.Read(disk).Self, DiskOperation.Delete);
+        DamagedLog.Replace(disk, options, IdentityFile.Read(disk), DiskOperation.Delete);
 
     /// <summary>Whether a file is part of the state, other than the identity.</summary>
     private static bool IsKept(string file) =>
         file is HardStateFile.Name or DurableWatermark.Name or IncompleteFile.Name || WalFormat.TryParseSegmentName(file, out _)
         || SnapshotFile.IsSnapshot(DigestFile.SnapshotOf(file) ?? file);
 
-    private static void Assign(IDisk disk, MemberId self, ConsensusKind engine)
+    private static void Assign(IDisk disk, MemberId self)
     {
         foreach (DiskOperation operation in (ReadOnlySpan<DiskOperation>)
         [
-            DiskOperation.Write(IdentityFile.NextName, 0, IdentityFile.Encode(self, engine)),
+            DiskOperation.Write(IdentityFile.NextName, 0, IdentityFile.Encode(self)),
             DiskOperation.Sync(IdentityFile.NextName),
             DiskOperation.SyncDirectory(),
             DiskOperation.Rename(IdentityFile.NextName, IdentityFile.Name),
@@ -177,7 +164,7 @@ public sealed class ReplicaStore
         }
     }
 
-    private static ReplicaStore Recover(IDisk disk, StoreOptions options, MemberId self, bool created, string? damage)
+    private static ReplicaStore Recover(IDisk disk, StoreOptions options, MemberId self, string? damage)
     {
         RecoveredFiles files = RecoveredFiles.Read(disk, self);
         (HardStateFile hardState, WalReader reader) = (files.HardState, files.Wal);
@@ -216,7 +203,7 @@ public sealed class ReplicaStore
             disk.Execute(operation);
         return new ReplicaStore(
             self, hardState, wal, files.Snapshots, files.Snapshot, files.Entries, loss,
-            new RecoveryReport(created, reader.TruncatedBytes, reader.TailSuspect, damage));
+            new RecoveryReport(reader.TruncatedBytes, reader.TailSuspect, damage));
     }
 
     /// <summary>Releases the recovered log and snapshot. The engine and the state machine keep what they need.</summary>
@@ -316,7 +303,7 @@ public sealed class ReplicaStore
         [
             DiskOperation.Delete(HardStateFile.Name),
             DiskOperation.Delete(segment),
-            DiskOperation.Write(IdentityFile.PartialName, 0, IdentityFile.Encode(self, ConsensusKind.DotNext)),
+            DiskOperation.Write(IdentityFile.PartialName, 0, IdentityFile.Encode(self)),
             DiskOperation.Sync(IdentityFile.PartialName),
             DiskOperation.SyncDirectory(),
         ];

@@ -52,7 +52,7 @@ public sealed class StoredLog
             { File = IdentityFile.Name };
         }
 
-        return new StoredLog(disk, RecoveredFiles.Read(disk, IdentityFile.Read(disk).Self));
+        return new StoredLog(disk, RecoveredFiles.Read(disk, IdentityFile.Read(disk)));
     }
 
     /// <summary>

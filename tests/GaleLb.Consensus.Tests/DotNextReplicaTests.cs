@@ -53,14 +53,14 @@ public sealed class DotNextReplicaTests
     }
 
     [Fact]
-    public async Task Open_DirectoryOfTheBuiltInEngine_KeepsMemberAndLog()
+    public async Task Open_ExportedDirectory_KeepsMemberAndLog()
     {
         await using TestCluster cluster = new(1);
         MemberId self = cluster.Start(0).Replica.Self;
         await cluster.WriteAsync("one");
         await cluster.StopAsync(0);
         Directory.Move(cluster.DirectoryOf(0), cluster.DirectoryOf(1));
-        Export(cluster.DirectoryOf(1), cluster.DirectoryOf(0), ConsensusKind.BuiltIn);
+        Export(cluster.DirectoryOf(1), cluster.DirectoryOf(0));
 
         cluster.Start(0).Replica.Self.Should().Be(self);
         await cluster.WriteAsync("two");
@@ -187,10 +187,10 @@ public sealed class DotNextReplicaTests
         Since(1).Should().BeNull();
     }
 
-    private static void Export(string from, string to, ConsensusKind engine)
+    private static void Export(string from, string to)
     {
         using FileDisk source = FileDisk.Open(from), target = FileDisk.Open(to);
-        ReplicaStore.Export(source, target, engine);
+        ReplicaStore.Export(source, target);
     }
 
     private static DotNextReplica Open(TestCluster cluster, ReplicaOptions options) =>

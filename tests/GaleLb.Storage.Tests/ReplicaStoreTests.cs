@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using GaleLb.State.Log;
@@ -16,28 +17,21 @@ public sealed class ReplicaStoreTests
         ReplicaStore first = Open(disk, seed: 1);
         ReplicaStore second = Open(disk, seed: 2);
 
-        first.Report.Created.Should().BeTrue();
-        second.Report.Created.Should().BeFalse();
         second.Self.Should().Be(first.Self);
     }
 
-    /// <summary>Releases without DotNext refuse the directory from then on, by the version of its identity.</summary>
     [Fact]
-    public void Open_DirectoryOfTheBuiltInEngine_IsTakenOverWithItsMemberId()
+    public void Open_IdentityOfVersion1_KeepsItsMemberId()
     {
-        SimulatedDisk first = new(), builtIn = new();
-        ReplicaStore store = Open(first, seed: 1);
-        MemberId self = store.Self;
-        List<DiskOperation> operations = [];
-        Entry entry = new(new LogIndex(1), new Term(1), EntryKind.Empty, default);
-        store.Write(new HardState(new Term(1), self), received: null, [[entry]], operations);
-        operations.ForEach(operation => first.Execute(operation));
-        ReplicaStore.Export(first, builtIn, ConsensusKind.BuiltIn);
-        ReplicaStore.EngineOf(builtIn).Should().Be(ConsensusKind.BuiltIn);
+        SimulatedDisk disk = new();
+        MemberId self = Open(disk, seed: 1).Self;
+        byte[] identity = new byte[64];
+        disk.Read("identity", 0, identity);
+        (identity[8], identity[12]) = (1, 0);
+        BinaryPrimitives.WriteUInt32LittleEndian(identity.AsSpan(60), Crc32C.Compute(identity.AsSpan(0, 60)));
+        disk.Execute(DiskOperation.Write("identity", 0, identity));
 
-        Open(builtIn, seed: 2).Self.Should().Be(self);
-
-        ReplicaStore.EngineOf(builtIn).Should().Be(ConsensusKind.DotNext);
+        Open(disk, seed: 2).Self.Should().Be(self);
     }
 
     /// <summary>The log is read in parts, and those that have only zeros are left out.</summary>

@@ -55,7 +55,7 @@ public sealed class StoredLogTests
     public void Export_EmptyLog_IsRefusedUnlessItWasLost()
     {
         using TestKit.SimulatedDisk copy = new();
-        Action export = () => ReplicaStore.Export(_log.Disk, copy, ConsensusKind.DotNext);
+        Action export = () => ReplicaStore.Export(_log.Disk, copy);
         export.Should().Throw<StorageException>().WithMessage("*has no log yet*");
 
         _log.Write("incomplete", 0, [0]);
@@ -65,18 +65,14 @@ public sealed class StoredLogTests
         export.Should().Throw<StorageException>().WithMessage("*is not empty*");
     }
 
-    [Theory]
-    [InlineData(ConsensusKind.BuiltIn, 1)]
-    [InlineData(ConsensusKind.DotNext, 2)]
-    public void Export_ForAnEngine_CopiesOnlyTheLogInAFormatThatItReads(ConsensusKind engine, byte format)
+    [Fact]
+    public void Export_DirectoryWithAnotherFile_CopiesOnlyTheLog()
     {
         using TestKit.SimulatedDisk copy = new();
-        byte[] version = new byte[1];
 
-        ReplicaStore.Export(_log.Append([1, 2]).TakeSnapshot(2).Write("notes", 0, [1]).Disk, copy, engine);
+        ReplicaStore.Export(_log.Append([1, 2]).TakeSnapshot(2).Write("notes", 0, [1]).Disk, copy);
 
         copy.List().Should().Equal(_log.Delete("notes").Disk.List());
-        copy.Read("identity", 8, version);
-        version.Should().Equal(format);
+        StoredLog.Read(copy).Self.Should().Be(Stored.Self);
     }
 }

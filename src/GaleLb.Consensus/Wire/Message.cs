@@ -19,7 +19,7 @@ public abstract record Message(MemberId From, MemberId To, Term Term)
 public readonly record struct SenderState(LogMark Committed, bool IsIncomplete, bool IsDiskFull)
 {
     /// <summary>The last entry that it has applied.</summary>
-    public LogIndex Applied { get; init; } = Committed.Index;
+    public LogIndex Applied { get; init; }
 
     /// <inheritdoc cref="Handicaps.FailingCalls"/>
     public bool HasFailingCalls { get; init; }
@@ -58,23 +58,6 @@ public sealed record AppendResponse(
     MemberId From, MemberId To, Term Term, bool Accepted, LogIndex Index, LogIndex HintIndex, Term HintTerm) : Message(From, To, Term);
 
 /// <summary>
-/// The heartbeat of a leader. <paramref name="ReadSequence"/> numbers the rounds of heartbeats. The response confirms that the sender still
-/// led when it began the round, and so the reads of this round (thesis §6.4). For a member with an incomplete log, <paramref
-/// name="RecoveryToken"/> repeats the member's token, and <paramref name="RecoveryTarget"/> is the end of the leader's log when it first
-/// received that token. The member's log is complete again once it has reached the target. For other members, the token is zero.
-/// </summary>
-public sealed record HeartbeatRequest(
-    MemberId From, MemberId To, Term Term, LogIndex Commit, ulong ReadSequence, ulong RecoveryToken = 0, LogIndex RecoveryTarget = default)
-    : Message(From, To, Term);
-
-/// <summary>
-/// The response to a <see cref="HeartbeatRequest"/>. <paramref name="RecoveryToken"/> is random for each start of a member with an
-/// incomplete log, and otherwise zero.
-/// </summary>
-public sealed record HeartbeatResponse(MemberId From, MemberId To, Term Term, ulong ReadSequence, ulong RecoveryToken = 0)
-    : Message(From, To, Term);
-
-/// <summary>
 /// One chunk of the leader's snapshot (thesis §5.4). It starts at <paramref name="Offset"/>; the snapshot has
 /// <paramref name="TotalBytes"/>.
 /// </summary>
@@ -110,7 +93,7 @@ public sealed record Contradiction(MemberId From, MemberId To, Term Term, LogMar
 
 /// <summary>
 /// Wraps every message between members. A request and its response have the same <paramref name="Call"/>, so that a late response is not
-/// assigned to another request. Messages without this wrapper come from the built-in engine of a release, and are dropped.
+/// assigned to another request.
 /// </summary>
 public sealed record CalledMessage(MemberId From, MemberId To, Term Term, ulong Call, bool IsAnswer, Message Body)
     : Message(From, To, Term)

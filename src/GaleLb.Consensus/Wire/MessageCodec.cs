@@ -21,8 +21,6 @@ public static partial class MessageCodec
         VoteResponse = 2,
         AppendRequest = 3,
         AppendResponse = 4,
-        HeartbeatRequest = 5,
-        HeartbeatResponse = 6,
         SnapshotChunk = 7,
         SnapshotChunkResponse = 8,
         ReadIndexRequest = 9,
@@ -67,16 +65,6 @@ public static partial class MessageCodec
                 writer.Variable(m.Index.Value);
                 writer.Variable(m.HintIndex.Value);
                 writer.Variable(m.HintTerm.Value);
-                break;
-            case HeartbeatRequest m:
-                writer.Variable(m.Commit.Value);
-                writer.Variable(m.ReadSequence);
-                writer.Variable(m.RecoveryToken);
-                writer.Variable(m.RecoveryTarget.Value);
-                break;
-            case HeartbeatResponse m:
-                writer.Variable(m.ReadSequence);
-                writer.Variable(m.RecoveryToken);
                 break;
             case SnapshotChunk m:
                 writer.Variable(m.Metadata.Index.Value);
@@ -138,8 +126,6 @@ public static partial class MessageCodec
         VoteResponse => Kind.VoteResponse,
         AppendRequest => Kind.AppendRequest,
         AppendResponse => Kind.AppendResponse,
-        HeartbeatRequest => Kind.HeartbeatRequest,
-        HeartbeatResponse => Kind.HeartbeatResponse,
         SnapshotChunk => Kind.SnapshotChunk,
         SnapshotChunkResponse => Kind.SnapshotChunkResponse,
         ReadIndexRequest => Kind.ReadIndexRequest,
@@ -167,12 +153,6 @@ public static partial class MessageCodec
                 return new AppendResponse(
                     from, to, term, reader.Flag("accepted"), Index(ref reader, "index"), Index(ref reader, "hint index"),
                     ReadTerm(ref reader, "hint term"));
-            case Kind.HeartbeatRequest:
-                return new HeartbeatRequest(
-                    from, to, term, Index(ref reader, "commit"), reader.Variable("read sequence"), reader.Variable("recovery token"),
-                    Index(ref reader, "recovery target"));
-            case Kind.HeartbeatResponse:
-                return new HeartbeatResponse(from, to, term, reader.Variable("read sequence"), reader.Variable("recovery token"));
             case Kind.SnapshotChunk:
                 SnapshotMetadata metadata = new(
                     Index(ref reader, "snapshot index"), ReadTerm(ref reader, "snapshot term"),
@@ -193,7 +173,7 @@ public static partial class MessageCodec
             case Kind.Contradiction:
                 return new Contradiction(from, to, term, ReadMark(ref reader), reader.Flag("set aside"));
             default:
-                throw reader.Bad("kind", $"1 to {(byte)Kind.Contradiction} expected, found {(byte)kind}");
+                throw reader.Bad("kind", $"1 to 4 or 7 to {(byte)Kind.Contradiction} expected, found {(byte)kind}");
         }
     }
 

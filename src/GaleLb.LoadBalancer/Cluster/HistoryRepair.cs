@@ -2,7 +2,6 @@ using System.Globalization;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.State.Log;
 using GaleLb.Storage;
 
 namespace GaleLb.LoadBalancer.Cluster;
@@ -71,7 +70,7 @@ internal sealed class HistoryRepair(string directory, IStatusSource replica, Tim
             RemovePartial();
             using (ReadOnlyDisk from = ReadOnlyDisk.Open(directory))
             using (FileDisk to = FileDisk.Open(partial))
-                ReplicaStore.Export(from, to, ConsensusKind.DotNext);
+                ReplicaStore.Export(from, to);
             if (replica.Status.History != LogHistory.MustBeSetAside)
                 return;
             // DiscardLog syncs this name before it deletes anything.

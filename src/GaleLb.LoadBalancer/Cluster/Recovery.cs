@@ -6,7 +6,6 @@ using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Backups;
-using GaleLb.State.Log;
 using GaleLb.State.Settings;
 using GaleLb.Storage;
 
@@ -45,7 +44,7 @@ internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeP
         string copy = Path.Combine(
             directory, CopyPrefix + time.GetUtcNow().ToString("yyyyMMdd'T'HHmmss.fff", CultureInfo.InvariantCulture));
         using (FileDisk kept = FileDisk.Open(copy))
-            ReplicaStore.Export(disk, kept, ConsensusKind.DotNext);
+            ReplicaStore.Export(disk, kept);
         Write(disk, Continue(last, now, $"from the log of cluster {last.ClusterId}"));
         return copy;
     }

@@ -33,8 +33,6 @@ public sealed class MessageCodecTests
         ], new LogIndex(100))),
         ("accepted", new AppendResponse(One, Two, Five, Accepted: true, new LogIndex(9), LogIndex.Zero, Term.Zero)),
         ("rejected", new AppendResponse(One, Two, Five, Accepted: false, new LogIndex(9), new LogIndex(5), new Term(3))),
-        ("heartbeat", new HeartbeatRequest(One, Two, Five, new LogIndex(1000), 77)),
-        ("heartbeat answer", new HeartbeatResponse(One, Two, Five, ulong.MaxValue)),
         ("snapshot chunk", new SnapshotChunk(
             One, Two, Five, new SnapshotMetadata(new LogIndex(50), new Term(4), Members), 1 << 20, 3 << 20, new byte[] { 1, 2, 3 })),
         ("snapshot answer", new SnapshotChunkResponse(One, Two, Five, new LogIndex(50), 1 << 20)),
@@ -164,6 +162,7 @@ public sealed class MessageCodecTests
     [InlineData("00", "version")]
     [InlineData("02", "version")]
     [InlineData("0100" + "0000000000000000" + "0000000000000000" + "00", "kind")]
+    [InlineData("0105" + "0000000000000000" + "0000000000000000" + "00" + "00000000", "kind")]
     [InlineData("010e" + "0000000000000000" + "0000000000000000" + "00", "kind")]
     [InlineData("010b" + "0000000000000000" + "0000000000000000" + "8000", "shortest form")]
     [InlineData("010b" + "0000000000000000" + "0000000000000000" + "ffffffffffffffffff02", "beyond 64 bits")]

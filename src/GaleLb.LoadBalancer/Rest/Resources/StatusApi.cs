@@ -103,7 +103,7 @@ internal sealed class StatusApi(
                 MembersReachable = membersReachable,
                 LeaderContact = status.LeaderContact,
                 Log = LogWord(status.Loss),
-                Engine = ConsensusKind.DotNext.Name(),
+                Engine = "dotnext",
             },
             Nodes = new NodeCountsDocument
             {
