@@ -24,7 +24,7 @@ public sealed class AccessCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Certificates_ThatClientsSee_BeginIn1970_AndTheFileKeepsItsOwn()
+    public async Task Certificates_ThatClientsSee_BeginIn1970()
     {
         string path = $"{_folder}/cluster.key", content = ClusterKey.Create();
         await File.WriteAllTextAsync(path, content);
@@ -35,25 +35,20 @@ public sealed class AccessCommandTests : IDisposable
 
         shown.NotBefore.ToUniversalTime().Should().Be(DateTime.UnixEpoch);
         issued.NotBefore.ToUniversalTime().Should().Be(DateTime.UnixEpoch);
-        key.Authority.NotBefore.ToUniversalTime().Should().Be(DateTime.UnixEpoch.AddYears(-1), "release 0.3.0 needs that");
         (await File.ReadAllTextAsync(path)).Should().Be(content);
-        foreach (X509Certificate2 authority in new[] { shown, key.Authority })
-        {
-            using X509Chain chain = new() { ChainPolicy = OfflineChainPolicy.Trusting([authority]) };
-            chain.Build(issued).Should().BeTrue();
-        }
+        using X509Chain chain = new() { ChainPolicy = OfflineChainPolicy.Trusting([shown]) };
+        chain.Build(issued).Should().BeTrue();
     }
 
     [Fact]
-    public async Task Show_EachCopyOfANewKey_PrintsOneTextWithASerialNumberOfItsOwn()
+    public async Task Show_EachCopyOfANewKey_PrintsTheAuthority()
     {
         string content = ClusterKey.Create(), one = Write("one.key", content), copy = Write("copy.key", content.ReplaceLineEndings("\r\n"));
 
         string shown = await ShowAsync(one);
 
         (await ShowAsync(one), await ShowAsync(copy)).Should().Be((shown, shown));
-        content.Should().Contain(shown.Split('\n')[2], "the playbooks of 0.4.0 know a key by that line");
-        X509Certificate2.CreateFromPem(shown).SerialNumber.Should().NotBe(new ClusterKey(content).Authority.SerialNumber);
+        X509Certificate2.CreateFromPem(shown).Thumbprint.Should().Be(new ClusterKey(content).Authority.Thumbprint);
     }
 
     [Fact]

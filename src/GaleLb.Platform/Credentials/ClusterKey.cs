@@ -14,9 +14,6 @@ public sealed class ClusterKey
     // No clock of a machine is outside this period. Firefox and rustls cannot read an earlier date.
     private static readonly DateTimeOffset Begin = DateTimeOffset.UnixEpoch, End = new(9999, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    // Release 0.3.0 issues certificates that begin in 1969, and fails with a file whose authority begins later.
-    private static readonly DateTimeOffset BeginInFile = Begin.AddYears(-1);
-
     private readonly string _pem;
     private readonly byte[] _tokenKey;
 
@@ -40,10 +37,8 @@ public sealed class ClusterKey
     public static string Create()
     {
         using ECDsa key = CertificateRequests.NewKey();
-        X509Extension limits = LimitNames();
-        using X509Certificate2 made = RequestAuthority(key, limits).CreateSelfSigned(BeginInFile, End);
-        // The first certificate is the authority. The key comes last, so that a file which was cut short is refused.
-        return $"{made.ExportCertificatePem()}\n{IssuePublicAuthority(key, limits)}\n{key.ExportPkcs8PrivateKeyPem()}";
+        // The key comes last, so that a file which was cut short is refused.
+        return $"{IssueAuthority(key, LimitNames())}\n{key.ExportPkcs8PrivateKeyPem()}";
     }
 
     /// <exception cref="InvalidDataException">The file cannot be used. The message has its name and the remedy.</exception>
@@ -97,7 +92,7 @@ public sealed class ClusterKey
     public string IssuePublicAuthority()
     {
         using ECDsa key = Authority.GetECDsaPrivateKey()!;
-        return IssuePublicAuthority(key, Authority.Extensions[NameConstraintsOid]);
+        return IssueAuthority(key, Authority.Extensions[NameConstraintsOid]);
     }
 
     /// <summary>Returns the content of the file, with the private key.</summary>
@@ -107,18 +102,13 @@ public sealed class ClusterKey
     public string DigestOf(string role, string token) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(_tokenKey, Encoding.UTF8.GetBytes($"{token}\n{role}")));
 
-    private static string IssuePublicAuthority(ECDsa key, X509Extension? limits)
-    {
-        using X509Certificate2 made = RequestAuthority(key, limits).CreateSelfSigned(Begin, End);
-        return made.ExportCertificatePem();
-    }
-
-    private static CertificateRequest RequestAuthority(ECDsa key, X509Extension? limits)
+    private static string IssueAuthority(ECDsa key, X509Extension? limits)
     {
         CertificateRequest request = CertificateRequests.ForAuthority(NameOf(KeyNames.IdOf(new(key))), key);
         if (limits is not null)
             request.CertificateExtensions.Add(limits);
-        return request;
+        using X509Certificate2 made = request.CreateSelfSigned(Begin, End);
+        return made.ExportCertificatePem();
     }
 
     /// <summary>
