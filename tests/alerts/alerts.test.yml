@@ -69,7 +69,7 @@ tests:
       - { series: 'galelb_data_plane_attached{instance="a"}', values: "1 _ _ 1 _ _ 1 _ _ 0 _ _ 1 _ _ 1 _ _ 1 _ _ 1 _ _" }
       - { series: 'galelb_table_in_kernel{instance="a"}', values: "1 _ _ 1 _ _ 1 _ _ 0 _ _ 1 _ _ 1 _ _ 1 _ _ 1 _ _" }
       - { series: 'galelb_raft_disk_failed{instance="a"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
-      - { series: 'galelb_findings{instance="a",code="node_silent",service="web",node="n",replica="a"}', values: "_x9 1 _ _ stale" }
+      - { series: 'galelb_health_findings{instance="a",severity="outage",code="node_silent",service="web",replica="a"}', values: "_x9 1 _ _ stale" }
       - { series: 'galelb_services_unreached{instance="a"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
       - { series: 'galelb_service_address_conflict{instance="a",address="203.0.113.10"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
       - { series: 'galelb_raft_log_incomplete{instance="a"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
@@ -77,6 +77,7 @@ tests:
       - { series: 'galelb_node_source_failing{instance="a",source="db"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
       - { series: 'galelb_nodes{instance="a",state="routable"}', values: "1 _ _ 1 _ _ 1 _ _ 0 _ _ 1 _ _ 1 _ _ 1 _ _ 1 _ _" }
       - { series: 'galelb_nodes{instance="a",state="down"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
+      - { series: 'galelb_nodes_stopped{instance="a"}', values: 0x40 }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[8m])', eval_time: 8m, exp_samples: [] }
 
@@ -94,8 +95,8 @@ tests:
       - { series: 'galelb_cluster_digests_agree{instance="a"}', values: 0x40 }
       - { series: 'galelb_raft_disk_failed{instance="a"}', values: 1x40 }
       - { series: 'galelb_services_unreached{instance="a"}', values: 2x40 }
-      - { series: 'galelb_findings{instance="a",code="node_silent",service="web",node="n",replica="a"}', values: 1x40 }
-      - { series: 'galelb_findings{instance="b",code="node_silent",service="web",node="n",replica="a"}', values: 1x40 }
+      - { series: 'galelb_health_findings{instance="a",severity="outage",code="node_silent",service="web",replica="a"}', values: 1x40 }
+      - { series: 'galelb_health_findings{instance="b",severity="outage",code="node_silent",service="web",replica="a"}', values: 1x40 }
       - { series: 'galelb_service_address_conflict{instance="a",address="203.0.113.10"}', values: 1x40 }
       - { series: 'galelb_raft_applied_index{instance="a"}', values: 500x40 }
       - { series: 'galelb_raft_applied_index{instance="b"}', values: 300x40 }
@@ -121,6 +122,7 @@ tests:
       - { series: 'galelb_connection_records_lost_total{instance="a",reason="output"}', values: 0+1x40 }
       - { series: 'galelb_nodes{instance="a",state="routable"}', values: 1x40 }
       - { series: 'galelb_nodes{instance="a",state="down"}', values: 3x40 }
+      - { series: 'galelb_nodes_stopped{instance="a"}', values: 0x40 }
       - { series: 'galelb_nodes_suspect{instance="a"}', values: 2x40 }
       - { series: 'galelb_service_on_backup{instance="a",service="web"}', values: 1x40 }
       - { series: 'galelb_refused_callers_total{instance="a",port="api",reason="token"}', values: 0+1x40 }
@@ -177,7 +179,6 @@ tests:
       - { series: 'galelb_raft_is_leader{instance="a"}', values: 1x10 0x10 }
       - { series: 'galelb_raft_leader_contact{instance="b"}', values: 0x20 }
       - { series: 'galelb_health_findings{instance="a",severity="risk",code="source_blocked"}', values: 1x20 }
-      - { series: 'galelb_findings{instance="a",code="source_blocked"}', values: 1x20 }
       - { series: 'galelb_node_findings{instance="b",severity="outage",code="node_silent",node="n"}', values: 1x10 stale }
       - { series: 'galelb_health_findings{instance="b",severity="outage",code="address_unserved"}', values: 1x20 }
     promql_expr_test:

@@ -13,17 +13,16 @@
 groups:
   - name: gale-lb-findings
     rules:
-      # galelb_node_findings names at most 20 nodes, and replicas of 0.3.0 lack it. In the next two rules, the findings that it does not
-      # cover raise an alert without a node.
+      # galelb_node_findings names at most 20 nodes. In the next two rules, the findings that it does not cover raise an alert without
+      # a node.
       - alert: GaleLbFinding
-        # A replica that is cut off from a working cluster does not count. Replicas of 0.2.0 have only galelb_findings.
+        # A replica that is cut off from a working cluster does not count.
         expr: |
           max by (code, service, subject, node) (
-            ((galelb_node_findings{severity="outage"}
-                or (galelb_health_findings{severity="outage"} unless ignoring (replica)
-                  sum without (replica) (galelb_health_findings) == sum without (node) (galelb_node_findings)))
-              unless on (instance) (galelb_raft_leader_contact == 0 and on () galelb_raft_is_leader == 1))
-            or (galelb_findings unless on (instance) galelb_health_findings)) > 0
+            (galelb_node_findings{severity="outage"}
+              or (galelb_health_findings{severity="outage"} unless ignoring (replica)
+                sum without (replica) (galelb_health_findings) == sum without (node) (galelb_node_findings)))
+            unless on (instance) (galelb_raft_leader_contact == 0 and on () galelb_raft_is_leader == 1)) > 0
         for: 90s
         labels: { severity: critical }
         annotations:
@@ -263,10 +262,10 @@ groups:
   - name: gale-lb-nodes
     rules:
       - alert: GaleLbFewNodes
-        # Half of the nodes that have not stopped in order. Set what your load needs. Release 0.3.0 lacks galelb_nodes_stopped.
+        # Half of the nodes that have not stopped in order. Set what your load needs.
         expr: >-
           max(galelb_nodes{state="routable"})
-          < 0.5 * (max(sum without (state) (galelb_nodes)) - (max(galelb_nodes_stopped) or vector(0)))
+          < 0.5 * (max(sum without (state) (galelb_nodes)) - max(galelb_nodes_stopped))
         for: 90s
         labels: { severity: warning }
         annotations:

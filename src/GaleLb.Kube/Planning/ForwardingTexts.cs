@@ -37,11 +37,6 @@ internal static class ForwardingTexts
         return wantsL2 && ShowsFallback(desired, present, condition) ? ForwardingChoice.FallbackOf(desired) : ForwardingDecision.L4;
     }
 
-    /// <summary>Returns what an instance that gives no advice has said of the fallback; otherwise null.</summary>
-    public static Verdict? FindVerdictWithoutAdvice(Service service) =>
-        ServiceStatusPatch.FindCondition(service) is { Reason: nameof(Reason.ServedWithL4), Message: var message }
-        && !message.Contains(Advice, StringComparison.Ordinal) ? new(Reason.ServedWithL4, message) : null;
-
     private static bool ShowsFallback(DesiredService desired, ServiceDocument present, Condition condition)
     {
         // The group is written before the status, which may not tell of the fallback yet.

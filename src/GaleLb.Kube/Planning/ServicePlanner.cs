@@ -86,16 +86,11 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
                 nodePorts = [.. choice.Usable.Take(NodePortsMax).Select(worker => new IPEndPoint(worker.Address, port.NodePort))];
         }
 
-        // Instances of two releases must not replace each other's message all the time.
-        Verdict? fault = desired.Fault ?? nodesFault;
-        Verdict? said = fallsBack && fault is null && families.SelectMany(workers.Usable).Any(IsDistant)
-            ? ForwardingTexts.FindVerdictWithoutAdvice(desired.Service)
-            : null;
         return new ServicePlan(
             desired.Service, services.Count > 0 ? addresses : [.. addresses.Intersect(desired.Published)],
-            fault ?? said ?? (fallsBack ? ServedWithL4(desired, distant) : Served(desired, isL2)))
+            desired.Fault ?? nodesFault ?? (fallsBack ? ServedWithL4(desired, distant) : Served(desired, isL2)))
         {
-            Advice = said is null ? ForwardingTexts.AdviceFor(decision) : null,
+            Advice = ForwardingTexts.AdviceFor(decision),
             Services = [.. services],
             WithNodes = [.. withNodes],
             WantsVip = wantsVip,

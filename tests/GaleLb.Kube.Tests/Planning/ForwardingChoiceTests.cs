@@ -81,7 +81,7 @@ public sealed class ForwardingChoiceTests : IDisposable
 
         (await WithPodsAsync("w1")).Should().Be("l4 ServedWithL4");
 
-        (Said.Message == "an earlier text").Should().Be(reason == "ServedWithL4");
+        Said.Message.Should().Contain("To ask for L2 again");
         Defined.Note.Should().Be("l4=fallback");
     }
 

@@ -91,9 +91,6 @@
     {{- $changes := ternary 1 0 $grows -}}
     {{- range $n, $address := $former }}{{ if ne $address (index $replicas $n) }}{{ $changes = add1 $changes }}{{ end }}{{ end -}}
     {{- if gt $changes 1 }}{{ fail $wrong }}{{ end -}}
-    {{- if and $changes (not (hasKey $.installed "galelb.io/replica-port")) -}}
-      {{- fail "replicas: the installed release adds no replicas; expected an upgrade with the same ones first" -}}
-    {{- end -}}
     {{- if and $grows (not (dig "load_balancer_quorum" "join_only" true $.values.lb)) -}}
       {{- fail "lb.load_balancer_quorum.join_only: added replicas could create a second cluster; expected true, or no such key" -}}
     {{- end -}}
