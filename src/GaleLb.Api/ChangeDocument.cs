@@ -67,9 +67,15 @@ public sealed record OverrideDocument
 
 public sealed record RejectionDocument
 {
+    public const string UnassignedAddress = "unassigned_address";
+
     /// <summary>The key, such as "services.web.port".</summary>
     public string Field { get; set; } = "";
     public string Detail { get; set; } = "";
+
+    /// <summary>unassigned_address if the token needs addresses that the group has claimed; absent for other reasons.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Code { get; set; }
 }
 
 /// <summary>The connections of a service to a node.</summary>

@@ -11,6 +11,10 @@ public sealed record DryRunDocument : AnswerDocument
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Detail { get; set; }
+
+    /// <summary>True if everything already is as requested.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? NoEffect { get; set; }
     public IReadOnlyList<ImpactDocument> Services { get; set; } = [];
 
     /// <summary>Present if the request applies a file, a group or a backup, or if it would take something from clients.</summary>

@@ -4,6 +4,9 @@ namespace GaleLb.Api;
 
 public sealed record ProblemDocument
 {
+    /// <summary>Stands for the name of the file in the position of an error, as in "body:3:5". Clients replace it.</summary>
+    public const string BodyName = "body";
+
     public string Type { get; set; } = "";
     public string Title { get; set; } = "";
     public int Status { get; set; }

@@ -12,6 +12,10 @@ public sealed record WriteDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Detail { get; set; }
 
+    /// <summary>True if everything already was as requested. Needs state version 12.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? NoEffect { get; set; }
+
     /// <summary>What the detail refers to.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public MentionsDocument? Mentions { get; set; }

@@ -1,6 +1,7 @@
 namespace GaleLb.Platform;
 
 /// <summary>The parts of messages that depend on whether systemd or Kubernetes runs the replica.</summary>
+/// <remarks>A part that is always one command has no backticks. In the other parts, commands have them.</remarks>
 public sealed class ReplicaAdvice
 {
     /// <summary>For this process.</summary>
@@ -12,7 +13,7 @@ public sealed class ReplicaAdvice
 
     /// <summary>How the file gets the settings that the cluster has.</summary>
     public string UpdateFile { get; private init; } =
-        "copy the edited one here, or save the output of galectl config export; then systemctl reload gale-lb";
+        "copy the edited one here, or save the output of `galectl config export`; then `systemctl reload gale-lb`";
 
     /// <summary>How a setting changes that needs a restart.</summary>
     public string EditAndRestart { get; private init; } = "edit its file, then: systemctl restart gale-lb";
@@ -22,14 +23,14 @@ public sealed class ReplicaAdvice
     /// <summary>For any replica, not only this one.</summary>
     public string LogOfLastHour { get; private init; } = "journalctl -u gale-lb --since -1h";
 
-    public string LogOfCrash { get; private init; } = "journalctl -u gale-lb, and coredumpctl info gale-lb";
+    public string LogOfCrash { get; private init; } = "`journalctl -u gale-lb`, and `coredumpctl info gale-lb`";
 
-    public string LogOfLastBoot { get; private init; } = "journalctl --boot -1";
+    public string LogOfLastBoot { get; private init; } = "`journalctl --boot -1`";
 
-    public string LogOfPrograms { get; private init; } = "journalctl -u gale-lb-programs";
+    public string LogOfPrograms { get; private init; } = "`journalctl -u gale-lb-programs`";
 
     /// <summary>What to do if gale-lb --run-programs does not answer.</summary>
-    public string MissingRunner { get; private init; } = "see systemctl status gale-lb-programs.socket gale-lb-programs.service";
+    public string MissingRunner { get; private init; } = "see `systemctl status gale-lb-programs.socket gale-lb-programs.service`";
 
     /// <remarks>The chart sets the variables only for a replica. galectl in another pod may talk to replicas under systemd.</remarks>
     public static ReplicaAdvice For(Func<string, string?> variable)
@@ -45,7 +46,7 @@ public sealed class ReplicaAdvice
             EditAndRestart = "edit the chart's values or the manifest, and apply that",
             Log = $"{kubectl} logs {pod}",
             LogOfLastHour = $"{kubectl} logs POD --since 1h",
-            LogOfCrash = $"{kubectl} logs {pod} --previous",
+            LogOfCrash = $"`{kubectl} logs {pod} --previous`",
             LogOfLastBoot = "the system log of that machine",
             LogOfPrograms = "the log of gale-lb --run-programs",
             MissingRunner = "pods do not run it, so remove the checks and programs that need it",

@@ -57,7 +57,7 @@ public sealed class ClusterStateMachine(uint versionMax = ClusterState.StateVers
 
         (ClusterState next, CommandAnswer answer) = CommandRules.Apply(state, index, envelope, term);
         Advance(next);
-        return CommandAnswerCodec.Encode(answer);
+        return CommandAnswerCodec.Encode(answer, state.StateVersion);
     }
 
     /// <summary>Returns the current state. Another thread can encode it with <see cref="StateSnapshotCodec.Encode"/>.</summary>

@@ -226,11 +226,14 @@ public static class StateVersions
     /// <summary>Commands and events store the parts of their origin as fields, and no longer as one text.</summary>
     public const uint OriginFields = 12;
 
+    /// <summary>The answer to a command without effect keeps the code of its text on the way to the replica that proposed it.</summary>
+    public const uint CodedAnswers = 12;
+
     /// <summary>What operators get with each version above the floor, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
         (PortLists, "lists of ports"),
-        (JoinTokens, "galectl invite and galectl join"),
+        (JoinTokens, "`galectl invite` and `galectl join`"),
         (SafeDefaults, "the safe defaults that the release notes list"),
     ];
 

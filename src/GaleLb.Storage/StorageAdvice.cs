@@ -4,5 +4,5 @@ namespace GaleLb.Storage;
 public static class StorageAdvice
 {
     /// <summary>Precedes each advice to empty a directory, which may have the only copy of a cluster's state.</summary>
-    public const string SaveFirst = "stop it, save its state with galectl backup FILE --directory DIRECTORY";
+    public const string SaveFirst = "stop it, save its state with `galectl backup FILE --directory DIRECTORY`";
 }

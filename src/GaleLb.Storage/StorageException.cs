@@ -52,7 +52,7 @@ public sealed class StorageException(StorageFault fault, string message, Excepti
         StorageFault.Damaged,
         $"{location}/{file} is damaged at byte {offset}: {what}. This replica does not start with damaged data. If the rest of the "
         + "cluster is " +
-        "healthy, move the directory away, start with an empty one, and replace this member (galectl cluster replace ID).",
+        "healthy, move the directory away, start with an empty one, and replace this member (`galectl cluster replace ID`).",
         cause)
     {
         File = file,

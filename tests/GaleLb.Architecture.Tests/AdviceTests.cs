@@ -9,7 +9,6 @@ public sealed partial class AdviceTests
     private static readonly string[] Exempt =
     [
         "src/GaleLb.Platform/ReplicaAdvice.cs", "src/GaleLb.Node/", "src/GaleLb.Checks/MachineCheckRunner.cs",
-        "src/GaleLb.LoadBalancer/Rest/SuggestedCommands.cs",
     ];
 
     [Theory]

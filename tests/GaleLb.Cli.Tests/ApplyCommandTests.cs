@@ -164,7 +164,7 @@ public sealed class ApplyCommandTests : IDisposable
     public async Task Apply_OnlyKeysThatNeedARestartDiffer_NamesThem(string option, string query, string outcome)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"PUT /api/v1/config?{query}=true", """
-            {"index":43,"outcome":"committed","dry_run":true,"detail":"nothing to change","report":{"needs_restart":["a.b","c.d"]}}
+            {"index":43,"outcome":"committed","dry_run":true,"detail":"any","no_effect":true,"report":{"needs_restart":["a.b","c.d"]}}
             """);
 
         GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "apply", _file, option);
@@ -201,8 +201,9 @@ public sealed class ApplyCommandTests : IDisposable
     [InlineData("groups remove shop", "DELETE groups/shop", "", "removed group shop; committed at index 43")]
     public async Task Command_SaysWhatItDid(string line, string request, string detail, string said)
     {
-        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
-            .Answer(request.Replace(" ", " /api/v1/"), $$"""{"index":43,"outcome":"committed","detail":"{{detail}}"}""");
+        string noEffect = detail.Length > 0 ? "true" : "null";
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
+            request.Replace(" ", " /api/v1/"), $$"""{"index":43,"outcome":"committed","detail":"{{detail}}","no_effect":{{noEffect}} }""");
 
         (await GalectlRun.OfAsync([.. line.Split(' '), "--api", replica.Url])).Lines.Should().Equal(said);
     }

@@ -10,7 +10,7 @@ public sealed class MentionsTests
     {
         const string status = $$"""
             {"raft":{"leader_contact":true},"health":{"state":"ok","findings":[{"code":"c","severity":"note",
-              "message":"Try newtool wake and start {{Two}} or ip is one of many words that {{One}} says",
+              "message":"Try `newtool wake and start {{Two}}` or ip is one of many words that {{One}} says",
               "mentions":{"commands":["newtool wake and start {{Two}}"],"replica_ids":["{{Two}}"]} }]} }
             """;
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/status", status).Answer(

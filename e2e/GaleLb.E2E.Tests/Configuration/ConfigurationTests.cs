@@ -144,7 +144,7 @@ public sealed class ConfigurationTests : BareReplicaTests
         await RestartAllAsync("2s", "2s", "2s");
 
         await Eventually.HoldsAsync("status asks for the reload", async () =>
-            (await Replicas.Api(1).GetTextAsync("/api/v1/status")).Contains("To apply them: systemctl reload", StringComparison.Ordinal));
+            (await Replicas.Api(1).GetTextAsync("/api/v1/status")).Contains("To apply them: `systemctl reload", StringComparison.Ordinal));
         await AgreeAsync(1, 2, 3);
         (await ChecksTimeoutAsync(1)).Should().Be("1000", "with enforce_single_configuration, a start applies nothing");
         await ReloadAsync(1, "2s");

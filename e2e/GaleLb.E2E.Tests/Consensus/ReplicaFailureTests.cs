@@ -297,7 +297,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         });
 
         // Use the command from the error message unchanged.
-        var command = refusal[refusal.LastIndexOf("galectl cluster", StringComparison.Ordinal)..].Split(' ')[1..];
+        var command = refusal[refusal.LastIndexOf("galectl cluster", StringComparison.Ordinal)..].TrimEnd('`').Split(' ')[1..];
         var replaced = await Command.InAsync(Topology.Replica(1), Repository.Binary("galectl"), command);
 
         replaced.ExitCode.Should().Be(0, "{0}", replaced);

@@ -126,7 +126,7 @@ public sealed class ReplicaApi(int replica) : IDisposable
                 : "";
             return reason.Contains("galectl cluster replace ", StringComparison.Ordinal);
         });
-        return reason.Split(' ')[^1];
+        return reason.Split(' ')[^1].TrimEnd('`');
     }
 
     /// <summary>Sends a write request and returns the response.</summary>

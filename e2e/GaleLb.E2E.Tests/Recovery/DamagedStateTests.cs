@@ -29,7 +29,7 @@ public sealed class DamagedStateTests(RecoveryPageFixture fixture) : ManualPageT
         await WriteAsync(1);
         await WaitUntilAsync("lb-3 differs", async () => (await Page.TryAsync(1, "galectl health")).Output.Contains(
             $"differs from that of {Topology.PrivateAddress(Damaged)}:", StringComparison.Ordinal));
-        (await Cluster.Api(1).FindingLinesAsync()).Should().Contain(problem => problem.Contains("First run galectl backup"));
+        (await Cluster.Api(1).FindingLinesAsync()).Should().Contain(problem => problem.Contains("First run `galectl backup"));
         (await SavedReasonsAsync()).Should().Equal(Meant, Meant, Wrong);
         await Page.RunBlockAsync(Heading, 1, Damaged);
         await WaitForAgreementAsync();

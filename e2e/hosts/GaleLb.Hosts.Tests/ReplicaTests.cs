@@ -200,7 +200,7 @@ public sealed class ReplicaTests(HostCluster cluster)
         await lost.RunAsync("systemctl start gale-lb");
         await Eventually.HoldsAsync("its place is the former member's", TimeSpan.FromSeconds(30), async () =>
             await replica.RunAsync("galectl cluster") is var shown && shown.Contains($"refused: {place}", StringComparison.Ordinal)
-            && shown.Contains($"belongs to member {former}", StringComparison.Ordinal));
+            && shown.Contains($"belongs to member '{former}'", StringComparison.Ordinal));
         await replica.RunAsync($"galectl cluster replace {former}");
 
         await cluster.WaitForAllAsync();

@@ -12,7 +12,7 @@ namespace GaleLb.Cli.Commands;
 internal static class ApplyCommand
 {
     /// <summary>How a replica calls the file in its messages.</summary>
-    internal const string BodyName = ApiPhrases.BodyName + ":";
+    internal const string BodyName = ProblemDocument.BodyName + ":";
 
     /// <summary>A replica waits up to 30 s for the checks, and then withdraws the change.</summary>
     private static readonly TimeSpan ChecksTime = TimeSpan.FromSeconds(45);

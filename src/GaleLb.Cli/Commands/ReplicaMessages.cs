@@ -33,10 +33,15 @@ internal sealed class ReplicaMessages(ApiCall call, IReadOnlyList<MemberDocument
     }
 
     /// <summary>Returns the message to show, and tells the output not to wrap its commands.</summary>
+    /// <remarks>Commands lose their backticks. If those were copied too, a shell would run the output of the command.</remarks>
     public string Prepare(string message, MentionsDocument? mentions)
     {
         foreach (string command in mentions?.Commands ?? [])
+        {
             call.Output.KeepWhole(WithLabels(command, mentions));
+            message = message.Replace($"`{command}`", command, StringComparison.Ordinal);
+        }
+
         return WithLabels(message, mentions);
     }
 

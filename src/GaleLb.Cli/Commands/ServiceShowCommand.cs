@@ -53,7 +53,7 @@ internal static class ServiceShowCommand
             }
         }
 
-        foreach (string finding in FindingText.Lines(service.Findings))
+        foreach (string finding in FindingText.Lines(service.Findings.Select(new ReplicaMessages(call, []).Prepare)))
         {
             output.WriteWrapped($"warning: {finding}", Tone.Attention);
         }

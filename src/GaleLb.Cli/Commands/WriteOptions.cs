@@ -229,7 +229,7 @@ internal sealed class WriteOptions
 
     private static string DetailOf(WriteDocument answer) => answer switch
     {
-        { Detail: ApiPhrases.NothingToChange, Report.NeedsRestart.Count: > 0 } => ": only keys that need a restart differ",
+        { NoEffect: true, Report.NeedsRestart.Count: > 0 } => ": only keys that need a restart differ",
         { Detail.Length: > 0 } => $": {answer.Detail}",
         _ => "",
     };
@@ -240,8 +240,7 @@ internal sealed class WriteOptions
 
     private static void Write(WriteDocument answer, string? summary, TextOutput output)
     {
-        bool hadNoEffect = answer.Detail is ApiPhrases.NothingToChange or ApiPhrases.AlreadyDraining or ApiPhrases.NotDraining;
-        string done = summary is null || hadNoEffect ? "" : $"{summary}; ";
+        string done = summary is null || answer.NoEffect == true ? "" : $"{summary}; ";
         output.WriteLine($"{done}{Quantity.OrDash(answer.Outcome)} at index {answer.Index}{DetailOf(answer)}");
         foreach (string pending in answer.Pending ?? [])
         {

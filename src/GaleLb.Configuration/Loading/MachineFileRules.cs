@@ -8,7 +8,7 @@ namespace GaleLb.Configuration.Loading;
 /// <summary>Checks that a replica's file with machine_only has nothing that belongs to the cluster.</summary>
 internal static class MachineFileRules
 {
-    public const string NoEffect = "has no effect in a file with machine_only; expected it in a file for galectl apply";
+    public const string NoEffect = "has no effect in a file with machine_only; expected it in a file for `galectl apply`";
 
     private static readonly string[] Shared = [FileEntry.Health, FileEntry.Services, FileEntry.Nodes, FileEntry.Pools];
 
@@ -18,7 +18,11 @@ internal static class MachineFileRules
         foreach (TomlEntry entry in root.Entries.Where(entry => Shared.Contains(entry.Key)))
             report.Error(entry.Position, entry.Key, NoEffect);
         if (interfaces.NamesService)
-            quorum.Error(Keys.MachineOnly, "is given with a service in [public_interface]; expected services in a file for galectl apply");
+        {
+            quorum.Error(
+                Keys.MachineOnly, "is given with a service in [public_interface]; expected services in a file for `galectl apply`");
+        }
+
         if (quorum.Get(Keys.Addresses).Length > 1)
             quorum.Error(Keys.Addresses, "lists several replicas; with machine_only, expected only this one");
         if (!security.IsWritten(LoadBalancerSchema.Security.ClusterKey))

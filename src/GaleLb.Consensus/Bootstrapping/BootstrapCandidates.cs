@@ -12,7 +12,7 @@ internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnu
     /// <summary>The configured addresses, sorted.</summary>
     public ImmutableArray<string> Addresses { get; } = [.. addresses.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
 
-    private string Add => $"galectl cluster add {ownAddress}";
+    private string Add => $"`galectl cluster add {ownAddress}`";
 
     private int Majority => (Addresses.Length / 2) + 1;
 
@@ -64,7 +64,7 @@ internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnu
     public string? Obstacle()
     {
         if (!Addresses.Contains(ownAddress, StringComparer.Ordinal))
-            return $"its own address {ownAddress} is not in the list of addresses: waits to be added to a cluster (galectl cluster add)";
+            return $"its own address {ownAddress} is not in the list of addresses: waits to be added to a cluster (`galectl cluster add`)";
         if (Member is { } member)
             return $"the replica at {member.Address} belongs to a cluster: waits to be added to it ({Add})";
         if (Copied() is { } copied)
@@ -138,7 +138,7 @@ internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnu
         {
             if (!holders.TryAdd(peer.Id, peer.Address))
             {
-                return $"the replicas at {holders[peer.Id]} and {peer.Address} have the same member id {peer.Id}: a data directory was "
+                return $"the replicas at {holders[peer.Id]} and {peer.Address} have the same member id '{peer.Id}': a data directory was "
                     + "copied; move the directory of one of them aside";
             }
         }

@@ -39,19 +39,19 @@ internal sealed class ArpSettings(Link publicLink, Link privateLink, bool movesA
         {
             return $"{publicLink.Name} and {privateLink.Name} are on one network segment, and neighbours may send packets to the wrong "
                 + "one; to fix it: "
-                + "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2";
+                + "`sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2`";
         }
 
         bool holdsAddresses = movesAddresses && !isMachineShared;
         if (holdsAddresses && IsOneOfSeveral && Read("arp_ignore", publicLink) == 0)
         {
             return $"{publicLink.Name} also answers ARP requests for the service addresses of the other public interfaces; to fix it: "
-                + "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2";
+                + "`sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2`";
         }
 
         return holdsAddresses && Read("arp_announce", publicLink) != 2
-            ? "after losing a service address, this replica may still draw packets for it (failover = \"arp\"); to fix it: sysctl -w "
-            + "net.ipv4.conf.all.arp_announce=2"
+            ? "after losing a service address, this replica may still draw packets for it (failover = \"arp\"); to fix it: "
+            + "`sysctl -w net.ipv4.conf.all.arp_announce=2`"
             : null;
     }
 

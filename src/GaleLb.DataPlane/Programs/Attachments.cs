@@ -227,7 +227,7 @@ internal sealed class Attachments(
             warnings.Add(
                 $"interface {link.Name} merges received packets (GRO) up to {link.MergedMax} bytes, but packets above {TellableMax} bytes "
                 + "cannot be forwarded; to fix it: " +
-                $"ip link set dev {link.Name} gro_max_size {TellableMax} gro_ipv4_max_size {TellableMax}");
+                $"`ip link set dev {link.Name} gro_max_size {TellableMax} gro_ipv4_max_size {TellableMax}`");
         }
     }
 

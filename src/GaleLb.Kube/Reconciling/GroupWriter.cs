@@ -120,8 +120,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services };
 
     /// <summary>A token that names pools admits only assigned addresses, and a dry run of the claims has assigned none.</summary>
-    private static bool LacksAssignment(RejectionDocument rejection) =>
-        rejection.Detail.Contains(ApiPhrases.LacksAssignment, StringComparison.Ordinal);
+    private static bool LacksAssignment(RejectionDocument rejection) => rejection.Code == RejectionDocument.UnassignedAddress;
 
     private Task<WriteDocument> TryAsync(GroupRequest group, BalancerView view, CancellationToken cancellation) => client.ReplaceAsync(
         JsonSerializer.SerializeToUtf8Bytes(group, BalancerJson.Default.GroupRequest), view.GroupIndex, wait: null, isDryRun: true,

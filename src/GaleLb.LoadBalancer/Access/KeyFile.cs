@@ -72,7 +72,7 @@ internal sealed class KeyFile(string path, TimeProvider time)
                 return Finding.Each(FindingCode.CertificateFault, removal);
             string change = $"{file} now has the cluster key {next}, but this replica runs with {Key.Id} until a restart";
             return nextFormer == Key.Id
-                ? Finding.Each(FindingCode.FileNotApplied, $"{change} ({ReplicaAdvice.Here.Restart}); a reload does not change the key")
+                ? Finding.Each(FindingCode.FileNotApplied, $"{change} (`{ReplicaAdvice.Here.Restart}`); a reload does not change the key")
                 : Finding.Each(FindingCode.CertificateFault, $"{change}; first put that key back, or name it in former_cluster_key");
         }
         catch (InvalidDataException error)
@@ -84,5 +84,5 @@ internal sealed class KeyFile(string path, TimeProvider time)
     private static string? FindEarlyRemoval(string? formerId, string? nextFormer) => formerId is null || formerId == nextFormer
         ? null
         : $"former_cluster_key no longer has the key {formerId}, but the change is not finished, so a restart would shut out those who "
-            + "still use that key; put it back, or run galectl security finish";
+            + "still use that key; put it back, or run `galectl security finish`";
 }

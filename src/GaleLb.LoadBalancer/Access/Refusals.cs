@@ -36,11 +36,11 @@ internal sealed class Refusals(TimeProvider time, ILogger<Refusals> log)
     public const int ReasonsMax = 8;
 
     private const string PeerAdvice =
-        "; a new replica needs a certificate of this cluster's authority (galectl certs issue), and then: galectl cluster add IP:PORT";
+        "; a new replica needs a certificate of this cluster's authority (`galectl certs issue`), and then: `galectl cluster add IP:PORT`";
 
     private const string ChangeAdvice = "; to change the security of a running cluster, see accept_plain and former_cluster_key";
 
-    private const string NoToken = "it calls without TLS, so it has no token from: galectl tokens create NAME node";
+    private const string NoToken = "it calls without TLS, so it has no token from: `galectl tokens create NAME node`";
 
     private static readonly int Reasons = Enum.GetValues<RefusalReason>().Length;
 
@@ -106,7 +106,7 @@ internal sealed class Refusals(TimeProvider time, ILogger<Refusals> log)
     {
         (ListenerKind.Peer, false) => PeerAdvice + ChangeAdvice,
         (ListenerKind.Peer, true) => "; each replica needs a copy of the same cluster_key" + ChangeAdvice,
-        (ListenerKind.Node, true) => "; a node needs a node_token_file from: galectl tokens create NAME node" + ChangeAdvice,
+        (ListenerKind.Node, true) => "; a node needs a node_token_file from: `galectl tokens create NAME node`" + ChangeAdvice,
         _ => "",
     };
 

@@ -30,7 +30,7 @@ internal static class NetworkWarnings
         if (unplaced.Length > 0 && own.Interfaces.Skip(1).FirstOrDefault(i => i is { HasLink: true, Subnets.IsEmpty: true }) is { } bare)
         {
             yield return $"{bare.Interface} has no subnet, so it gets no service address, and no other interface has a subnet for "
-                + $"{List(unplaced)}; to fix it: ip route add SUBNET dev {bare.Interface}";
+                + $"{List(unplaced)}; to fix it: `ip route add SUBNET dev {bare.Interface}`";
         }
     }
 

@@ -77,7 +77,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Sta
                 case ProposalOutcome.Unknown:
                     return UnknownResult;
                 case ProposalOutcome.Busy or ProposalOutcome.MembershipChangePending:
-                    failure = "the leader is busy: too many requests wait to be committed, or disks are full (see galectl health)";
+                    failure = "the leader is busy: too many requests wait to be committed, or disks are full (see `galectl health`)";
                     break;
                 case ProposalOutcome.NotLeader:
                     failure = "the replica that was the leader is no longer the leader";

@@ -80,9 +80,9 @@ internal sealed class ConfigurationDriftMonitor(
         if (!file.Enforce && replica.Status.LeaderContact)
             return null;
         return $"this replica's configuration file differs from the cluster's in {Differences(agreed, heard)}; it accepts no new "
-            + "connections. Restart it with the cluster's settings (on another replica: galectl config export --local). To keep this "
-            + "file, run galectl apply FILE or galectl config stage FILE on a replica that has a leader. If none has, start a majority "
-            + $"of the replicas with this file, then: {ReplicaAdvice.Here.Reload} "
+            + "connections. Restart it with the cluster's settings (on another replica: `galectl config export --local`). To keep this "
+            + "file, run `galectl apply FILE` or `galectl config stage FILE` on a replica that has a leader. If none has, start a majority "
+            + $"of the replicas with this file, then: `{ReplicaAdvice.Here.Reload}` "
             + "(this removes the services and nodes that the file lacks)";
     }
 

@@ -37,7 +37,7 @@ internal sealed class FileFindings(FileOnDisk onDisk)
         ImmutableArray<string> own = OwnSections.Differences(started, onDisk.Options).RemoveRange(isMember ? KeysForJoining : []);
         if (!own.IsEmpty)
         {
-            string message = $"{onDisk.Path} has changes that need a restart ({ReplicaAdvice.Here.Restart}): {List(own)}";
+            string message = $"{onDisk.Path} has changes that need a restart (`{ReplicaAdvice.Here.Restart}`): {List(own)}";
             yield return new(FindingCode.FileNotApplied, message) { Severity = Severity.Risk };
         }
     }
@@ -55,7 +55,7 @@ internal sealed class FileFindings(FileOnDisk onDisk)
     /// <param name="command">The command of galectl that has the option which overrides the refusal.</param>
     public string DescribeRefusal(CommandAnswer refusal, string command) =>
         OverrideNames.Find(refusal.Field) is not Overrides.None and var needed
-            ? $"{refusal.Message} (galectl {command} {needed.Option()} {onDisk.Path})"
+            ? $"{refusal.Message} (`galectl {command} {needed.Option()} {onDisk.Path}`)"
             : $"{refusal.Field}: {refusal.Message}";
 
     private IEnumerable<Finding> FindDifferences(FileComparison file)
@@ -64,7 +64,7 @@ internal sealed class FileFindings(FileOnDisk onDisk)
         ILookup<bool, string> keys = file.FindDifferences().ToLookup(edited.Contains);
         if (keys[true].Any())
         {
-            string apply = ReplicaAdvice.Here.Reload;
+            string apply = $"`{ReplicaAdvice.Here.Reload}`";
             if (Finding.Some(file.FindRemovals().Select(edit => $"{edit.Kind} {edit.Entry.Name}"), RemovalsShownMax) is [_, ..] removed)
                 apply += $" (this removes {removed} from the whole cluster)";
             string former =
@@ -82,7 +82,7 @@ internal sealed class FileFindings(FileOnDisk onDisk)
             yield return new(
                 FindingCode.FileOutdated,
                 $"the cluster has changed since it read {onDisk.Path}, and differs from it in {List(keys[false])}. {Update}. "
-                + $"To undo the changes: galectl apply {onDisk.Path}");
+                + $"To undo the changes: `galectl apply {onDisk.Path}`");
         }
     }
 

@@ -79,7 +79,7 @@ internal sealed class FileReloader(
             string? failure = _failure =
                 onDisk.Errors.Count > 0 ? string.Join("; ", onDisk.Errors) : await ApplyAsync(lines, requiresChecks, stop);
             if (failure is null && !onDisk.Options.Programs.IsEmpty && !running.Started.Quorum.IsWitness)
-                lines.Add("this machine reads exec, on_hold and on_release again; galectl addresses shows whether it passes");
+                lines.Add("this machine reads exec, on_hold and on_release again; `galectl addresses` shows whether it passes");
             lines.AddRange(security.CompareKeys().Select(finding => finding.Message));
             foreach (string line in lines)
                 Log.LogInformation("Reload of {File}: {Line}", onDisk.Path, line);
@@ -194,14 +194,14 @@ internal sealed class FileReloader(
 
         if (running.Started.Quorum.IsMachineOnly)
         {
-            lines.Add("a file with machine_only has no services, nodes, pools or health settings; galectl apply FILE changes them");
+            lines.Add("a file with machine_only has no services, nodes, pools or health settings; `galectl apply FILE` changes them");
             return null;
         }
 
         for (int attempt = 1; ; attempt++)
         {
             if (!await ReadBarrier.PassAsync(replica, Time, stop) || store.State is not { IsBootstrapped: true } state)
-                return $"this replica has no leader, or the others refuse it. On a replica that has one: galectl apply {onDisk.Path}";
+                return $"this replica has no leader, or the others refuse it. On a replica that has one: `galectl apply {onDisk.Path}`";
             FileComparison file = Compare(state);
             if (!file.IsEdited)
             {
@@ -212,7 +212,7 @@ internal sealed class FileReloader(
             if (state.IsBelowFloor)
                 return CommandProposer.BelowFloor;
             if (state.IsBootstrapIncomplete)
-                return $"the cluster has only a part of its first file. To replace it: galectl config stage {onDisk.Path}";
+                return $"the cluster has only a part of its first file. To replace it: `galectl config stage {onDisk.Path}`";
             (CommandResult result, string? obstacle) = await ProposeAsync(file, state, stop);
             if (result.Answer is { IsOk: true } answer)
             {

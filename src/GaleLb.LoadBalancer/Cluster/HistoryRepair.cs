@@ -52,8 +52,8 @@ internal sealed class HistoryRepair(string directory, IStatusSource replica, Tim
         return new(
             FindingCode.ChangesLost,
             "The cluster has lost changes that this replica had, as after other replicas were restored from images. To show them, run as "
-            + $"root on this replica: galectl backup lost.backup --directory {path} && galectl restore lost.backup --force --dry-run. To "
-            + "bring them back, which undoes all later changes: galectl restore lost.backup --force --wait. To end this finding, delete "
+            + $"root on this replica: `galectl backup lost.backup --directory {path} && galectl restore lost.backup --force --dry-run`. To "
+            + "bring them back, which undoes all later changes: `galectl restore lost.backup --force --wait`. To end this finding, delete "
             + "that directory.")
         {
             Subject = Path.GetFileName(kept),

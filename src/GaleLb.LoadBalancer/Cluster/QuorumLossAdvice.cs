@@ -26,7 +26,7 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
     {
         { LacksQuorum: false } => null,
         { IsAlone: true } => Text,
-        _ => "the cluster has no quorum here, and galectl cluster says why",
+        _ => "the cluster has no quorum here, and `galectl cluster` says why",
     };
 
     /// <summary>Returns null if this replica has a leader, had one a moment ago, or has no cluster yet.</summary>
@@ -78,7 +78,7 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
             : "";
 
     private static string LastStep(bool isAlone) => isAlone
-        ? "run on the last one: galectl cluster recover"
+        ? "run on the last one: `galectl cluster recover`"
         : "stop all replicas but the one with the highest raft.last_index in its status, which then says how to go on";
 
     /// <summary>Whether a member answers, also if it is refused.</summary>

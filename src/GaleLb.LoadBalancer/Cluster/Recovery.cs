@@ -80,7 +80,7 @@ internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeP
 
     /// <summary>Says how the new cluster gets its other members.</summary>
     public static string AdviseOnOthers(ReplicaIdentity identity) => identity.IsMachineOnly
-        ? "To add the other machines afterwards, run on this one: galectl invite"
+        ? "To add the other machines afterwards, run on this one: `galectl invite`"
         : "Afterwards, start the other replicas with empty data directories; they join by themselves.";
 
     private ClusterState Continue(ClusterState last, LogTime now, string cause)

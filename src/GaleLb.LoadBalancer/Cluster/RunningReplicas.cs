@@ -54,7 +54,7 @@ internal static class RunningReplicas
             return new RunningReplica(peer.Address, Removal(peer.Address, theirs, status) ?? Refusal(peer) ?? ahead);
         }
         return status.Membership.Find(peer.Address) is { Vacant: false } member
-            ? new RunningReplica(peer.Address, $"{peer.Address} has a log, but not that of member {member.Id}")
+            ? new RunningReplica(peer.Address, $"{peer.Address} has a log, but not that of member '{member.Id}'")
             : null;
     }
 

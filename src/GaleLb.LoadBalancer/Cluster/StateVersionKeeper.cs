@@ -57,7 +57,7 @@ internal sealed class StateVersionKeeper(
                 ? $". These features wait for version {store.VersionMax}: {features}"
                 : "";
             if (Current.IsHeld)
-                return [$"the cluster is pinned at state version {state.StateVersion} until galectl cluster release{waiting}"];
+                return [$"the cluster is pinned at state version {state.StateVersion} until `galectl cluster release`{waiting}"];
             string[] older =
             [
                 .. peers.All.Where(p => p is { Refusal: null, Introduction: { } theirs } && theirs.StateVersionMax < store.VersionMax)
@@ -68,7 +68,7 @@ internal sealed class StateVersionKeeper(
             return
             [
                 $"the cluster leaves state version {state.StateVersion} as soon as {string.Join(" and ", older)} "
-                + $"{(older.Length == 1 ? "is" : "are")} upgraded; to keep the way back: galectl cluster hold{waiting}",
+                + $"{(older.Length == 1 ? "is" : "are")} upgraded; to keep the way back: `galectl cluster hold`{waiting}",
             ];
         }
     }

@@ -7,7 +7,7 @@ namespace GaleLb.LoadBalancer.FindingModel;
 /// <summary>The stable codes of findings, and their kinds. The table of docs/reference/findings.md is generated from this one.</summary>
 internal static class FindingCode
 {
-    private const string RepairDifference = "First run galectl backup FILE on every replica. Then restart the one that differs from the "
+    private const string RepairDifference = "First run `galectl backup FILE` on every replica. Then restart the one that differs from the "
         + "others, and replace it if that does not help";
 
     private static readonly OrderedDictionary<string, FindingKind> Known = new(StringComparer.Ordinal);
@@ -92,7 +92,7 @@ internal static class FindingCode
     public static readonly string NoQuorum = Define(
         "no_quorum", Risk, Replica, "a replica reaches too few voters; `address_unserved` says whether clients fail");
     public static readonly string NoLeader = Define(
-        "no_leader", Risk, Replica, "a replica hears no leader for another reason", "galectl cluster on the other replicas says more");
+        "no_leader", Risk, Replica, "a replica hears no leader for another reason", "`galectl cluster` on the other replicas says more");
     public static readonly string ReplicaWaiting = Define(
         "replica_waiting", Risk, Replica, "a replica is in no working cluster yet", seconds: 3);
     public static readonly string ReplicaUnreachable = Define(
@@ -207,7 +207,8 @@ internal static class FindingCode
     public static readonly string FileExposed = Define(
         "file_exposed", Note, Replica, "other accounts can read or change a key, token or certificate");
     public static readonly string NoCertificates = Define(
-        "no_certificates", Note, Replica, "the cluster has [no TLS](../operations/security.md)", "galectl key create makes a cluster_key");
+        "no_certificates", Note, Replica, "the cluster has [no TLS](../operations/security.md)",
+        "`galectl key create` makes a cluster_key");
     public static readonly string ClusterOpen = Define(
         "cluster_open", Note, Replica, "accounts or machines can change the cluster without a secret",
         "See docs/operations/security.md");
@@ -215,10 +216,10 @@ internal static class FindingCode
         "access_will_close", Note, Replica, "clients use an access that the end of an [upgrade](../operations/upgrade.md) closes");
     public static readonly string SecurityChanging = Define(
         "security_changing", Risk, Replica, "a replica still takes calls without TLS, or with the former key",
-        "When no replica gets any, run: galectl security finish");
+        "When no replica gets any, run: `galectl security finish`");
     public static readonly string SecurityLeftover = Define(
         "security_leftover", Note, Replica, "`accept_plain` or `former_cluster_key` has no effect any more",
-        "Remove accept_plain and former_cluster_key before its next start; for another change, run: galectl security reopen");
+        "Remove accept_plain and former_cluster_key before its next start; for another change, run: `galectl security reopen`");
     public static readonly string NodeTokenRefused = Define(
         "node_token_refused", Risk, Replica, "a node has no token, an unknown or revoked one, or one of another key",
         "Put a valid token into the node's node_token_file, or stop its gale-node");

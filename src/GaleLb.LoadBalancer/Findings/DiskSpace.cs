@@ -12,7 +12,7 @@ internal static class DiskSpace
     /// <summary>On a small volume: two segments of the log.</summary>
     private const long BytesMin = 32 << 20;
 
-    private const string Rescue = "This replica loses its state when it stops, so save that first: galectl backup FILE. Then move the "
+    private const string Rescue = "This replica loses its state when it stops, so save that first: `galectl backup FILE`. Then move the "
         + "directory back, or restart gale-lb and replace this member, or restore the backup if it is the only one";
 
     public static IEnumerable<Finding> Find(string directory)

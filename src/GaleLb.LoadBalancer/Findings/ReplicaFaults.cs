@@ -36,7 +36,7 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
             yield break;
         if (!status.Attached)
         {
-            string message = $"The packet programs are not attached. The log says why: {ReplicaAdvice.Here.Log}";
+            string message = $"The packet programs are not attached. The log says why: `{ReplicaAdvice.Here.Log}`";
             yield return new(FindingCode.NotForwarding, message);
         }
         ClusterState state = parts.Store.State;
@@ -72,7 +72,7 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
         IEnumerable<Finding> OfReplica(string address)
         {
             if (members.Find(address) is { } member && parts.Store.State.DrainedMembers.Contains(member.Id))
-                yield return new(FindingCode.ReplicaDrained, $"To put it back into service: galectl cluster undrain {member.Id}");
+                yield return new(FindingCode.ReplicaDrained, $"To put it back into service: `galectl cluster undrain {member.Id}`");
             if (address != parts.Identity.Address && OfPeer(address, members, expected.Contains(address)) is { } finding)
                 yield return finding;
             if (members.Find(address) is { Role: MemberRole.Voter } voter && OfProgress(voter, status) is { } behind)
@@ -104,12 +104,13 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
         if (!members.Members.IsEmpty && members.Find(peer.Id) is null)
         {
             return isExpected
-                ? new(FindingCode.ReplicaUnreachable, "A new replica has taken the member's address. See galectl cluster replace --help")
-                : new(FindingCode.ReplicaNotMember, $"The replica waits to be added: galectl cluster add {address}");
+                ? new(FindingCode.ReplicaUnreachable, "A new replica has taken the member's address. See `galectl cluster replace --help`")
+                : new(FindingCode.ReplicaNotMember, $"The replica waits to be added: `galectl cluster add {address}`");
         }
         // Each replica compares its own file with the cluster, from which all files differ after galectl apply.
         return !peer.FromTheCluster && Finding.Some(peer.Differences.Select(difference => difference.Key)) is [_, ..] keys
-            ? new(FindingCode.SettingsDiffer, $"The replica's file differs in {keys}. Make the files equal; galectl cluster has the values")
+            ? new(
+                FindingCode.SettingsDiffer, $"The replica's file differs in {keys}. Make the files equal; `galectl cluster` has the values")
             : null;
     }
 }

@@ -95,21 +95,21 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         {
             return new(
                 FindingCode.ServiceOnFailedNodes, "No node passes its check, so those that still accept connections get them. "
-                + $"Repair the check or the servers; galectl services show {service.Name} has the reasons");
+                + $"Repair the check or the servers; `galectl services show {service.Name}` has the reasons");
         }
 
         if (service.Input.Nodes > 0)
             return service.IsOnBackup ? new(FindingCode.ServiceOnBackup, "Backup nodes take its connections") : null;
         if (_drained.Contains(service.Name) || (counts.Draining == counts.Nodes && !_abandoned.Contains(service.Definition)))
             return new(FindingCode.ServiceEmpty, counts.Nodes == 0 ? "The service has no node" : "All nodes of the service are drained");
-        string remedy = $"Repair or add a node; galectl services show {service.Name} has the reasons";
+        string remedy = $"Repair or add a node; `galectl services show {service.Name}` has the reasons";
         return counts.Failed > 0 || counts.Nodes == 0
             ? new(FindingCode.NoNodes, $"No node takes its connections, because they have failed or are missing. {remedy}")
             : new(FindingCode.NoNodes, $"No node has passed enough checks yet. {remedy}") { After = FirstChecks };
     }
 
     private static Finding OfRole(FailedNode other) => new(
-        FindingCode.NodeInOtherRole, $"Its answer to the check counts as another role. galectl services show {other.Service.Name} has it")
+        FindingCode.NodeInOtherRole, $"Its answer to the check counts as another role. `galectl services show {other.Service.Name}` has it")
     {
         Service = other.Service.Name,
         Node = other.Node.Name,
@@ -121,9 +121,9 @@ internal sealed class ServiceFaults(ServiceStates services, TimeProvider time)
         (string word, string? reason) = ServiceNode.StateOf(node, service, state);
         string remedy = node switch
         {
-            { Phase: NodePhase.Blacklisted } => "Repair it, and run galectl unban",
+            { Phase: NodePhase.Blacklisted } => "Repair it, and run `galectl unban`",
             { IsStatic: true } => "Check its server",
-            { HasStopped: true } => "Start it again, or run galectl node remove if it is gone",
+            { HasStopped: true } => "Start it again, or run `galectl node remove` if it is gone",
             { DownReason: DownReason.Unanswered } => "Check its server and gale-node, and that its firewall admits the replicas",
             _ => "Check its server and gale-node",
         };

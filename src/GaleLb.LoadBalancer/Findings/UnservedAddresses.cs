@@ -33,7 +33,7 @@ internal static class UnservedAddresses
             ? "No replica holds or announces the address. Check /readyz, the public link and any BGP sessions of each replica."
             : "No replica within reach holds or announces the address, because there is no leader. Restore the quorum.";
         string ofFloating = view.HasLeader
-            ? "No replica holds the floating address. galectl addresses shows their checks. If a server needs the address to "
+            ? "No replica holds the floating address. `galectl addresses` shows their checks. If a server needs the address to "
                 + "start, set start_time."
             : message;
         // With BGP, the log assigns only source addresses, and a stopped replica opens no connections without them.

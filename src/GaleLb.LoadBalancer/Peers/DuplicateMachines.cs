@@ -31,7 +31,7 @@ internal sealed class DuplicateMachines(TimeProvider time)
         MemberId member = new(theirs.MemberId);
         if (_machines.GetValueOrDefault(member) is { } former && former.Token != next.Token && Overlap(former))
         {
-            string message = $"Two machines have run as member {member} at the same time: at {time.GetUtcNow():u}, the one with the MAC "
+            string message = $"Two machines have run as member '{member}' at the same time: at {time.GetUtcNow():u}, the one with the MAC "
                 + $"address {next.Mac} took the place of {former.Mac}";
             _found[member] = (new Finding(FindingCode.ReplicaDuplicate, message) { Subject = theirs.Address }, time.GetTimestamp());
         }

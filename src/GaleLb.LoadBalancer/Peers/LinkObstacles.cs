@@ -40,7 +40,7 @@ internal sealed class LinkObstacles(ReplicaIdentity identity, TlsIdentity? tls, 
         {
             string advice = identity.IsMachineOnly
                 ? "If this replica was removed, or the cluster was recovered without it, stop it, move its data_directory aside, and join "
-                + "again with a token from galectl invite"
+                + "again with a token from `galectl invite`"
                 : $"If it has missed a change of members, or was restored from an older image, add {identity.Address} to its "
                 + "load_balancer_quorum.addresses and restart it; if this replica was removed, stop this one";
             return $"{address} runs, but refuses this replica: {failure.Detail}. {advice}";

@@ -40,7 +40,7 @@ internal sealed class PeerAccess(
         IPEndPoint caller = new(CallerAddress.Normalize(context.Connection.RemoteIpAddress)!, identity.Endpoint.Port);
         if (!context.Request.Headers.ContainsKey(MemberClaim.Header))
             claimed(new MemberClaim(Called: MemberId.None, caller.ToString(), End: default));
-        return Refuse(context, reason, $"; if it is a new replica, run: galectl cluster add {caller}").Status;
+        return Refuse(context, reason, $"; if it is a new replica, run: `galectl cluster add {caller}`").Status;
     }
 
     /// <summary>Whether the caller is the replica at the given endpoint, "ip:port".</summary>

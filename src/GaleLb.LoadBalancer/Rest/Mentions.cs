@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using GaleLb.Api;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
@@ -5,8 +6,11 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Lists the commands, replicas and parameters of messages, so that no client needs to know how this release words them.</summary>
-/// <remarks>Messages arrive here as plain texts, also from the log and from other replicas.</remarks>
-internal static class Mentions
+/// <remarks>
+/// Messages arrive here as plain texts, also from the log and from other replicas. They have their commands in backticks, and an id in
+/// quotation marks if no address can stand for it.
+/// </remarks>
+internal static partial class Mentions
 {
     /// <summary>The words that suggest a read without a leader.</summary>
     public const string LocalRead = "?consistency=local";
@@ -26,21 +30,27 @@ internal static class Mentions
         string all = string.Join('\n', texts);
         return new MentionsDocument
         {
-            Commands = OrNull(texts.SelectMany(SuggestedCommands.In)),
+            Commands = OrNull(texts.SelectMany(text => Spans().Matches(text)).SelectMany(span => span.Groups["command"].Captures)
+                .Select(command => command.Value)),
             ReplicaIds = OrNull(ReplicaIds(all)),
             Parameters = OrNull(Parameters.Where(parameter => all.Contains(parameter.Text, StringComparison.Ordinal))),
         };
     }
 
-    /// <summary>An id must stay if it is part of a path, or if "id" or "member" precedes it to tell two replicas apart.</summary>
+    /// <summary>Finds commands, and skips what stands in quotation marks, because that is the text of a server or a user.</summary>
+    [GeneratedRegex(
+        """
+        "[^"]*"?|\B'[^'\n]*'|`(?<command>(sudo )?(gale-lb|(gale|system|journal|coredump|kube|sys)ctl|ethtool|ip) [^`\n]+)`
+        """,
+        RegexOptions.ExplicitCapture, Timeout.Infinite)]
+    private static partial Regex Spans();
+
+    /// <summary>An id must stay if it also occurs inside of a word, as in a path or in quotation marks.</summary>
     private static IEnumerable<string> ReplicaIds(string text)
     {
-        string[] words = [.. text.Split(' ', '\n').Select(word => word.TrimStart('(').TrimEnd('.', ',', ';', ':', ')'))];
+        string[] words = [.. text.Split(' ', '\n').Select(word => word.TrimStart('(').TrimEnd('.', ',', ';', ':', ')', '`'))];
         return words.Where(word => word.Length == IdLength && MemberId.TryParse(word, out _)).Distinct(StringComparer.Ordinal)
-            .Where(id => !words.Where((word, at) => MustStay(id, word, words.ElementAtOrDefault(at - 1))).Any());
-
-        static bool MustStay(string id, string word, string? before) =>
-            word == id ? before is "id" or "member" : word.Contains(id, StringComparison.Ordinal);
+            .Where(id => !words.Any(word => word != id && word.Contains(id, StringComparison.Ordinal)));
     }
 
     private static T[]? OrNull<T>(IEnumerable<T> items) => items.Distinct().ToArray() is [_, ..] some ? some : null;

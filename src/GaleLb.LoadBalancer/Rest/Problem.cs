@@ -30,12 +30,15 @@ internal sealed class Problem(
     public static Problem TooNew(string field) => new(
         StatusCodes.Status409Conflict, "Not yet",
         "this request needs a later state version. A new cluster gets it within seconds once all replicas run, so try again. Otherwise, "
-        + "all replicas must support it: upgrade all of them first, and start those that have not joined the cluster (galectl cluster). "
-        + "If the state version is pinned, release it (galectl cluster release)",
+        + "all replicas must support it: upgrade all of them first, and start those that have not joined the cluster (`galectl cluster`). "
+        + "If the state version is pinned, release it (`galectl cluster release`)",
         field);
 
     /// <summary>The header that RFC 9110 requires with this status, such as WWW-Authenticate with 401; null if none.</summary>
     public (string Name, string Value)? Header { get; init; }
+
+    /// <inheritdoc cref="RejectionDocument.Code"/>
+    public string? Code { get; private init; }
 
     /// <summary>Whether the request names an index that this replica has not applied.</summary>
     public bool IsAheadOfLog { get; private init; }
@@ -52,8 +55,8 @@ internal sealed class Problem(
             ? $"; names are case-sensitive, and \"{meant}\" exists"
             : "";
 
-    public static Problem Invalid(string field, string detail) =>
-        new(StatusCodes.Status422UnprocessableEntity, "Invalid value", detail, field);
+    public static Problem Invalid(string field, string detail, string? code = null) =>
+        new(StatusCodes.Status422UnprocessableEntity, "Invalid value", detail, field) { Code = code };
 
     public static Problem BadRequest(string detail, string? field = null) =>
         new(StatusCodes.Status400BadRequest, "Bad request", detail, field);

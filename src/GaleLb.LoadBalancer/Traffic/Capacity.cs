@@ -48,7 +48,7 @@ internal sealed record Capacity(long Flows, long FlowsMax, ImmutableArray<PortUs
     {
         get
         {
-            const string Top = "galectl conntrack --top names the clients with most connections";
+            const string Top = "`galectl conntrack --top` names the clients with most connections";
             PortUse[] lacking = LacksPorts ? [.. Lacking()] : [];
             if (LacksPorts)
                 yield return Exhausted("ports", $"new connections are refused: no source port is free towards {Names(lacking)}. {Top}");

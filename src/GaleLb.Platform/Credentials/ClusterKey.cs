@@ -53,11 +53,11 @@ public sealed class ClusterKey
             string cause = e switch
             {
                 FileNotFoundException or DirectoryNotFoundException =>
-                    $"does not exist; copy it from another replica or, for the first one, run: galectl key create {path}",
+                    $"does not exist; copy it from another replica or, for the first one, run: `galectl key create {path}`",
                 UnauthorizedAccessException when Directory.Exists(path) => "is a directory; expected a file",
                 UnauthorizedAccessException => $"cannot be read by this account; gale-lb needs: chgrp gale-lb {path}; chmod 640 {path}",
                 IOException => $"cannot be read: {e.Message}",
-                _ => "is damaged, or another kind of file; expected all that galectl key create has written",
+                _ => "is damaged, or another kind of file; expected all that `galectl key create` has written",
             };
             throw new InvalidDataException($"the cluster key {path} {cause}", e);
         }

@@ -32,5 +32,8 @@ public sealed record CommandAnswer(
 {
     public bool IsOk => Outcome == CommandOutcome.Ok;
 
+    /// <summary>Whether everything already was as the command wants it.</summary>
+    public bool HasNoEffect => Text.Code is TextCode.NothingToChange or TextCode.AlreadyDraining or TextCode.NotDraining;
+
     public string Message => Text.ToString();
 }

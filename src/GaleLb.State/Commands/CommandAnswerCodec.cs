@@ -8,15 +8,21 @@ public static class CommandAnswerCodec
 {
     private const byte FormatVersion = 1;
 
+    /// <summary>The same, followed by the code of the text.</summary>
+    private const byte FormatWithCode = 2;
+
     /// <summary>Between replicas, messages have the form of the first state version, which is a sentence.</summary>
     private const uint MessageVersion = 1;
 
-    public static byte[] Encode(CommandAnswer answer)
+    public static byte[] Encode(CommandAnswer answer, uint stateVersion = MessageVersion)
     {
+        bool hasCode = answer.HasNoEffect && stateVersion >= StateVersions.CodedAnswers;
         CanonicalWriter writer = new(64);
         FieldCodec codec = new(writer, MessageVersion);
-        codec.U8(FormatVersion);
+        codec.U8(hasCode ? FormatWithCode : FormatVersion);
         codec.Answer(answer);
+        if (hasCode)
+            codec.U8((byte)answer.Text.Code);
         return writer.ToArray();
     }
 
@@ -25,9 +31,12 @@ public static class CommandAnswerCodec
     {
         FieldCodec codec = new(new CanonicalReader("command answer", bytes), MessageVersion);
         byte version = codec.U8(null);
-        if (version != FormatVersion)
+        if (version is not (FormatVersion or FormatWithCode))
             throw codec.Bad(new(TextCode.FormatVersion, FormatVersion, version));
         CommandAnswer answer = codec.Answer(null);
+        // A later release may send a code that this one does not know. The sentence then stays.
+        if (version == FormatWithCode && (answer with { Text = new((TextCode)codec.U8(null)) }) is { HasNoEffect: true } coded)
+            answer = coded;
         codec.End();
         return answer;
     }

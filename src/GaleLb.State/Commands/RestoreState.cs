@@ -15,7 +15,7 @@ public sealed record RestoreState(ImmutableArray<byte> Deflated, bool Force) : C
     /// <summary>What operators do with a backup that does not fit into an entry.</summary>
     public const string TooLarge =
         "the state is too large for one log entry, so it cannot be restored into a running cluster; stop the replicas and use "
-        + "gale-lb --config FILE --restore BACKUP";
+        + "`gale-lb --config FILE --restore BACKUP`";
 
     /// <summary>
     /// All members, if the restore changes the baseline (<see cref="Backups.FileAddresses.BaselineAfter"/>); otherwise null. Their files

@@ -92,7 +92,7 @@ internal sealed class BaselinePlan
         {
             return CommandGuard.Conflict(
                 _t, $"other settings were staged at index {staged.Index}, and would replace these; withdraw them first "
-                + "(galectl config unstage), or", Overrides.Unstage);
+                + "(`galectl config unstage`), or", Overrides.Unstage);
         }
 
         StagingRules.Unstage(_t);

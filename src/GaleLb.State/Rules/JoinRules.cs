@@ -69,7 +69,7 @@ public static class JoinRules
     {
         RemoveExpired(t);
         if (t.State.Access.Tokens.GetValueOrDefault(token.Name) != token || !Remove(t, token.Name))
-            return t.Conflict("the token has expired, or was used or revoked; on a member, galectl invite makes a new one");
+            return t.Conflict("the token has expired, or was used or revoked; on a member, `galectl invite` makes a new one");
         t.Record(EventKind.SettingsChanged, $"token {token.Name}", new(TextCode.JoinTokenSpent, address));
         return null;
     }

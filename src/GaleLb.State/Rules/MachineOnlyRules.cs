@@ -23,7 +23,7 @@ internal static class MachineOnlyRules
     public static CommandAnswer? Refuse(Transition t, Command command) => command switch
     {
         _ when !t.State.IsMachineOnly => null,
-        StageSettings => t.Conflict("no replica's file has services, so a staged file would never take effect; use galectl apply"),
+        StageSettings => t.Conflict("no replica's file has services, so a staged file would never take effect; use `galectl apply`"),
         ApplySettings { Prune: false } apply => RefuseRemoval(t, apply.Settings),
         _ => null,
     };
@@ -47,6 +47,6 @@ internal static class MachineOnlyRules
             return null;
         string names = string.Join(", ", lacking.Take(NamesShownMax)) + (lacking.Length > NamesShownMax ? ", and more" : "");
         return t.Conflict(
-            $"the file lacks {names}; begin with the output of galectl config export, or set prune to remove what it lacks", "prune");
+            $"the file lacks {names}; begin with the output of `galectl config export`, or set prune to remove what it lacks", "prune");
     }
 }

@@ -46,7 +46,7 @@ public sealed class BootstrapPolicyTests
     [Fact]
     public void Decide_NobodyAnswers_SaysHowItJoinsAClusterThatIsThere()
     {
-        Policy(A, IdA).Decide(Long).Reason.Should().Contain($"{B}, {C}").And.EndWith($"(galectl cluster add {A})");
+        Policy(A, IdA).Decide(Long).Reason.Should().Contain($"{B}, {C}").And.EndWith($"(`galectl cluster add {A}`)");
         Policy(A, IdA, Empty(Stranger, IdB)).Decide(Long).Reason.Should().EndWith($"{B}, {C}");
     }
 
@@ -119,7 +119,7 @@ public sealed class BootstrapPolicyTests
         policy.Introduced(Empty(C, IdC));
 
         policy.Decide(Long).Should().Be(
-            new BootstrapDecision(null, $"has join_only, so it creates no cluster: waits to be added to one (galectl cluster add {A})"));
+            new BootstrapDecision(null, $"has join_only, so it creates no cluster: waits to be added to one (`galectl cluster add {A}`)"));
     }
 
     [Fact]

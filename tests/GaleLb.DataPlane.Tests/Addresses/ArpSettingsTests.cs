@@ -15,8 +15,8 @@ public sealed class ArpSettingsTests : IDisposable
     [InlineData(false, false, null)]
     [InlineData(
         true, false,
-        "pub0 and priv0 are on one network segment, *: sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2")]
-    [InlineData(false, true, "after losing a service address, *: sysctl -w net.ipv4.conf.all.arp_announce=2")]
+        "pub0 and priv0 are on one network segment, *: `sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2`")]
+    [InlineData(false, true, "after losing a service address, *: `sysctl -w net.ipv4.conf.all.arp_announce=2`")]
     public void Check_KernelsDefaults_AreReportedWhereTheyDoHarmUntilTheCommandHasRun(bool isOneSegment, bool moves, string? expected)
     {
         if (isOneSegment)

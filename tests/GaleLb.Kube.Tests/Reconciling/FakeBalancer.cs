@@ -195,7 +195,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
         }
 
         if (NeedsAssignments && wanted.Services!.FirstOrDefault(s => s.Addresses!.Except(Claims.Select(c => c.Address)).Any()) is { } early)
-            report.Rejected = [new() { Field = $"services.{early.Name}.addresses", Detail = ApiPhrases.LacksAssignment }];
+            report.Rejected = [new() { Field = $"services.{early.Name}.addresses", Code = RejectionDocument.UnassignedAddress }];
         if (wanted.Nodes!.Any(node => node.Name == Rejects))
         {
             report.Rejected = [new() { Field = $"nodes.{Rejects}.address", Detail = "it is not allowed" }];

@@ -43,7 +43,7 @@ public sealed class PeerAccessTests
         (status.StatusCode, status.Detail).Should()
             .Be((StatusCode.PermissionDenied, $"{Unknown} is neither listed in load_balancer_quorum.addresses nor a member"));
         _claims.Should().Equal(isReported ? [claim] : []);
-        _log.Lines.Single().Should().EndWith(isReported ? "nor a member" : $"run: galectl cluster add {Unknown}:9090");
+        _log.Lines.Single().Should().EndWith(isReported ? "nor a member" : $"run: `galectl cluster add {Unknown}:9090`");
         _refusals.Count(ListenerKind.Peer, RefusalReason.Address).Should().Be(1);
     }
 

@@ -193,7 +193,7 @@ public sealed class SecurityChangeTests : IAsyncLifetime
         await _lb.ReviewAsync(seconds: 10);
 
         _lb.Security.ReadFindings().Should().ContainSingle(finding => finding.Code == "certificate_fault")
-            .Which.Message.Should().EndWith("put it back, or run galectl security finish");
+            .Which.Message.Should().EndWith("put it back, or run `galectl security finish`");
 
         (await FinishAsync("?force=true")).Being(200);
         _lb.Security.ReadFindings().Should().NotContain(finding => finding.Code == "certificate_fault");

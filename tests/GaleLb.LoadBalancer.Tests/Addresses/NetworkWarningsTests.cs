@@ -13,7 +13,7 @@ public sealed class NetworkWarningsTests
     [InlineData(true, "192.0.2.0/24", "")]
     [InlineData(true, "10.20.0.0/24", "")]
     [InlineData(false, null, "")]
-    [InlineData(true, null, "vlan20 has no subnet, * for 192.0.2.1; to fix it: ip route add SUBNET dev vlan20")]
+    [InlineData(true, null, "vlan20 has no subnet, * for 192.0.2.1; to fix it: `ip route add SUBNET dev vlan20`")]
     public async Task Of_SecondInterface_IsNamedIfAnAddressMayNeedIt(bool hasLink, string? subnet, string expected)
     {
         await using HolderSide side = new();

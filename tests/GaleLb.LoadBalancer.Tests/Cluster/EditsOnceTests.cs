@@ -101,7 +101,7 @@ public sealed class EditsOnceTests : IAsyncLifetime
         await RestartAsync(One, Limited);
 
         Service.Allow.Should().BeEmpty();
-        One.Findings.Texts().Should().ContainMatch("*To apply them: systemctl reload gale-lb (this removes *");
+        One.Findings.Texts().Should().ContainMatch("*To apply them: `systemctl reload gale-lb` (this removes *");
     }
 
     [Fact]
@@ -199,7 +199,7 @@ public sealed class EditsOnceTests : IAsyncLifetime
         await RestartAsync(Late, Web + "note = 'later'\n");
 
         (Service.Allow.Length, Service.Note).Should().Be((0, "later"));
-        One.Findings.Texts().Should().ContainMatch("*not in effect: services.web.allow*systemctl reload gale-lb");
+        One.Findings.Texts().Should().ContainMatch("*not in effect: services.web.allow*`systemctl reload gale-lb`");
     }
 
     [Fact]
@@ -229,7 +229,7 @@ public sealed class EditsOnceTests : IAsyncLifetime
         await One.WatchAsync();
 
         One.Findings.Texts().Should().ContainSingle().Which.Should()
-            .Match("*is staged, but cannot take effect: service 'web' would lose*(galectl config stage --ignore-guards *");
+            .Match("*is staged, but cannot take effect: service 'web' would lose*(`galectl config stage --ignore-guards *");
         _cluster.Apply(new UndrainNode("spare"));
         await One.WatchAsync();
         One.Findings.Should().BeEmpty();

@@ -157,7 +157,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         await StartAsync(Web + Db);
         Services.Should().Equal("web");
         _reloader.Findings.Texts().Should()
-            .Equal($"{_path} has changes that are not in effect: services.db. To apply them: systemctl reload gale-lb");
+            .Equal($"{_path} has changes that are not in effect: services.db. To apply them: `systemctl reload gale-lb`");
 
         (await ReloadAsync()).Lines.Should().Equal("added service db, port 5432");
 
@@ -201,7 +201,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         await EditAsync(Db);
 
         _reloader.Findings.Texts().Should().ContainSingle().Which.Should()
-            .EndWith("To apply them: systemctl reload gale-lb (this removes service web from the whole cluster)");
+            .EndWith("To apply them: `systemctl reload gale-lb` (this removes service web from the whole cluster)");
     }
 
     [Fact]
@@ -225,7 +225,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         _replica.Apply(new StageSettings(Settings(Db))).IsOk.Should().BeTrue();
         await EditAsync(Web + Db);
 
-        (await ReloadAsync()).Lines.Should().ContainSingle().Which.Should().EndWith($"(galectl apply --unstage {_path})");
+        (await ReloadAsync()).Lines.Should().ContainSingle().Which.Should().EndWith($"(`galectl apply --unstage {_path}`)");
     }
 
     [Fact]
@@ -302,7 +302,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         (await ReloadAsync()).Lines.Should().Equal(
             "removed service web, port 80", "added service db, port 5432",
-            $"{_path} has changes that need a restart (systemctl restart gale-lb): load_balancer_quorum.lease_reads");
+            $"{_path} has changes that need a restart (`systemctl restart gale-lb`): load_balancer_quorum.lease_reads");
         _reloader.Findings.Single().Severity.Should().Be(Severity.Risk);
     }
 

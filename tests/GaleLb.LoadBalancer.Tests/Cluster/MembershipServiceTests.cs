@@ -107,7 +107,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
 
     [Theory]
     [InlineData(0, "peer")]
-    [InlineData(3, "xxx at 0000000000000011")]
+    [InlineData(3, "xxx")]
     [InlineData(CommandEnvelope.OriginMax + 1, "peer")]
     public async Task Request_ByTheLengthOfItsOrigin_IsRecordedWithThatOrAsAPeers(int length, string origin)
     {

@@ -37,7 +37,7 @@ public sealed class QuorumLossAdviceTests : IAsyncDisposable
         _side.Meet(new Introduction { MemberId = Second.Value, Address = Other });
         _side.Network.Lost(Other, Status.DefaultCancelled);
 
-        Advice().Text.Should().Match("no quorum: * reaches 1 of 2 voters*galectl cluster recover");
+        Advice().Text.Should().Match("no quorum: * reaches 1 of 2 voters*`galectl cluster recover`");
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class QuorumLossAdviceTests : IAsyncDisposable
         _side.AddMember(Second, Other, isVacant: true);
         _side.Meet(new Introduction { MemberId = 0x99, Address = Other });
 
-        Advice().Text.Should().EndWith("galectl cluster recover");
+        Advice().Text.Should().EndWith("`galectl cluster recover`");
     }
 
     [Theory]
@@ -121,7 +121,7 @@ public sealed class QuorumLossAdviceTests : IAsyncDisposable
         Advice().Text.Should().Contain("has another history than the leader");
 
         _side.Network.Lost(Other, Status.DefaultCancelled);
-        Advice().Text.Should().EndWith("galectl cluster recover");
+        Advice().Text.Should().EndWith("`galectl cluster recover`");
     }
 
     [Fact]

@@ -125,7 +125,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
         ApiAnswer status = await _api.GetAsync("status");
         ApiAnswer health = status with { Json = status.Json.GetProperty("health") };
         (health["state"], health["summary"]).Should().Be(("outage", "clients fail: no_nodes"));
-        health.Column("findings", "message").Should().Equal("gone", "full", "none. galectl key create makes a cluster_key.");
+        health.Column("findings", "message").Should().Equal("gone", "full", "none. `galectl key create` makes a cluster_key.");
         status["findings"].Should().Be("[]");
         Board.Report!.Findings.Should().BeEmpty("0.2.0 reads that field");
         (await _api.GetMetricsAsync()).Should().Contain("galelb_health_findings{severity=\"risk\",code=\"disk_failed\"")

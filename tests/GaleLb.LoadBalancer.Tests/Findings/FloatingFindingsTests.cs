@@ -14,7 +14,7 @@ public sealed class FloatingFindingsTests
 
     [Theory]
     [InlineData(true, true, "", "floating addresses are held")]
-    [InlineData(false, true, "*galectl addresses shows their checks*", "no floating address has a holder yet")]
+    [InlineData(false, true, "*`galectl addresses` shows their checks*", "no floating address has a holder yet")]
     [InlineData(false, false, "*Restore the quorum.", "this replica has no leader*")]
     [InlineData(null, true, "*failover = \"arp\".", "no floating address has a holder yet")]
     public void Address_WithoutAHolder_IsUnservedWithItsCause(bool? holds, bool hasLeader, string finding, string summary)

@@ -130,7 +130,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
         await AddAsync("a", """ "nodes":["node-1*"] """);
         Apply(new NodeDown("node-1", _api.State.Nodes["node-1"].LastChange, reason));
         Find().Should().Equal("Outage no_nodes a", $"{severity} node_failed node-1");
-        string remedy = reason == DownReason.Leaving ? "run galectl node remove if it is gone" : "Check its server and gale-node";
+        string remedy = reason == DownReason.Leaving ? "run `galectl node remove` if it is gone" : "Check its server and gale-node";
         _faults.Find(_api.State)[1].Message.Should().EndWith($"{remedy}. The check says: {Answered}");
 
         _api.Time.Advance(TimeSpan.FromDays(1));

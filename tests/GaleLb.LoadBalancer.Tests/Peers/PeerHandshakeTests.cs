@@ -263,7 +263,7 @@ public sealed class PeerHandshakeTests
         PeerHandshake ours = Of(One, AddressOne, SampleOptions.Of(), new Member(Two, AddressTwo, MemberRole.Voter));
 
         ours.Check(Of(Stranger, AddressTwo, SampleOptions.Of()).Own()).Refusal
-            .Should().Contain($"belongs to member {Two}").And.Contain($"galectl cluster replace {Two}");
+            .Should().Contain($"belongs to member '{Two}'").And.Contain($"galectl cluster replace {Two}");
     }
 
     /// <summary>A new replica receives old memberships first. The leader may have joined later than they.</summary>

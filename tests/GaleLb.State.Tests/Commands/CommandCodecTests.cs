@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Texts;
 
 namespace GaleLb.State.Tests.Commands;
 
@@ -158,7 +159,7 @@ public sealed class CommandCodecTests
 
     [Fact]
     public void DecodeAnswer_AnotherFormat_IsRefused() =>
-        Assert.Throws<InvalidDataException>(() => CommandAnswerCodec.Decode([2])).Message.Should().Contain("version 1 expected, 2 found");
+        Assert.Throws<InvalidDataException>(() => CommandAnswerCodec.Decode([3])).Message.Should().Contain("version 1 expected, 3 found");
 
     private static CommandEnvelope Envelope(Command command) => new(command)
     {
@@ -170,4 +171,17 @@ public sealed class CommandCodecTests
     };
 
     private static Action Decoding(byte[] bytes) => () => CommandCodec.Decode(bytes);
+
+    [Theory]
+    [InlineData(StateVersions.CodedAnswers - 1, 1, false)]
+    [InlineData(StateVersions.CodedAnswers, 2, true)]
+    public void Answer_WithoutEffect_KeepsItsCodeOnceAllReplicasReadThat(uint stateVersion, byte format, bool isKept)
+    {
+        CommandAnswer answer = new(default, CommandOutcome.Ok, TextCode.NotDraining, "", []);
+
+        byte[] bytes = CommandAnswerCodec.Encode(answer, stateVersion);
+
+        CommandAnswer read = CommandAnswerCodec.Decode(bytes);
+        (bytes[0], read.HasNoEffect, read.Message).Should().Be((format, isKept, answer.Message));
+    }
 }

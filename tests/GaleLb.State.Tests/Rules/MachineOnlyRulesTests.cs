@@ -25,7 +25,7 @@ public sealed class MachineOnlyRulesTests
 
     [Fact]
     public void Stage_IsRefused() =>
-        With(isMachineOnly: true).Apply(new StageSettings(new(new(), [Web]))).Message.Should().Contain("use galectl apply");
+        With(isMachineOnly: true).Apply(new StageSettings(new(new(), [Web]))).Message.Should().Contain("use `galectl apply`");
 
     [Theory]
     [InlineData(true)]

@@ -124,5 +124,7 @@
     quiet: true
   vars:
     lb_stays_open: "{{ 'former_cluster_key' in lb_security or lb_security.accept_plain | default(false) | bool }}"
-    lb_may_leave: "{{ lb_stays_open and 'still takes calls without TLS' in lb_health.stdout }}"
+    # With both keys in the present file, the finding could be about the former key alone.
+    lb_opened_by: "{{ lb_configured.content | b64decode | regex_findall('(?m)^ *(accept_plain(?= *= *true)|former_cluster_key)') }}"
+    lb_may_leave: "{{ lb_stays_open and 'security_changing' in lb_health.stdout and lb_opened_by == ['accept_plain'] }}"
   when: lb_health.stdout is defined

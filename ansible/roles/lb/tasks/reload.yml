@@ -1,4 +1,12 @@
 ---
+- name: Read the index of the cluster's settings
+  ansible.builtin.uri: &config
+    url: http://127.0.0.1:{{ lb_apis[inventory_hostname] }}/api/v1/config
+    headers: "{{ gale_api_headers }}"
+  no_log: "{{ gale_api_token | length > 0 }}"
+  register: lb_before_reload
+  failed_when: false
+
 # A file that the cluster has not applied must not stay: the next run would see no change.
 - name: Write the configuration and reload it
   block:
@@ -28,11 +36,17 @@
         group: root
         mode: "0644"
 
-    # The cluster has withdrawn only the check, port or list of nodes.
+    - name: Read whether the cluster has taken the file
+      ansible.builtin.uri: *config
+      no_log: "{{ gale_api_token | length > 0 }}"
+      register: lb_after_reload
+      failed_when: false
+
+    # After a failed check, the cluster withdraws only the check, port or list of nodes. An unknown index counts as a change.
     - name: Undo the other changes of the file
       ansible.builtin.command: /usr/bin/gale-lb --config {{ lb_config }} --reload
       register: lb_undone
-      when: lb_reload_failure is search('the new (check or port|list of nodes)')
+      when: lb_after_reload.json['index'] | default(-1) != lb_before_reload.json['index'] | default(-2)
       changed_when: true
       failed_when: false
 

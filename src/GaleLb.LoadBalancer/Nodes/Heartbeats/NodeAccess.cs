@@ -94,7 +94,7 @@ internal sealed class NodeAccess(IReadOnlyCollection<IPNetwork>? allowed, IEnume
     private string Explain(TokenRecord? token) => (Tokens, token) switch
     {
         (null, _) => "the metadata authorization with a node token expected",
-        (_, null) => "the token is missing, unknown or revoked; expected one from: galectl tokens create NAME node",
+        (_, null) => "the token is missing, unknown or revoked; expected one from: `galectl tokens create NAME node`",
         _ => $"the token '{token.Name}' has the role {token.Role}; expected the role node",
     };
 

@@ -60,7 +60,7 @@ internal sealed record JoinPlan(Invitation Invitation, Member? Replaced, IPAddre
                 ReplaceField, $"{name} is no member; expected one of {string.Join(", ", members.Members.Select(m => m.Address).Order())}");
         return atAddress is null || atAddress == named
             ? named
-            : throw Problem.Invalid(ReplaceField, $"this machine has the address of member {atAddress.Id}, so it replaces only that one");
+            : throw Problem.Invalid(ReplaceField, $"this machine has the address of member '{atAddress.Id}', so it replaces only that one");
     }
 
     private static string? FindUser(IPAddress source, IPAddress own, ClusterState state, Membership members, MachineAddresses machines)

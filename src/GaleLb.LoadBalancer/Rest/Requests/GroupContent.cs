@@ -19,7 +19,7 @@ internal sealed class GroupContent
     public void Reject(string path, Problem problem)
     {
         Problem located = problem.Document.Field?.StartsWith(path, StringComparison.Ordinal) == true ? problem : problem.At(path);
-        Rejected.Add(new RejectionDocument { Field = located.Document.Field!, Detail = located.Message });
+        Rejected.Add(new RejectionDocument { Field = located.Document.Field!, Detail = located.Message, Code = problem.Code });
         Kept.Add(path);
     }
 

@@ -75,8 +75,9 @@ internal sealed class GroupRequestParser(
                 || scope.Pools?.Any(pool => pools.IsOf(assigned, pool)) != true);
         return scope.Pools is null || (foreign is null && !service.Addresses.IsEmpty) ? null : Problem.Invalid(
             $"services.{service.Name}.addresses",
-            $"with this token, {ApiPhrases.LacksAssignment} from pool {string.Join(" or ", scope.Pools)}; not "
-            + (foreign?.ToString() ?? "the replicas' own ones"));
+            $"with this token, addresses expected that are assigned to the group from pool {string.Join(" or ", scope.Pools)}; not "
+            + (foreign?.ToString() ?? "the replicas' own ones"),
+            RejectionDocument.UnassignedAddress);
     }
 
     /// <summary>Converts items, and notes those that are refused with a <see cref="Problem"/>.</summary>

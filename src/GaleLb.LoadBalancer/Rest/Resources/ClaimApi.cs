@@ -11,6 +11,7 @@ using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
 using GaleLb.State.Rules;
 using GaleLb.State.Settings;
+using GaleLb.State.Texts;
 
 namespace GaleLb.LoadBalancer.Rest.Resources;
 
@@ -49,7 +50,7 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
             bool isRepeated = options.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key);
             IResult result = command.IsEmpty && !options.DryRun && !isRepeated
                 ? options.Conditions.Check(command.Seen) ?? await runner.RespondAsync(
-                    new(command.Seen, CommandOutcome.Ok, ApiPhrases.NothingToChange, "", []), "unchanged", options,
+                    new(command.Seen, CommandOutcome.Ok, TextCode.NothingToChange, "", []), "unchanged", options,
                     request.HttpContext.RequestAborted)
                 : await runner.CarryOutAsync(request, options, _ => command with { Request = hash }, report: null);
             bool isStale = result is Problem { Status: StatusCodes.Status412PreconditionFailed };

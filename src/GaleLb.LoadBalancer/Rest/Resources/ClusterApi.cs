@@ -124,7 +124,7 @@ internal sealed class ClusterApi(
             address => new NonMemberDocument
             {
                 Address = address,
-                Reason = $"it calls, but is neither listed nor a member; if it is your new replica: galectl cluster add {address}",
+                Reason = $"it calls, but is neither listed nor a member; if it is your new replica: `galectl cluster add {address}`",
             });
 
     private static NonMemberDocument NonMember(PeerRecord peer, string reason) =>
@@ -219,7 +219,7 @@ internal sealed class ClusterApi(
         RequestOptions options = ReadOptions(request);
         MembersRequest asked = build(options);
         asked.DryRun = options.DryRun;
-        asked.Origin = options.Origin.ToString();
+        asked.Origin = options.Origin.At(parts.Replica.Self).ToString();
         asked.IdempotencyKey = options.IdempotencyKey ?? "";
         return await CarryOutAsync(asked, outcome, options, request.HttpContext.RequestAborted);
     }

@@ -26,7 +26,7 @@ internal sealed class ConfigApi(
     private const string MediaType = "application/toml; charset=utf-8";
 
     /// <summary>The name of the file in error messages.</summary>
-    public const string BodyName = ApiPhrases.BodyName;
+    public const string BodyName = ProblemDocument.BodyName;
 
     public void Map(ApiRoutes routes)
     {

@@ -17,7 +17,7 @@ internal sealed class GroupBindingApi(StateReader states, ControllerReports repo
         CallerOf(request) is { } caller && state.ControllerOf(group) is { } bound && caller != bound
             ? new Problem(
                 StatusCodes.Status409Conflict, "Another controller",
-                $"group '{group}' is bound to the controller {bound}; to hand it over: galectl groups bind {group} {caller}",
+                $"group '{group}' is bound to the controller {bound}; to hand it over: `galectl groups bind {group} {caller}`",
                 BindingRequest.Header)
             : null;
 

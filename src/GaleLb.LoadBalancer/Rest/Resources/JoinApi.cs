@@ -55,10 +55,14 @@ internal sealed class JoinApi(ReplicaParts parts, ClusterTokens? tokens, Machine
         TokenRecord token = ApiAccess.JoinTokenOf(request)!;
         await runner.CatchUpAsync(request);
         if (JoinRules.HasExpired(parts.Store.State, token.Name, new LogTime(parts.Store.LogTimeMs)))
-            return Refused("the token has expired; on a member, galectl invite makes a new one");
+            return Refused("the token has expired; on a member, `galectl invite` makes a new one");
         LoadBalancerOptions file = parts.File.Started;
         if (file.Security.AcceptsPlain || file.Security.FormerClusterKeyFile is not null)
-            return Refused("this replica's file has a change of security; run galectl security finish, and remove its line from the file");
+        {
+            return Refused(
+                "this replica's file has a change of security; run `galectl security finish`, and remove its line from the file");
+        }
+
         JoinPlan plan = JoinPlan.Of(wanted, parts, machines);
         Dictionary<string, string> secrets = ReadSecrets(file.Security.SecretsDirectory);
         JoinDocument answer = new()

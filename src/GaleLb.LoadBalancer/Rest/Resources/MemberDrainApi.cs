@@ -68,7 +68,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, L
             return new Problem(
                 StatusCodes.Status409Conflict, "Refused",
                 $"the floating address '{staying.Name}' would stay on {member.Address}, because no other replica passes its checks "
-                + "(galectl addresses); move it or its primary first, or set force to drain the rest", "force");
+                + "(`galectl addresses`); move it or its primary first, or set force to drain the rest", "force");
         }
 
         if (HasSuccessor(member.Id))

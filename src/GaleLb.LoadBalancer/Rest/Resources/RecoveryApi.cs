@@ -49,7 +49,7 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery recovery, SlowRea
         if (status.LeaderContact)
         {
             string command = parts.Identity.IsMachineOnly ? "galectl invite" : "galectl cluster replace ID";
-            return Refuse($"the cluster has a leader, so it needs no recovery. To replace a lost member: {command}");
+            return Refuse($"the cluster has a leader, so it needs no recovery. To replace a lost member: `{command}`");
         }
 
         if (!parts.Machine.HasReplicaAddress())

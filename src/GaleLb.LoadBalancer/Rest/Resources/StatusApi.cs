@@ -54,7 +54,7 @@ internal sealed class StatusApi(
 
     /// <summary>The last of the reasons, so that it also says that nothing else is missing.</summary>
     private string? Drain() => states.State.DrainedMembers.Contains(parts.Replica.Self)
-        ? $"this replica is drained; to put it back into service: galectl cluster undrain {parts.Replica.Self}"
+        ? $"this replica is drained; to put it back into service: `galectl cluster undrain {parts.Replica.Self}`"
         : null;
 
     /// <summary>Operators stop the next replica when this one is ready. The election that may follow needs the vote of this one.</summary>

@@ -10,19 +10,17 @@ internal static class EventSentence
     private const int ChangesMax = 5;
     private const int ChangeLengthMax = 100;
 
-    /// <summary>Early state versions store a service as this text, and each new cluster begins with the first one.</summary>
-    private const string FormerServiceText = "ServiceDefinition {";
-
     /// <summary>Returns the sentence. <paramref name="addressOf"/> finds the address for the id of a replica.</summary>
     public static string Of(StateEvent e, Func<string, string> addressOf)
     {
         string cause = Reword(e.Text, addressOf).ToString();
-        if (e.Text.Code is TextCode.Ordered or TextCode.Unblocked || cause.StartsWith(FormerServiceText, StringComparison.Ordinal))
+        // Early state versions store a service as a literal text that is hard to read.
+        bool isFormerService = e is { Kind: EventKind.ServiceAdded or EventKind.ServiceChanged, Text.Code: TextCode.Literal };
+        if (e.Text.Code is TextCode.Ordered or TextCode.Unblocked or TextCode.ServiceCount || isFormerService)
             cause = "";
         return e.Kind switch
         {
             EventKind.LeaderElected => $"A leader was elected for {cause}",
-            EventKind.ClusterFounded when cause.Split(' ') is [_, "services"] => MainClause(e.Kind, e.Subject),
             EventKind.SettingsChanged when IsParticiple(e.Text.Code) => $"{SettingsName(e.Subject)} was {cause}",
             EventKind.MembershipChanged => "The list of replicas changed",
             EventKind.StateVersionRaised => $"The state version was raised {cause}",

@@ -69,7 +69,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     public static Problem TokenExpected(string rule) => new(
         StatusCodes.Status403Forbidden, "Token expected",
         $"{char.ToUpperInvariant(rule[0])}{rule[1..]}. Run galectl on a replica, as root or in the group gale-admin. For curl on loopback, "
-        + "this prints a token: sudo galectl tokens local")
+        + "this prints a token: `sudo galectl tokens local`")
     {
         Header = (HeaderNames.WWWAuthenticate, BearerChallenge),
     };
@@ -152,7 +152,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         return Refuse(
             caller, RefusalReason.Token, StatusCodes.Status401Unauthorized,
             ("Token expected", "Joining needs TLS, and a token that has not expired and was neither used nor revoked. On a member, "
-                + "galectl invite makes a new one."),
+                + "`galectl invite` makes a new one."),
             Challenge(token));
     }
 
@@ -221,7 +221,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         string detail = tokens is not null && Tokens is null
             ? $"{request.Method} requires a token with the role order in {tokens.Path}; the caller has the role read."
             : $"Changes need galectl on a replica, as root or in the group gale-admin{others}. For curl and the dashboard on loopback, "
-                + "this prints a token: sudo galectl tokens local";
+                + "this prints a token: `sudo galectl tokens local`";
         return Refuse(caller, RefusalReason.Role, StatusCodes.Status403Forbidden, ("This caller may only read", detail), ScopeChallenge);
     }
 
@@ -259,7 +259,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     {
         _ when Tokens is not null => ("Token expected",
             "This API expects the header \"Authorization: Bearer TOKEN\" with a token of a reader, an operator or a group that was not "
-            + "revoked. On a replica, galectl tokens create makes one."),
+            + "revoked. On a replica, `galectl tokens create` makes one."),
         (null, _) => ("Certificate expected", "This API expects a client certificate that is signed by the authority in [security] ca."),
         (_, true) => ("Token expected",
             $"This API expects the header \"Authorization: Bearer TOKEN\" with a token from {tokens.Path}; for reading, a client "

@@ -148,7 +148,7 @@ public sealed class BackupApiTests
         using HttpResponseMessage ready = await api.SendRawAsync("GET", "/readyz");
 
         (await ready.Content.ReadAsStringAsync()).Should().Contain("galectl cluster recover");
-        (await api.GetAsync("cluster"))["no_quorum"].Should().Contain("reaches 1 of 2 voters").And.EndWith("galectl cluster recover");
+        (await api.GetAsync("cluster"))["no_quorum"].Should().Contain("reaches 1 of 2 voters").And.EndWith("`galectl cluster recover`");
     }
 
     [Fact]

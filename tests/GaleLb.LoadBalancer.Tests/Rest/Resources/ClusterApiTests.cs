@@ -125,6 +125,16 @@ public sealed class ClusterApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task RemoveMember_IsRecordedWithTheReplicaThatTookTheRequest()
+    {
+        var before = _api.State.AppliedIndex;
+
+        (await _api.SendAsync("DELETE", $"cluster/members/{Two}")).Being(200);
+
+        _api.State.EventsAfter(before).First().Origin.Replica.Should().Be(SoleReplica.Id);
+    }
+
+    [Fact]
     public async Task RemoveMember_WithAnUnknownOutcome_SaysWhereToLook()
     {
         _api.Replica.Confirms = false;
@@ -135,7 +145,7 @@ public sealed class ClusterApiTests : IAsyncLifetime
 
     [Theory]
     [InlineData(true, "no known leader.")]
-    [InlineData(false, "no known leader; *galectl cluster recover")]
+    [InlineData(false, "no known leader; *`galectl cluster recover`")]
     public async Task RemoveMember_FindsNoLeaderInTime_AddsAdviceIfThereIsNoQuorum(bool hasContact, string detail)
     {
         (_api.Replica.Role, _api.Replica.HasLeaderContact) = (RaftRole.Follower, hasContact);

@@ -32,7 +32,7 @@ public sealed class GroupBindingApiTests : IAsyncLifetime
     {
         LogIndex before = _api.State.AppliedIndex;
 
-        (await SendAsync("second", method, path, body)).Being(409)["detail"].Should().EndWith("galectl groups bind shop second");
+        (await SendAsync("second", method, path, body)).Being(409)["detail"].Should().EndWith("`galectl groups bind shop second`");
         (await SendAsync("a b", method, path, body)).Being(422);
 
         _api.State.AppliedIndex.Should().Be(before);

@@ -24,7 +24,9 @@ public sealed class PoolApiTests : IAsyncLifetime
         """;
 
     private const string Web = """{"pools":["public"],"claims":[{"key":"default/web","family":"ipv4"}]}""";
-    private const string AddressesExpected = "with this token, addresses expected";
+
+    /// <summary>gale-kube 0.5.0 searches for these words.</summary>
+    private const string AddressesExpected = "addresses expected that are assigned to the group";
 
     private ApiHarness _api = null!;
 
@@ -217,7 +219,8 @@ public sealed class PoolApiTests : IAsyncLifetime
         await using ApiHarness api = await StartAsync("group:prod pools:public,secret wide\ngroup:prod pools:public narrow");
         (await SendAsync(api, "wide", "PUT", "prod/addresses", Web.Replace("public", "secret"))).Should().Contain("10.98.9.1");
 
-        (await SendAsync(api, "narrow", "PUT", "prod", Shop("10.98.9.1"))).Should().Contain(AddressesExpected);
+        (await SendAsync(api, "narrow", "PUT", "prod", Shop("10.98.9.1"))).Should().Contain(AddressesExpected)
+            .And.Contain("unassigned_address");
 
         (await SendAsync(api, "wide", "PUT", "prod", Shop("10.98.9.1"))).Should().Contain("added service shop");
     }

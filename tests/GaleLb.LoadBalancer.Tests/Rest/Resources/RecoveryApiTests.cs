@@ -142,7 +142,7 @@ public sealed class RecoveryApiTests : IAsyncLifetime
 
     [Theory]
     [InlineData(3, false, "galectl cluster recover")]
-    [InlineData(5, true, "the cluster has no quorum here, and galectl cluster says why")]
+    [InlineData(5, true, "the cluster has no quorum here, and `galectl cluster` says why")]
     [InlineData(3, true, "galectl cluster replace")]
     public void Introduction_OfAnEmptyReplicaAtAMembersAddress_AdvisesRecoveryOnlyIfNoOtherRuns(int voters, bool oneRuns, string advice)
     {

@@ -88,11 +88,12 @@ public sealed class EventDocumentsTests
     public void Of_TokenGroupOrStagedFile_HasOneVerb(string subject, TextCode cause, string shown) =>
         Add(EventKind.SettingsChanged, subject, new StateText(cause, "x")).Text.Should().Be(shown);
 
-    [Theory]
-    [InlineData("0 services", "Cluster c was founded")]
-    [InlineData("by a recovery", "Cluster c was founded: by a recovery")]
-    public void Of_FoundedCluster_LeavesOutTheNumberOfServices(string cause, string shown) =>
-        Add(EventKind.ClusterFounded, "c", cause).Text.Should().Be(shown);
+    [Fact]
+    public void Of_FoundedCluster_LeavesOutTheNumberOfServices()
+    {
+        Add(EventKind.ClusterFounded, "c", new StateText(TextCode.ServiceCount, 0)).Text.Should().Be("Cluster c was founded");
+        Add(EventKind.ClusterFounded, "c", "by a recovery").Text.Should().Be("Cluster c was founded: by a recovery");
+    }
 
     [Fact]
     public void Of_Ban_HasADurationAndKeepsTheReason() =>

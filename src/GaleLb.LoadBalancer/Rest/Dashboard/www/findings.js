@@ -46,9 +46,16 @@ export function findingList(findings, omitted = 0) {
   );
 }
 
+/**
+ * @param {string} text
+ * @param {string[]} commands are shown as code, without their backticks
+ */
+const withCommands = (text, commands) =>
+  text.split(/(`[^`]+`)/).map((part) => (commands.includes(part.slice(1, -1)) ? h("code", null, part.slice(1, -1)) : part));
+
 /** @param {Finding[]} same */
 function line(same) {
-  const [{ code, severity, service, node, subject, message }] = same;
+  const [{ code, severity, service, node, subject, message, mentions }] = same;
   const replicas = same.flatMap(({ replica }) => replica ?? []).sort(compare);
   const about = [service && ["service ", serviceLink(service)], node && `node ${node}`, subject].filter(Boolean);
   return h(
@@ -57,7 +64,7 @@ function line(same) {
     badge(severity, toneOf(severity)),
     " ",
     h("strong", null, code, about.map((part) => [", ", part]), ": "),
-    sentence(message),
+    withCommands(sentence(message), mentions?.commands ?? []),
     replicas.length > 0 && h("small", null, ` Found by ${replicas.join(", ")}.`),
   );
 }
