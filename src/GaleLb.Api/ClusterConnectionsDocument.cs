@@ -31,7 +31,7 @@ public sealed record RecentConnectionsDocument
     public IReadOnlyList<ConnectionCountDocument> Clients { get; set; } = [];
     public IReadOnlyList<ConnectionCountDocument> Services { get; set; } = [];
 
-    /// <summary>The addresses of replicas that have answered without this count, because they run an earlier release.</summary>
+    /// <summary>Always empty. Clients of 0.5.0 read it.</summary>
     public IReadOnlyList<string> WithoutReplicas { get; set; } = [];
 }
 

@@ -75,9 +75,6 @@ public static class StateVersions
     /// <summary>Checks can use TLS, UDP, DNS and MySQL, and have steps, headers and files.</summary>
     public const uint ExtendedChecks = 7;
 
-    /// <summary>Replicas keep their own ports only at their own addresses, so that services can use them at others.</summary>
-    public const uint ControlPortsAtServices = 7;
-
     public const uint SizeLimits = 8;
     public const uint MemberDrains = 8;
     public const uint FailoverTimes = 8;

@@ -308,7 +308,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         found.Add(flow);
     }
 
-    /// <summary>The node's answer may be a reset. A replica of 0.3.0 would open the flow again for a report that crosses it.</summary>
+    /// <summary>The node's answer may be a reset. The report waits, so that it does not cross the owner's report of that answer.</summary>
     private bool AwaitsAnswerElsewhere(in GaleFlow flow, ImmutableHashSet<GaleAddress> held) =>
         flow.State == GaleFlowState.Established && !held.Contains(flow.Source) && NowMs - flow.LastSeenMs < AnswerMs;
 

@@ -31,7 +31,7 @@ public sealed partial class AddressLeases
     /// </summary>
     public SetFailoverTime? DecideFailoverTime(ClusterState state, Func<Membership> members, TimeSpan now)
     {
-        if (state.IsBelowFloor || _asked.Count == 0)
+        if (_asked.Count == 0)
             return null;
         FailoverTimes times = state.FailoverTimes;
         if (_changeSeen.Entry != times.Since)
@@ -58,7 +58,4 @@ public sealed partial class AddressLeases
         if (_times.InForce.Wait < _earlierWait)
             _earlierWait = _times.InForce.Wait;
     }
-
-    /// <summary>A replica that names no time takes each lease for one of the default length.</summary>
-    private bool WouldOverrun(LeaseRequest request) => request.FailoverTime is null && _times.Granted.Lease < FailoverTime.Default.Lease;
 }

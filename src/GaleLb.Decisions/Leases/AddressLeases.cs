@@ -107,7 +107,7 @@ public sealed partial class AddressLeases
         if (_term != term || (_asked.TryGetValue(request.From, out (TimeSpan At, bool Takes, bool OnlySources) last) && last.At > now))
             return null;
         _asked[request.From] = (now, request.TakesAddresses, request.OnlySources);
-        _configured[request.From] = request.FailoverTime ?? FailoverTime.Default;
+        _configured[request.From] = request.FailoverTime;
         _machines[request.From] = request.Machine;
         _offers[request.From] = request.Floating;
         FollowNetworks(request, now);
@@ -129,7 +129,7 @@ public sealed partial class AddressLeases
             sourcesLeave = ownSourcesLeave = true;
         foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
         {
-            bool acceptsAddress = (assigned.IsSource || !request.OnlySources) && !WouldOverrun(request);
+            bool acceptsAddress = assigned.IsSource || !request.OnlySources;
             if (assigned.Holder != request.From || IsClosed(key, assigned.Epoch) || !acceptsAddress)
                 continue;
             if (IsOfAnotherMachine(key, assigned, request, now))
@@ -159,6 +159,7 @@ public sealed partial class AddressLeases
     /// </param>
     public ImmutableArray<AssignAddress> Decide(ClusterState state, Func<Membership> members, TimeSpan now)
     {
+        // Below the floor, this would end the epochs of addresses whose next assignment cannot be committed yet.
         if (_term is not { } term || state.IsBelowFloor || _asked.Count == 0)
             return [];
         Follow(state, now);

@@ -23,14 +23,14 @@ public sealed record LeaseRequest(
     MemberId From, ulong Instance, bool TakesAddresses, ImmutableArray<AddressEpoch> Returned, Term Term, TimeSpan? SinceEarlierLeader,
     bool OnlySources = false)
 {
-    /// <summary>Differs between a machine and its copy, and changes with each boot. Zero if the release does not send it.</summary>
+    /// <summary>Differs between a machine and its copy, and changes with each boot. Zero if it is unknown.</summary>
     public ulong Machine { get; init; }
 
     /// <summary>The requester's public interfaces; null unless it knows that some replica has several.</summary>
     public PublicNetworks? Networks { get; init; }
 
-    /// <summary>That of the requester's file; null if its release does not read <see cref="LeaseAnswer.Duration"/>.</summary>
-    public FailoverTime? FailoverTime { get; init; }
+    /// <summary>That of the requester's file.</summary>
+    public FailoverTime FailoverTime { get; init; } = FailoverTime.Default;
 
     public ImmutableSortedDictionary<string, FloatingOffer> Floating { get; init; } = FloatingOffer.None;
 }
@@ -44,7 +44,4 @@ public sealed record LeaseAnswer(ImmutableArray<AddressEpoch> Granted, Immutable
 
     /// <summary>How long before the request arrived a quorum last confirmed the leader. The leases are shorter by that.</summary>
     public TimeSpan ConfirmedBefore { get; init; }
-
-    /// <summary>The leader also answers requests that come with heartbeats.</summary>
-    public bool AnswersHeartbeats { get; init; }
 }

@@ -15,10 +15,8 @@ public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnr
     /// <summary>No node has answered on the clients' path for some time, although they may answer the replica's own address.</summary>
     public bool IsBlocked { get; init; }
 
-    /// <summary>When probes have shown this; null for 0.2.0, which probes all the time.</summary>
-    public ProbeSpan? Span { get; init; }
-
-    public ProbeSpan Shown => Span ?? ProbeSpan.ThreeRounds;
+    /// <summary>When probes have shown this.</summary>
+    public ProbeSpan Span { get; init; } = ProbeSpan.ThreeRounds;
 
     public bool IsLost => IsUnreached || IsBlocked;
 
@@ -26,12 +24,7 @@ public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnr
     public bool HasPassed => Answering > 0 && Span != ProbeSpan.Empty;
 
     /// <summary>Whether probes of this replica have passed while those of another one were failing.</summary>
-    public bool Outdoes(ServiceReach other)
-    {
-        // 0.2.0 does not probe the clients' path for this.
-        bool isLost = Span is null ? other.IsUnreached : other.IsLost;
-        return isLost && Answering > 0 && Shown.Overlaps(other.Shown);
-    }
+    public bool Outdoes(ServiceReach other) => other.IsLost && Answering > 0 && Span.Overlaps(other.Span);
 }
 
 /// <summary>How long ago the first and the last of some probes with the same result were sent.</summary>

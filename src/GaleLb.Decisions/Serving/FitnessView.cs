@@ -43,7 +43,7 @@ public sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableSor
     public bool IsLinkedTo(MemberId member)
     {
         ReplicaFitness other = Reported(member);
-        // Releases that report no rank do not say whom they can call.
+        // Before its first decision, a replica reports neither a rank nor whom it can call.
         bool callsBack = other.Rank is null || other.Calls.Contains(Self);
         return member == Self || (Own.Calls.Contains(member) && callsBack);
     }

@@ -83,7 +83,7 @@ internal static class AddressFindings
     private static string? OtherTime(ClusterState state, FailoverTime? configured)
     {
         FailoverTime granted = state.FailoverTimes.Granted;
-        if (configured is not { } own || own == granted || state.IsBelowFloor)
+        if (configured is not { } own || own == granted)
             return null;
         return $"failover_time is {DurationText.Format(own.Wait)} here, but {DurationText.Format(granted.Wait)} in the cluster; "
             + "the longest one of all ready replicas applies, so give all of them the same value and restart them";

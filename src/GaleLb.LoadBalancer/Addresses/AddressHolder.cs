@@ -164,7 +164,7 @@ internal sealed class AddressHolder(
             // On a busy machine, a quorum may answer later than that. What it confirmed before is enough for a shorter lease.
             if (answer is null && status.Role == RaftRole.Leader)
                 answer = leader.AnswerAtOnce(request, called, Granted.Lease);
-            bool isRepeated = answer is { Recalled.IsEmpty: true } && (answer.AnswersHeartbeats || status.Role == RaftRole.Leader);
+            bool isRepeated = answer is { Recalled.IsEmpty: true };
             _renewed = isRepeated ? (status.Leader, takes, assigned, networks, offers) : null;
             _renewedAt = Time.GetTimestamp();
             if (isRepeated)

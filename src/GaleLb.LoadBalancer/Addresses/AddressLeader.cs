@@ -59,10 +59,10 @@ internal sealed class AddressLeader(
 
         TimeSpan receivedAt = Now;
         Task<ReadResult> barrier = replica.ReadBarrierAsync(cancellation);
-        // The barrier also waits until a large entry is applied. Releases without failover_time may ignore that a lease is shorter.
+        // The barrier also waits until a large entry is applied.
         await ((Task)barrier.WaitAsync(store.State.FailoverTimes.Granted.AnswerTimeout / 4, time, cancellation))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!barrier.IsCompleted && request.FailoverTime is not null && AnswerAtOnce(request, receivedAt) is { } early)
+        if (!barrier.IsCompleted && AnswerAtOnce(request, receivedAt) is { } early)
             return early;
         if ((await barrier).Index is null || LeadingTerm() != term)
             return null;

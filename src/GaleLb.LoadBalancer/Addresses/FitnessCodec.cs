@@ -23,7 +23,7 @@ internal static class FitnessCodec
             Calls = { fitness.Calls.Select(member => member.Value) },
             PublicLinks = { NetworksCodec.Write(fitness.Networks) },
             Floating = { OffersCodec.Write(fitness.Floating, withDetails: true) },
-            Services = { fitness.Services.Select(Write) },
+            Services = { fitness.Services.Select(service => Write(service.Key, service.Value)) },
             Addresses = { fitness.Addresses.Select(Write) },
         };
         if (fitness.Rank is { } rank)
@@ -51,26 +51,21 @@ internal static class FitnessCodec
 
     private static LeaderRank? ReadRank(Fitness message) => message.HasLeaderRank ? (LeaderRank)message.LeaderRank : null;
 
-    private static Rpc.V1.ServiceReach Write(KeyValuePair<string, ServiceReach> service)
+    private static Rpc.V1.ServiceReach Write(string service, ServiceReach reach) => new()
     {
-        ServiceReach reach = service.Value;
-        Rpc.V1.ServiceReach message = new()
-        {
-            Service = service.Key,
-            Probed = (uint)reach.Probed,
-            Answering = (uint)reach.Answering,
-            Unreached = reach.IsUnreached,
-            Blocked = reach.IsBlocked,
-        };
-        if (reach.Span is { } span)
-            (message.SinceMs, message.LastMs) = ((ulong)span.Since.TotalMilliseconds, (ulong)span.Last.TotalMilliseconds);
-        return message;
-    }
+        Service = service,
+        Probed = (uint)reach.Probed,
+        Answering = (uint)reach.Answering,
+        Unreached = reach.IsUnreached,
+        Blocked = reach.IsBlocked,
+        SinceMs = (ulong)reach.Span.Since.TotalMilliseconds,
+        LastMs = (ulong)reach.Span.Last.TotalMilliseconds,
+    };
 
     private static ServiceReach Read(Rpc.V1.ServiceReach reach) => new((int)reach.Probed, (int)reach.Answering, reach.Unreached)
     {
         IsBlocked = reach.Blocked,
-        Span = reach.HasSinceMs ? new(TimeSpan.FromMilliseconds(reach.SinceMs), TimeSpan.FromMilliseconds(reach.LastMs)) : null,
+        Span = new(TimeSpan.FromMilliseconds(reach.SinceMs), TimeSpan.FromMilliseconds(reach.LastMs)),
     };
 
     private static PublicAccess Write(KeyValuePair<IPAddress, AddressAccess> address)

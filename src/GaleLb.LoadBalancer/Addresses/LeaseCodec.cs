@@ -21,7 +21,7 @@ internal static class LeaseCodec
             TakesAddresses = request.TakesAddresses,
             Term = request.Term.Value,
             OnlySources = request.OnlySources,
-            FailoverTimeMs = request.FailoverTime?.Milliseconds ?? 0,
+            FailoverTimeMs = request.FailoverTime.Milliseconds,
             PublicLinks = { NetworksCodec.Write(request.Networks) },
             Floating = { OffersCodec.Write(request.Floating, withDetails: false) },
         };
@@ -40,7 +40,7 @@ internal static class LeaseCodec
         Machine = message.Machine,
         Networks = NetworksCodec.Read(message.PublicLinks),
         Floating = OffersCodec.Read(message.Floating),
-        FailoverTime = new FailoverTime(message.FailoverTimeMs) is { IsValid: true } time ? time : null,
+        FailoverTime = new FailoverTime(message.FailoverTimeMs) is { IsValid: true } time ? time : FailoverTime.Default,
     };
 
     public static AddressLeaseResponse Write(LeaseAnswer answer)
@@ -60,8 +60,7 @@ internal static class LeaseCodec
     public static LeaseAnswer Read(AddressLeaseResponse message) => new(Read(message.Granted), Read(message.Recalled))
     {
         ConfirmedBefore = TimeSpan.FromMicroseconds(message.ConfirmedBeforeUs),
-        AnswersHeartbeats = message.AnswersHeartbeats,
-        Duration = message.LeaseMs == 0 ? FailoverTime.Default.Lease : TimeSpan.FromMilliseconds(message.LeaseMs),
+        Duration = TimeSpan.FromMilliseconds(message.LeaseMs),
     };
 
     private static Rpc.V1.AddressEpoch Write(AddressEpoch address) =>

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using GaleLb.Decisions.Leases;
 using GaleLb.Rpc.V1;
-using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Addresses;
@@ -24,7 +23,7 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
     private sealed record Standing(MemberId Leader, LeaseRequest Request);
 
     /// <param name="AskedAt">On this replica's clock.</param>
-    internal sealed record Renewal(LeaseRequest Request, LeaseAnswer Answer, TimeSpan AskedAt);
+    internal sealed record Renewal(LeaseAnswer Answer, TimeSpan AskedAt);
 
     /// <summary>Occurs when an answer has come.</summary>
     public event Action? Renewed;
@@ -56,7 +55,7 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
     {
         long now = clock().Ticks;
         // Replicas exchange many more messages than heartbeats while the cluster works.
-        if (now - Volatile.Read(ref _askedAt) < (request.FailoverTime ?? FailoverTime.Default).Interval.Ticks / 2)
+        if (now - Volatile.Read(ref _askedAt) < request.FailoverTime.Interval.Ticks / 2)
             return;
         Volatile.Write(ref _askedAt, now);
         frame.LeaseRequest = LeaseCodec.Write(request);
@@ -70,10 +69,9 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
             _waiting[from] = (LeaseCodec.Read(from, request), request.AskedAt, leader.Now);
         if (frame.LeaseAnswer is not { } answer || _standing is not { } standing || standing.Leader != from)
             return;
-        bool isForAnother = answer.Instance != 0 && answer.Instance != standing.Request.Instance;
-        if (isForAnother || answer.AskedAt > (ulong)Math.Max(0, Volatile.Read(ref _askedAt)))
+        if (answer.Instance != standing.Request.Instance || answer.AskedAt > (ulong)Math.Max(0, Volatile.Read(ref _askedAt)))
             return; // not an answer to this process
-        Volatile.Write(ref _renewal, new Renewal(standing.Request, LeaseCodec.Read(answer), new TimeSpan((long)answer.AskedAt)));
+        Volatile.Write(ref _renewal, new Renewal(LeaseCodec.Read(answer), new TimeSpan((long)answer.AskedAt)));
         Renewed?.Invoke();
     }
 }

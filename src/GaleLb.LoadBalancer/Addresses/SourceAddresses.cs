@@ -47,6 +47,7 @@ internal sealed class SourceAddresses(
             _areNamed = _own.SetEquals(_present.Select(a => IpKey.Of(a.Address)));
         }
 
+        // Below the floor, as before the bootstrap, the refused write would cause a warning at an ordinary start.
         if (!_proposing.IsCompleted || ReferenceEquals(state, _seen) || state.IsBelowFloor)
             return _areNamed;
         if (_refusedAt is { } refused && time.GetElapsedTime(refused) < RefusalDelay)

@@ -17,9 +17,6 @@ internal sealed class ControllerReports(IStateSource store, PeerNetwork network,
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Entry> _groups = new(StringComparer.Ordinal);
 
-    /// <summary>False while a replica has not said what it knows. An instance beside it may work without anybody's knowledge.</summary>
-    public bool AreTakenByAll => Others().All(other => other.Controllers is not null);
-
     /// <param name="problem">Null if the instance follows its source.</param>
     /// <param name="nodes">They count only without a problem, because the instance's knowledge is old otherwise.</param>
     public void Add(GroupRecord group, string? problem, Dictionary<string, string>? nodes)

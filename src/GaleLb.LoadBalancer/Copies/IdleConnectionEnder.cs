@@ -116,7 +116,7 @@ internal sealed class IdleConnectionEnder(
         if (idle.Any(flow => knownMs <= flow.TimeoutMs))
         {
             string cause = answers.Length < others.Count
-                ? "does not answer. Repair, upgrade or remove it"
+                ? "does not answer. Repair or remove it"
                 : "has booted or left lately. This ends by itself";
             _pause = new(Time.GetTimestamp(), $"Idle connections get no reset, because a replica that may have seen packets {cause}.");
         }
@@ -133,7 +133,7 @@ internal sealed class IdleConnectionEnder(
     private uint WithdrawnMs(MemberId member) =>
         uint.CreateSaturating((Time.GetElapsedTime(_ranAt[member]) - WithdrawalTime).TotalMilliseconds);
 
-    /// <summary>Returns null if the replica gives no usable answer, as with a release that lacks the call.</summary>
+    /// <summary>Returns null if the replica gives no usable answer.</summary>
     private async Task<IdleTimes?> AskAsync(MemberId member, IdleQuery query, int count, CancellationToken stop)
     {
         if (network.LinkIfReachable(member) is not { } link)

@@ -16,7 +16,7 @@ internal sealed record Finding(string Code, string Message)
 
     /// <summary>
     /// Whether clients fail, or would fail, although the checks pass. Only these are in the fields named findings outside of health, and in
-    /// galelb_findings, for which the alert of 0.2.0 is critical.
+    /// galelb_findings.
     /// </summary>
     public bool IsBeyondChecks { get; init; } = FindingCode.KindOf(Code).IsBeyondChecks;
 

@@ -24,7 +24,7 @@ internal sealed class FindingLeader(
         ClusterState state = store.State;
         bool isLeader = replica.IsLeading;
         _events.Follow(state, isLeader);
-        if (!isLeader || state.IsBelowFloor)
+        if (!isLeader)
             return;
         FindingsView found = findings.View;
         LogTime now = new(store.Clock.NowMs);

@@ -62,7 +62,7 @@ internal sealed class FindingLog(TimeProvider time, ILogger log)
             {
                 _logged[finding.Key] = (now, time.GetTimestamp());
                 LogLevel level = finding.Severity == Severity.Note ? LogLevel.Information : LogLevel.Warning;
-                // Filters of 0.2.0 take the word "Finding" for a fault beyond the checks.
+                // Filters of the log recognize a fault beyond the checks by the word "Finding".
                 string label = finding.IsBeyondChecks ? $"{finding.Severity}: Finding" : $"{finding.Severity}:";
                 lines.Add(new(level, label, finding.Key, finding.Message));
             }

@@ -75,7 +75,7 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
         _ => Service,
     };
 
-    /// <summary>One line for scripts and releases of galectl that read only the warnings of the status.</summary>
+    /// <summary>One line for scripts that read only the warnings of the status.</summary>
     public IEnumerable<string> Warnings => BeyondChecks.Any()
         ? [$"clients fail or would fail; see the findings: {string.Join(", ", Codes(BeyondChecks))}"]
         : [];

@@ -71,7 +71,6 @@ internal sealed class PeerService(
     public override async Task<ExchangeSummary> Exchange(IAsyncStreamReader<RaftFrame> frames, ServerCallContext context)
     {
         MemberId caller = Caller(context);
-        ulong received = 0;
         await foreach (RaftFrame frame in frames.ReadAllAsync(context.CancellationToken))
         {
             Message message;
@@ -90,11 +89,10 @@ internal sealed class PeerService(
             PeerRecord? peer = network.Directory.Find(caller);
             if (peer is not { Refusal: null })
                 throw new RpcException(new Status(StatusCode.FailedPrecondition, peer?.Refusal ?? "introduce yourself first"));
-            received++;
             network.Duplicates.Heard(caller);
             Take(caller, message, frame);
         }
-        return new ExchangeSummary { Received = received };
+        return new ExchangeSummary();
     }
 
     private void Take(MemberId caller, Message message, RaftFrame frame)

@@ -45,7 +45,7 @@ internal sealed class ReloadRequests(
     public void Start(ChannelReader<bool> hangups) =>
         _running = Task.WhenAll(ReloadOnHangupsAsync(hangups), ListenAsync(requiresChecks: false));
 
-    /// <summary>Takes the requests with --require-checks. They have their own socket, which earlier releases lack.</summary>
+    /// <summary>Takes the requests with --require-checks. They have their own socket, because a caller sends nothing.</summary>
     public void StartRequiringChecks() => _running = ListenAsync(requiresChecks: true);
 
     public async ValueTask DisposeAsync()

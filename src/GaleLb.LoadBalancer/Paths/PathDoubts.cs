@@ -60,5 +60,5 @@ internal sealed class PathDoubts
     }
 
     private static bool IsNewLoss(ServiceReach reach) =>
-        reach.Answering == 0 && reach.Span != ProbeSpan.Empty && reach.Span?.Since < SweepPause;
+        reach.Answering == 0 && reach.Span != ProbeSpan.Empty && reach.Span.Since < SweepPause;
 }

@@ -84,11 +84,10 @@ internal static class PathPolicy
     /// </summary>
     public static bool NeedsProbe(PathRecord known, ServiceReach other, TimeSpan now)
     {
-        ProbeSpan span = other.Shown;
+        ProbeSpan span = other.Span;
         if (span.Since < 2 * ProbeSpan.ReportDelay)
             return false;
-        // A replica of 0.2.0 reports no span, and probes all the time. A single failing node is no reason to keep up with it.
-        bool mayDiffer = known.Answers ? other.Answering == 0 : other.Span is not null;
+        bool mayDiffer = !known.Answers || other.Answering == 0;
         return mayDiffer && (known.LacksProof || !(now - known.ProbedAt <= span.Since - ProbeSpan.ReportDelay));
     }
 

@@ -12,7 +12,7 @@ internal static class IntroducedLog
     public static LogMark Committed(this Introduction theirs) =>
         new(new LogIndex(theirs.CommittedIndex), new Term(theirs.CommittedTerm), theirs.CommittedDigest);
 
-    /// <summary>Whether the sender's log is newer than this replica's. Releases up to 3564d20f only tell what they have applied.</summary>
+    /// <summary>Whether the sender's log is newer than this replica's, or it has applied more entries than this log has.</summary>
     public static bool IsAheadOf(this Introduction theirs, ReplicaStatus own) =>
         theirs.End().IsNewerThan(own.End) || theirs.AppliedIndex > own.LastIndex.Value;
 

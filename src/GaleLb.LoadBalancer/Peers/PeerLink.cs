@@ -184,7 +184,6 @@ internal sealed class PeerLink : IAsyncDisposable
         long begun = _time.GetTimestamp();
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         _isExchanging = true;
-        _network.Connected(Address, true);
         Task bulk = SendBulkAsync(peer, ended.Token);
         try
         {
@@ -194,7 +193,6 @@ internal sealed class PeerLink : IAsyncDisposable
         {
             await ended.CancelAsync();
             await bulk.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _network.Connected(Address, false);
             _isExchanging = false;
             // The peer may have restarted. One that ends each exchange at once must wait, or this would repeat without a pause.
             if (_time.GetElapsedTime(begun) > IntroductionInterval)

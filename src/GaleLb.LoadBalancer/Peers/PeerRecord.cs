@@ -16,9 +16,6 @@ internal sealed record PeerRecord(string Address)
     /// <summary>When the introduction arrived, on the monotonic clock.</summary>
     public long IntroducedAt { get; init; }
 
-    /// <summary>Whether the outgoing stream of Raft messages is open.</summary>
-    public bool Connected { get; init; }
-
     /// <summary>Whether the last introduction that this replica has sent has failed.</summary>
     public bool HasCallFailed { get; init; }
 

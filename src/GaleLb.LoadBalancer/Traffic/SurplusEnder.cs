@@ -34,14 +34,6 @@ internal sealed class SurplusEnder(Func<ClusterState> readState, ClusterConnecti
     /// <summary>Each step reads the flow tables of all replicas twice.</summary>
     private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(1);
 
-    /// <summary>Counts for the first time. This ends nothing.</summary>
-    public async Task<SurplusCount> PlanAsync(string service, CancellationToken cancellation)
-    {
-        SurplusCount plan = await CountAsync(service, cancellation);
-        string? obstacle = plan.Obstacle ?? FindMissing(await connections.EndOldestAsync(_ => new ConnectionQuotas()));
-        return plan with { Obstacle = obstacle };
-    }
-
     /// <param name="origin">Who has asked for it, for the log.</param>
     /// <param name="cancellation">Stops it before the next step.</param>
     public async Task<EndedSurplus> EndAsync(
@@ -102,7 +94,8 @@ internal sealed class SurplusEnder(Func<ClusterState> readState, ClusterConnecti
         return ended.Stopped is null;
     }
 
-    private async Task<SurplusCount> CountAsync(string name, CancellationToken cancellation)
+    /// <summary>Finds the surplus of each node. This ends nothing.</summary>
+    public async Task<SurplusCount> CountAsync(string name, CancellationToken cancellation)
     {
         ReplicaAnswer<ConnectionCounts>[] answers = await connections.CountAsync(new ConnectionQuery { Service = name }, cancellation);
         ClusterState state = readState();

@@ -9,7 +9,7 @@ public static class EntrySize
     /// <summary>The definitions of one owner, and the file of a replica beside them.</summary>
     public const int BytesMax = (int)StateSize.OwnerBytesMax + (2 << 20);
 
-    /// <summary>Releases that lack state version <see cref="StateVersions.SizeLimits"/> accept smaller messages.</summary>
+    /// <summary>The limit of entries before state version <see cref="StateVersions.SizeLimits"/>.</summary>
     public const int FormerBytesMax = 6 << 20;
 
     /// <summary>Returns why a command does not fit into an entry; null if it does.</summary>

@@ -68,12 +68,10 @@ public sealed class AddressHolderTests : IAsyncDisposable
         _side.Replica.ConfirmedBefore = TimeSpan.FromMilliseconds(60);
         LeaseRequest request = new(new MemberId(0x22), 1, TakesAddresses: true, [], new Term(1), null);
 
-        Task<LeaseAnswer?> ofEarlierRelease = _side.Leader.AnswerAsync(request, CancellationToken.None);
-        Task<LeaseAnswer?> answer = _side.Leader.AnswerAsync(request with { FailoverTime = FailoverTime.Default }, CancellationToken.None);
+        Task<LeaseAnswer?> answer = _side.Leader.AnswerAsync(request, CancellationToken.None);
         _side.Time.Advance(TimeSpan.FromMilliseconds(25));
 
         (await answer.WaitAsync(TimeSpan.FromMinutes(1)))!.ConfirmedBefore.Should().Be(TimeSpan.FromMilliseconds(35));
-        ofEarlierRelease.IsCompleted.Should().BeFalse();
     }
 
     /// <summary>It had NAT source addresses before its configuration changed, and another replica has taken one over.</summary>

@@ -7,7 +7,6 @@ using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 
@@ -16,11 +15,8 @@ namespace GaleLb.LoadBalancer.Tests.Addresses;
 public sealed class FailoverTimeTests
 {
     [Fact]
-    public void Read_MessagesOfTheLastRelease_MeanLeasesOf500Ms()
-    {
-        LeaseCodec.Read(new AddressLeaseResponse()).Duration.Should().Be(TimeSpan.FromMilliseconds(500));
-        LeaseCodec.Read(SoleReplica.Id, new AddressLeaseRequest()).FailoverTime.Should().BeNull();
-    }
+    public void Write_Answer_LetsAFollowerOfRelease050RenewWithHeartbeats() =>
+        LeaseCodec.Write(new LeaseAnswer([], [])).AnswersHeartbeats.Should().BeTrue();
 
     [Fact]
     public async Task AnswerAsync_AnotherFileHasALongerTime_GrantsItsLeases()

@@ -34,7 +34,6 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     private ScriptedDataPlane _plane = null!;
     private LeaseHeartbeats _heartbeats = null!;
     private AddressHolder _holder = null!;
-    private bool _answersHeartbeats = true;
     private Action _afterCall = () => { };
     private Func<Task> _flush = () => Task.CompletedTask;
 
@@ -47,7 +46,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
             _calls.Add(LeaseCodec.Read(SoleReplica.Id, (AddressLeaseRequest)request));
             LeaseAnswer answer = _answer ?? throw new RpcException(new Status(StatusCode.Unavailable, "does not lead"));
             _afterCall();
-            return new AddressLeaseResponse(LeaseCodec.Write(answer)) { AnswersHeartbeats = _answersHeartbeats };
+            return LeaseCodec.Write(answer);
         };
         _side = await NodeSide.LinkedToAsync(_leader);
         _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
@@ -83,18 +82,6 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
 
         await RenewAsync();
         _calls.Should().HaveCount(2);
-    }
-
-    [Fact]
-    public async Task Renew_LeaderOfAnEarlierRelease_CallsEachTime()
-    {
-        _answersHeartbeats = false;
-
-        await RenewAsync();
-        await RenewAsync();
-
-        _calls.Should().HaveCount(2);
-        Beat().Should().BeFalse();
     }
 
     [Fact]
@@ -267,7 +254,8 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
         _heartbeats.Leaving(_leader.Id, frame);
         if (frame.LeaseRequest is not { } request)
             return false;
-        _heartbeats.Received(_leader.Id, new() { LeaseAnswer = new(LeaseCodec.Write(_answer!)) { AskedAt = request.AskedAt } });
+        AddressLeaseResponse answer = new(LeaseCodec.Write(_answer!)) { Instance = request.Instance, AskedAt = request.AskedAt };
+        _heartbeats.Received(_leader.Id, new() { LeaseAnswer = answer });
         return true;
     }
 }

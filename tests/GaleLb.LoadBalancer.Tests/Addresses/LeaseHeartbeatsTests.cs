@@ -79,7 +79,7 @@ public sealed class LeaseHeartbeatsTests : IAsyncLifetime
     {
         Exchange();
 
-        _follower.Received(SoleReplica.Id, new RaftFrame { LeaseAnswer = new AddressLeaseResponse { AskedAt = ulong.MaxValue } });
+        _follower.Received(SoleReplica.Id, new RaftFrame { LeaseAnswer = new() { Instance = 1, AskedAt = ulong.MaxValue } });
 
         _follower.Take().Should().BeNull();
     }
@@ -90,7 +90,7 @@ public sealed class LeaseHeartbeatsTests : IAsyncLifetime
         RaftFrame frame = new();
 
         _follower.Leaving(new MemberId(0x33), frame);
-        _follower.Received(new MemberId(0x33), new RaftFrame { LeaseAnswer = new AddressLeaseResponse() });
+        _follower.Received(new MemberId(0x33), new RaftFrame { LeaseAnswer = new() { Instance = 1 } });
 
         frame.LeaseRequest.Should().BeNull();
         _follower.Take().Should().BeNull();

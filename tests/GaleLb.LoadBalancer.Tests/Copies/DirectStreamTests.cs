@@ -66,7 +66,7 @@ public sealed class DirectStreamTests : IAsyncLifetime
     [Theory]
     [InlineData(false, true)]
     [InlineData(true, false)]
-    public async Task Peer_OfAnEarlierReleaseOrWithoutSuchServices_IsNotCalledAndNotWaitedFor(bool takesFlows, bool isInUse)
+    public async Task Peer_WithoutCopiesOrWithoutSuchServices_IsNotCalledAndNotWaitedFor(bool takesFlows, bool isInUse)
     {
         _here.IsInUse = _there.IsInUse = isInUse;
         await LinkAsync(takesFlows);

@@ -53,9 +53,9 @@ public sealed class IdleConnectionEnderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Round_ReplicaOfAnEarlierRelease_KnowsNothingButNotesPacketsOfTheOthers()
+    public async Task Round_ReplicaWithoutAnAnswer_KnowsNothingButNotesPacketsOfTheOthers()
     {
-        _peers[0].Called = _ => throw new RpcException(new Status(StatusCode.Unimplemented, ""));
+        _peers[0].Called = _ => throw new RpcException(new Status(StatusCode.Unavailable, ""));
         _peers[1].Called = _ => new IdleTimes { IdleMs = { 500, Ever }, KnownMs = Ever };
         await RoundAsync();
         _time.Advance(TimeSpan.FromHours(1));

@@ -127,7 +127,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
         (health["state"], health["summary"]).Should().Be(("outage", "clients fail: no_nodes"));
         health.Column("findings", "message").Should().Equal("gone", "full", "none. `galectl key create` makes a cluster_key.");
         status["findings"].Should().Be("[]");
-        Board.Report!.Findings.Should().BeEmpty("0.2.0 reads that field");
+        Board.Report!.Findings.Should().BeEmpty("that field is for faults beyond the checks");
         (await _api.GetMetricsAsync()).Should().Contain("galelb_health_findings{severity=\"risk\",code=\"disk_failed\"")
             .And.NotContain("galelb_findings");
         _api.State.Events.Select(FindingKey.Of).OfType<FindingKey>().Select(key => key.Code).Should().Equal("no_nodes");

@@ -98,7 +98,7 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
     {
         _leases.Ask(Caller, new LeaseRequest(SoleReplica.Id, 1, TakesAddresses: true, [], new Term(1), null));
 
-        await ExchangeAsync(new RaftFrame(Frame(Caller)) { LeaseAnswer = new() });
+        await ExchangeAsync(new RaftFrame(Frame(Caller)) { LeaseAnswer = new() { Instance = 1 } });
 
         _leases.Take().Should().NotBeNull();
     }
@@ -112,7 +112,7 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
         Rpc.V1.AddressEpoch malformed = new() { Address = "web" };
         RaftFrame frame = Frame(Caller);
         if (isAnswer)
-            frame.LeaseAnswer = new() { Granted = { malformed } };
+            frame.LeaseAnswer = new() { Instance = 1, Granted = { malformed } };
         else
             frame.LeaseRequest = new() { Returned = { malformed } };
 

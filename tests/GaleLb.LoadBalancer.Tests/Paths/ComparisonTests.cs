@@ -229,7 +229,7 @@ public sealed class ComparisonTests : IAsyncLifetime
     [Theory]
     [InlineData("nodes", false)]
     [InlineData("nothing", true)]
-    public async Task Holder_OfTheLastRelease_IsReplacedOnlyAfterANewProbe(string fault, bool moves)
+    public async Task Holder_ReportsALossSinceTheLastProbe_IsReplacedOnlyAfterANewProbe(string fault, bool moves)
     {
         await Standby.RunAsync(18);
         ReplicaFitness old = Standby.Fitness with { Services = Standby.Fitness.Services.SetItem("web", new(8, 0, IsUnreached: true)) };

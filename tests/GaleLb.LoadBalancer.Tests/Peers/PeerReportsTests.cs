@@ -17,7 +17,7 @@ public sealed class PeerReportsTests : IAsyncDisposable
     [Theory]
     [InlineData("", true)]
     [InlineData("the receiver reaches it", false)]
-    [InlineData("the receiver runs 0.4.0", false)]
+    [InlineData("the receiver has no rank yet", false)]
     [InlineData("the receiver is refused", false)]
     [InlineData("it is refused", false)]
     [InlineData("it is lost", false)]
@@ -27,7 +27,7 @@ public sealed class PeerReportsTests : IAsyncDisposable
         Meet(3);
         if (obstacle == "the receiver reaches it")
             receiver.Fitness.Calls.Add(3);
-        if (obstacle == "the receiver runs 0.4.0")
+        if (obstacle == "the receiver has no rank yet")
             receiver.Fitness.ClearLeaderRank();
         if (obstacle.EndsWith("refused", StringComparison.Ordinal))
             _side.Directory.Update(Address(obstacle == "it is refused" ? 3 : 2), peer => peer with { Refusal = "its file differs" });
@@ -106,13 +106,13 @@ public sealed class PeerReportsTests : IAsyncDisposable
     [Theory]
     [InlineData("", true)]
     [InlineData("it cannot call back", false)]
-    [InlineData("it runs 0.4.0", true)]
+    [InlineData("it has no rank yet", true)]
     [InlineData("the last call has failed", false)]
     public void ExchangesCalls_WithAMember_NeedsBothDirections(string obstacle, bool isExchanged)
     {
         Introduction other = Meet(2);
-        other.Fitness.Calls.Add(obstacle is "it cannot call back" or "it runs 0.4.0" ? 3 : SoleReplica.Id.Value);
-        if (obstacle == "it runs 0.4.0")
+        other.Fitness.Calls.Add(obstacle is "it cannot call back" or "it has no rank yet" ? 3 : SoleReplica.Id.Value);
+        if (obstacle == "it has no rank yet")
             other.Fitness.ClearLeaderRank();
         _side.Directory.Update(Address(2), peer => peer with { HasCallFailed = obstacle == "the last call has failed" });
 

@@ -38,7 +38,7 @@ public sealed class SurplusEnderTests : IAsyncLifetime
     [Fact]
     public async Task End_SeveralReplicas_EachEndsItsPartOnce()
     {
-        SurplusCount plan = await _ender.PlanAsync("default", CancellationToken.None);
+        SurplusCount plan = await _ender.CountAsync("default", CancellationToken.None);
         EndedSurplus ended = await _ender.EndAsync("default", plan, TimeSpan.Zero, "test", CancellationToken.None);
 
         _ended.Should().Equal(10, 2);
@@ -46,12 +46,11 @@ public sealed class SurplusEnderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Plan_ReplicaWithoutAnAnswer_IsAnObstacle()
+    public async Task Count_ReplicaWithoutAnAnswer_IsAnObstacle()
     {
-        _peers[1].Called = request =>
-            request is ConnectionQuery ? Answer(1, 8, request) : throw new RpcException(new Status(StatusCode.Unavailable, ""));
+        _peers[1].Called = _ => throw new RpcException(new Status(StatusCode.Unavailable, ""));
 
-        SurplusCount plan = await _ender.PlanAsync("default", CancellationToken.None);
+        SurplusCount plan = await _ender.CountAsync("default", CancellationToken.None);
 
         plan.Obstacle.Should().Be($"replica {_peers[1].Address} does not answer");
         _ended.Should().Equal(0, 0);
@@ -60,7 +59,7 @@ public sealed class SurplusEnderTests : IAsyncLifetime
     [Fact]
     public async Task End_ReplicaFailsToEndItsPart_Stops()
     {
-        SurplusCount plan = await _ender.PlanAsync("default", CancellationToken.None);
+        SurplusCount plan = await _ender.CountAsync("default", CancellationToken.None);
         _peers[0].Called = request =>
             request is ConnectionQuery ? Answer(0, 16, request) : throw new RpcException(new Status(StatusCode.Aborted, "no program"));
 

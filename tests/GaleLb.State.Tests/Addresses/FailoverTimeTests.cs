@@ -31,7 +31,7 @@ public sealed class FailoverTimeTests
     [Fact]
     public void DecideFailoverTime_AllHaveTheDefault_WritesNothing()
     {
-        Run(5, (One, FailoverTime.Default), (Two, null));
+        Run(5, (One, FailoverTime.Default), (Two, FailoverTime.Default));
 
         Times.Should().Be(FailoverTimes.Default);
     }
@@ -61,13 +61,10 @@ public sealed class FailoverTimeTests
     }
 
     [Fact]
-    public void DecideFailoverTime_BeforeAnOldStateIsRaised_KeepsTheDefault()
+    public void Apply_InAnEarlierStateVersion_IsRefused()
     {
         _cluster = Cluster.BootstrappedAt(StateVersions.FailoverTimes - 1);
 
-        Run(1, (One, Long), (Two, Long));
-
-        Ask(One, Long).Duration.Should().Be(TimeSpan.FromMilliseconds(500));
         _cluster.Apply(new SetFailoverTime(Long)).IsOk.Should().BeFalse();
     }
 
@@ -87,15 +84,6 @@ public sealed class FailoverTimeTests
         Holder.Should().Be(Two);
         Run(4, (Two, Short));
         Times.InForce.Should().Be(Short);
-    }
-
-    [Fact]
-    public void Answer_ReplicaKnowsOnlyTheDefaultLease_GrantsNoShorterOne()
-    {
-        Run(1, (One, Short), (Two, Short));
-
-        Ask(One, Short).Granted.Should().ContainSingle();
-        Ask(One, null).Granted.Should().BeEmpty();
     }
 
     [Fact]
@@ -127,11 +115,11 @@ public sealed class FailoverTimeTests
         _leases.BecomeLeader(Term, _now);
     }
 
-    private void Run(double seconds, params (MemberId Member, FailoverTime? Time)[] asking)
+    private void Run(double seconds, params (MemberId Member, FailoverTime Time)[] asking)
     {
         for (TimeSpan end = _now + TimeSpan.FromSeconds(seconds); _now < end; _now += Short.Interval)
         {
-            foreach ((MemberId member, FailoverTime? time) in asking)
+            foreach ((MemberId member, FailoverTime time) in asking)
                 Ask(member, time);
             if (_leases.DecideFailoverTime(_cluster.State, () => Members, _now) is { } change)
                 _cluster.Apply(change).IsOk.Should().BeTrue();
@@ -140,6 +128,6 @@ public sealed class FailoverTimeTests
         }
     }
 
-    private LeaseAnswer Ask(MemberId member, FailoverTime? time) => _leases.Answer(
+    private LeaseAnswer Ask(MemberId member, FailoverTime time) => _leases.Answer(
         Term, _cluster.State, new LeaseRequest(member, 1, TakesAddresses: true, [], Term, null) { FailoverTime = time }, _now)!;
 }

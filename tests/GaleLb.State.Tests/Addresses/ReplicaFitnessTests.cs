@@ -83,14 +83,13 @@ public sealed class ReplicaFitnessTests
         _cluster.State.AppliedIndex.Should().Be(index, "the address neither flaps nor returns");
     }
 
-    /// <summary>With BGP, both would withdraw their routes.</summary>
     [Fact]
-    public void Outdoes_ABlockedPath_OnlyIfItsOwnProbesTakeThatPath()
+    public void Outdoes_ABlockedPath_OnlyAfterItsOwnProbes()
     {
-        ServiceReach released = new(1, 1, IsUnreached: false), blocked = new(1, 0, IsUnreached: false) { IsBlocked = true };
+        ServiceReach probed = new(1, 1, IsUnreached: false), blocked = new(1, 0, IsUnreached: false) { IsBlocked = true };
 
-        released.Outdoes(blocked).Should().BeFalse();
-        (released with { Span = ProbeSpan.ThreeRounds }).Outdoes(blocked).Should().BeTrue();
+        probed.Outdoes(blocked).Should().BeTrue();
+        (probed with { Span = ProbeSpan.Empty }).Outdoes(blocked).Should().BeFalse();
     }
 
     [Fact]

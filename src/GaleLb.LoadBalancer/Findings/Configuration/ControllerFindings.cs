@@ -17,7 +17,7 @@ internal sealed class ControllerFindings(ControllerReports reports, Func<Cluster
     {
         Dictionary<string, ControllerReport> groups = reports.Survey();
         // A replica that is cut off does not hear of the instances beside the others.
-        bool hearsAll = reports.AreTakenByAll && withoutLeader() < Delay / 2;
+        bool hearsAll = withoutLeader() < Delay / 2;
         IEnumerable<Finding> failed = hearsAll ? groups.Where(g => !g.Value.Follows).Select(g => Describe(g.Key, g.Value.Problem)) : [];
         return failed.Concat(groups.Select(g => FindSilentNodes(g.Key, g.Value, readState())).OfType<Finding>());
     }

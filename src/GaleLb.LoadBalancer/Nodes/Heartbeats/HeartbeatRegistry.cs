@@ -169,7 +169,6 @@ internal sealed partial class HeartbeatRegistry(
                 Node = heard.Key.Node,
                 Instance = heard.Key.Instance,
                 AgeMs = (ulong)Math.Max(0, (AgeOf(heard) - behind).TotalMilliseconds),
-                Status = (uint)heard.Heartbeat.Status,
             });
         }
         return response;

@@ -84,7 +84,7 @@ internal sealed class LeaderLoop(
             // No majority answered in time. The next round tries again.
             return false;
         }
-        LastHeardResponse?[] others = await Task.WhenAll(network.Links.Select(link => AskLastHeardAsync(link, term, stop)));
+        LastHeardResponse?[] others = await Task.WhenAll(network.Links.Select(link => AskLastHeardAsync(link, stop)));
         IEnumerable<MemberId> otherMembers =
             replica.Status.Membership.Members.Where(m => m.Id != network.Self && !m.Vacant).Select(m => m.Id);
         health.BecomeLeader(
@@ -94,12 +94,12 @@ internal sealed class LeaderLoop(
     }
 
     /// <summary>Asks a replica when it last received a heartbeat of each node. Returns null if it does not answer.</summary>
-    private async Task<LastHeardResponse?> AskLastHeardAsync(PeerLink link, Term term, CancellationToken stop)
+    private async Task<LastHeardResponse?> AskLastHeardAsync(PeerLink link, CancellationToken stop)
     {
-        LastHeardRequest request = new() { Term = term.Value };
         try
         {
-            return await link.CallAsync((peer, options) => peer.LastHeardAsync(request, options), LastHeardTimeout, Time, stop);
+            return await link.CallAsync(
+                (peer, options) => peer.LastHeardAsync(new LastHeardRequest(), options), LastHeardTimeout, Time, stop);
         }
         catch (RpcException error)
         {

@@ -42,8 +42,7 @@ internal sealed class ServiceRequestParser(
         if (present is not null && (ifMatch is null || read is not null))
             RefuseContradiction(request, service, present.Definition, mayBeRepeated: ifMatch is null);
 
-        // Earlier releases of galectl send target_port with every change of a service. That must not make it override the service_port
-        // of nodes.
+        // A client that only repeats the target_port that it has read must not make it override the service_port of nodes.
         bool repeatsUnsetTarget = read is { TargetPortSet: false } && read.TargetPort == body.TargetPort;
         service = service with { TargetPortSet = body.TargetPortSet ?? (service.TargetPortSet && !repeatsUnsetTarget) };
         if (request.IsWrittenBack)

@@ -51,7 +51,6 @@ internal sealed class ClusterConnectionApi(StateReader states, ClusterConnection
         Connections = answers.Sum(answer => (long)(answer.Answer?.Recent?.Total ?? 0)),
         Clients = Largest(ClusterConnections.Sum(answers, counts => counts.Recent?.Clients ?? []), limit),
         Services = Largest(ClusterConnections.Sum(answers, counts => counts.Recent?.Services ?? []), limit),
-        WithoutReplicas = [.. answers.Where(answer => answer.Answer is { Recent: null }).Select(answer => answer.Replica.Address)],
     };
 
     private async Task<IResult> EndAsync(HttpRequest request)

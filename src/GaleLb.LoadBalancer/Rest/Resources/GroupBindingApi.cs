@@ -52,7 +52,7 @@ internal sealed class GroupBindingApi(StateReader states, ControllerReports repo
         // An operator has more likely misspelled the name.
         if (group is null && CallerOf(request) is null)
             return Problem.NotFound("group", name, state.Groups.Keys);
-        bool mayBeFollowed = group is not null && (!reports.AreTakenByAll || reports.Of(group) is { Follows: true });
+        bool mayBeFollowed = group is not null && reports.Of(group) is { Follows: true };
         if (FindRefusal(request, name, state) is { } refusal && mayBeFollowed)
             return refusal;
         return await runner.CarryOutAsync(

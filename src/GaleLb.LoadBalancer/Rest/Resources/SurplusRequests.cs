@@ -18,7 +18,7 @@ internal sealed class SurplusRequests(StateReader states, SurplusEnder ender)
             throw Problem.Invalid("surplus", "a service is expected with it, and no other filter");
         TimeSpan over = ReadOver(request);
         CancellationToken aborted = request.HttpContext.RequestAborted;
-        SurplusCount plan = await ender.PlanAsync(service, aborted);
+        SurplusCount plan = await ender.CountAsync(service, aborted);
         if (plan.Obstacle is { } obstacle)
             throw new Problem(StatusCodes.Status409Conflict, "Refused", $"the surplus of service {service} stays: {obstacle}");
 

@@ -15,7 +15,7 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
     private ControllerFindings _findings = null!;
     private LastingFindings _lasting = null!;
     private TimeSpan _withoutLeader;
-    private Controllers? _ofPeer = new();
+    private Controllers _ofPeer = new();
 
     private ApiHarness Api => _cluster.Api;
 
@@ -51,7 +51,7 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
     {
         (await RunAsync(20, Works, Fails)).Should().BeEmpty();
 
-        _ofPeer!.Groups["shop"] = new ControllerReport { Follows = true };
+        _ofPeer.Groups["shop"] = new ControllerReport { Follows = true };
 
         (await RunAsync(20, Fails)).Should().BeEmpty();
         Api.Network.OwnIntroduction("10.98.2.2:9090").Controllers.Groups["shop"].Follows.Should().BeFalse();
@@ -60,7 +60,7 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
     [Fact]
     public async Task Read_PeerThatKnewTheControllerRestarts_KeepsTheFinding()
     {
-        _ofPeer!.Groups["shop"] = new ControllerReport { GroupIndex = Api.State.Groups["shop"].LastChange.Value };
+        _ofPeer.Groups["shop"] = new ControllerReport { GroupIndex = Api.State.Groups["shop"].LastChange.Value };
         await RunAsync(1);
 
         _ofPeer = new();
@@ -71,10 +71,8 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
     [Fact]
     public async Task Read_OtherInstancesCannotBeHeard_FindsNothing()
     {
-        _ofPeer = null;
-        (await RunAsync(20, Fails)).Should().BeEmpty();
+        _withoutLeader = ControllerFindings.Delay;
 
-        (_ofPeer, _withoutLeader) = (new(), ControllerFindings.Delay);
         (await RunAsync(20, Fails)).Should().BeEmpty();
     }
 
@@ -125,7 +123,7 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
         Api.Controllers.Share().Groups["shop"].Nodes.Keys.Should().Equal(node);
         (await RunAsync(7)).Should().BeEmpty();
 
-        _ofPeer!.Groups["shop"] = new ControllerReport { Follows = true, Nodes = { [node] = "silent" } };
+        _ofPeer.Groups["shop"] = new ControllerReport { Follows = true, Nodes = { [node] = "silent" } };
         (await RunAsync(7, Fails)).Should().ContainSingle().Which.Should().Contain(node);
         Api.Controllers.Share().Groups["shop"].Nodes.Keys.Should().BeEmpty();
     }
