@@ -115,7 +115,7 @@ internal sealed class AddressApi(
         if (member.Id == replica.Self ? identity.IsWitness : network.Directory.IsWitness(member.Id))
             throw Problem.Invalid("replica", $"a replica that can hold addresses expected; {member.Id} at {member.Address} is a witness");
         if (states.State.DrainedMembers.Contains(member.Id))
-            throw Problem.Invalid("replica", $"a replica that is not drained expected; first: galectl cluster undrain {member.Id}");
+            throw Problem.Invalid("replica", $"a replica that is not drained expected; first: `galectl cluster undrain {member.Id}`");
         FloatingDefinition? floating = states.State.FindFloating(address);
         bool isPublic = floating is not null || ServiceAddresses.Has(states.State, address);
         if (isPublic && NetworkWarnings.FindObstacle(fitness.View.Networks, member.Id, address) is { } lack)
@@ -126,7 +126,7 @@ internal sealed class AddressApi(
         {
             throw Problem.Invalid(
                 "replica",
-                $"a replica that serves {address} as well as its holder expected; galectl status on {member.Address} says why it does not");
+                $"a replica that serves {address} as well as its holder expected; `galectl status` on {member.Address} says why not");
         }
 
         return member.Id == replica.Self || network.Directory.Find(member.Id) is { } peer && network.IsReachable(peer)
