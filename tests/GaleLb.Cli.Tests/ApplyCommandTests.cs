@@ -19,7 +19,6 @@ public sealed class ApplyCommandTests : IDisposable
     [InlineData("""{"changes":[],"overrides":[{"summary":"node a stays drained"}]}""", "node a stays drained", 3)]
     [InlineData("""{"changes":[{"summary":"added node a"}],"overrides":[]}""", "added node a", 3)]
     [InlineData("""{"changes":[{"summary":"added node a"}],"overrides":[],"rejected":[{"field":"nodes.b"}]}""", "nodes.b", 1)]
-    [InlineData("""{"changes":[]}""", "does not compare weights, drains and bans", 1)]
     public async Task Apply_DryRunWithExitCode_TellsWhetherTheClusterDiffers(string report, string line, int code)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())

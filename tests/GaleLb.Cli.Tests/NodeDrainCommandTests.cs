@@ -104,7 +104,7 @@ public sealed class NodeDrainCommandTests : IAsyncLifetime
 
     [Theory]
     [InlineData(200, """{"state":"routable","cluster_open_connections":0,"counted_by":[{"kernel_index":1}]}""", "no longer drained")]
-    [InlineData(200, """{"state":"draining"}""", "does not count")]
+    [InlineData(200, """{"state":"draining"}""", "has no count")]
     [InlineData(404, """{"title":"Not found","status":404,"detail":"no node a"}""", "no node a")]
     public async Task UntilEmpty_WaitingCannotHelp_FailsAtOnce(int status, string answer, string message)
     {

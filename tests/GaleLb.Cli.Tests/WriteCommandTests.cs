@@ -202,19 +202,6 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Write_WaitedForOnAReplicaThatDoesNotReport_Fails()
-    {
-        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
-            "POST /api/v1/nodes/node-1/drain?wait=applied&timeout=5s",
-            """{"index":43,"outcome":"committed","applied_on":null,"missing":null}""");
-
-        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "node", "drain", "node-1", "--wait");
-
-        run.ExitCode.Should().Be(1);
-        run.Error.Should().Contain("committed at index 43, but this gale-lb does not report which replicas applied it");
-    }
-
-    [Fact]
     public async Task Write_DryRun_ShowsWhatWouldMove()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
@@ -225,18 +212,6 @@ public sealed class WriteCommandTests
 
         run.ExitCode.Should().Be(0);
         run.Lines.Should().Equal("the request would succeed", "50.0 % of slots of service web move: 32769 from node-1 to node-2");
-    }
-
-    [Fact]
-    public async Task Write_DryRunOnAReplicaThatCarriesItOut_Fails()
-    {
-        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
-            .Answer("POST /api/v1/nodes/node-1/drain?dry_run=true", Committed);
-
-        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "node", "drain", "node-1", "--dry-run");
-
-        run.ExitCode.Should().Be(1);
-        run.Error.Should().Contain("does not support dry runs: it made the change at index 43");
     }
 
     [Fact]

@@ -84,7 +84,7 @@ internal sealed class NodeDrainCommand(ApiCall call, string[] nodes, GalectlEnvi
 
         NodeDocument found = ApiClient.Parse(body, CliJson.Default.NodeDocument);
         if (found is not { ClusterOpenConnections: { } open, CountedBy: { Count: > 0 } replicas })
-            throw new ApiException($"node {node} is drained, but this gale-lb does not count the connections of all replicas");
+            throw new ApiException($"node {node} is drained, but the answer has no count of its connections");
         if (found.State is "routable" or "probing")
             throw new ApiException($"node {node} is no longer drained");
         // The index of a node is that of its last change, so it is not before the drain.

@@ -143,23 +143,13 @@ internal sealed class WriteOptions
                 call.Output.WriteLine($"{option} would use the change even if no node passes", Tone.Faint);
         }
 
-        if (wait is not null && answer.Missing is null)
-        {
-            throw new ApiException(
-                $"the change is committed at index {answer.Index}, but this gale-lb does not report which replicas applied it");
-        }
-
         return wait is not null && answer.Missing is { Count: > 0 } ? ExitCode.Failed : ExitCodeOf(answer.Report);
     }
 
     private static int ExitCodeOf(ChangesDocument? report) => report is { Rejected.Count: > 0 } ? ExitCode.Failed : ExitCode.Fine;
 
-    private static int Compare(ChangesDocument? report) => report switch
-    {
-        { Changes.Count: > 0 } or { Overrides.Count: > 0 } => ExitCode.Differs,
-        { Overrides: not null } => ExitCode.Fine,
-        _ => throw new ApiException("this gale-lb does not compare weights, drains and bans, so differences may remain; upgrade it"),
-    };
+    private static int Compare(ChangesDocument? report) =>
+        report is { Changes.Count: > 0 } or { Overrides.Count: > 0 } ? ExitCode.Differs : ExitCode.Fine;
 
     private static void Write(ChangesDocument? report, ApiRequest request, ApiCall call)
     {
@@ -200,11 +190,6 @@ internal sealed class WriteOptions
     private static ChangesDocument? ShowDryRun(ApiCall call, ApiRequest request, byte[] body, WriteDocument answer)
     {
         DryRunDocument preview = ApiClient.Parse(body, CliJson.Default.DryRunDocument);
-        if (!preview.DryRun)
-        {
-            throw new ApiException($"this gale-lb does not support dry runs: it made the change at index {answer.Index}");
-        }
-
         if (call.IsJson)
         {
             call.WriteJson(body);

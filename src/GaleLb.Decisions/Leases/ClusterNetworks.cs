@@ -24,8 +24,8 @@ public sealed class ClusterNetworks(ImmutableSortedDictionary<MemberId, PublicNe
     public ClusterNetworks With(IEnumerable<KeyValuePair<MemberId, PublicNetworks>> reports) => new(replicas.SetItems(reports));
 
     /// <summary>
-    /// Whether a replica has a link to the network of an address. One that reports no interfaces, like those of earlier releases, counts as
-    /// being in the network of the others' first interface.
+    /// Whether a replica has a link to the network of an address. One that reports no interfaces counts as being in the network of the
+    /// others' first interface.
     /// </summary>
     public bool Serves(MemberId member, IPAddress address)
     {
