@@ -52,7 +52,7 @@ internal sealed class AutoJoin(
         if (next is null || _seen.Rounds < JoinRounds)
             return;
         _seen = default;
-        if (invited is not null && next.Replaced is not null && !await invited.KeepListedAsync(next, stop))
+        if (invited is not null && !await invited.KeepListedAsync(next, stop))
             return;
         if (next.Replaced is null || await RequestAsync(next, new() { Expel = new() { MemberId = next.Replaced.Id.Value } }, stop))
             await RequestAsync(next, new() { Admit = new() { Address = next.Address } }, stop);

@@ -32,9 +32,10 @@ internal sealed class InvitedReplicas(IStateSource store, CommandProposer propos
     public async Task<bool> KeepListedAsync(Join join, CancellationToken stop)
     {
         ClusterState state = store.State;
-        if (state.StateVersion < StateVersions.JoinTokens || state.Invitations.Any(invitation => invitation.Address == join.Address))
+        bool isInvited = state.Invitations.Any(invitation => invitation.Address == join.Address);
+        if (join.Replaced is null || isInvited || state.StateVersion < StateVersions.JoinTokens)
             return true;
-        return await ProposeAsync(new InviteReplica(new(join.Address, join.Replaced!.Id, Source: null), Token: null), stop);
+        return await ProposeAsync(new InviteReplica(new(join.Address, join.Replaced.Id, Source: null), Token: null), stop);
     }
 
     /// <summary>As the leader, ends invitations whose replica has joined or stays silent, or whose replaced member is back.</summary>

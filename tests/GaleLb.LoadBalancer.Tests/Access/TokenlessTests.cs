@@ -64,6 +64,14 @@ public sealed class TokenlessTests : IAsyncLifetime
         (await StatusAsync("POST", "blocks", (header, value))).Should().Be(status);
     }
 
+    [Fact]
+    public async Task Change_InAnUnfinishedUpgrade_IsTakenFromThePageOfTheReplica()
+    {
+        Reach(StateVersions.SafeDefaults - 1);
+
+        (await StatusAsync("POST", "blocks", ("Origin", _api.Address.GetLeftPart(UriPartial.Authority)))).Should().Be(200);
+    }
+
     [Theory]
     [InlineData("""{"type":"http","path":"/up","headers":{"X-Any":"Bearer hush"}}""")]
     [InlineData("""{"type":"http","path":"/up?any=hush"}""")]

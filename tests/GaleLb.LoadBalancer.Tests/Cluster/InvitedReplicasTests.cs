@@ -54,6 +54,21 @@ public sealed class InvitedReplicasTests : IAsyncLifetime
         _api.State.Invitations.Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Newcomer_IsInvitedOrReplacesNobody_GetsNoFurtherInvitation(bool isInvited)
+    {
+        if (isInvited)
+            _api.Replica.Apply(new InviteReplica(new(New, Dead.Id, Source: null), Token: null)).IsOk.Should().BeTrue();
+        LogIndex before = _api.State.AppliedIndex;
+
+        (await _invited.KeepListedAsync(new Join(New, new MemberId(0x44), isInvited ? Dead : null), CancellationToken.None))
+            .Should().BeTrue();
+
+        _api.State.AppliedIndex.Should().Be(before);
+    }
+
     [Fact]
     public async Task Successor_BeforeTheVersionOfInvitations_JoinsWithoutOne()
     {

@@ -7,7 +7,6 @@ using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Findings;
 
@@ -19,6 +18,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
     private readonly LatestPaths _paths = new();
     private readonly FindingSources _sources = new();
     private readonly ToldLogger<FindingBoard> _log = new();
+    private readonly ToldLogger<FindingLeader> _leaderLog = new();
     private readonly Dictionary<int, Rpc.V1.Introduction> _others = [];
     private ApiHarness _api = null!;
     private LatestFindings _latest = null!;
@@ -291,13 +291,15 @@ public sealed class FindingBoardTests : IAsyncLifetime
     [Fact]
     public async Task Round_Follower_ProposesNothing()
     {
-        LogIndex before = _api.State.AppliedIndex;
         (_own, _api.Replica.Role) = ([Silent], RaftRole.Follower);
         SetVotes("CCC");
 
         await RunAsync(2);
 
-        _api.State.AppliedIndex.Should().Be(before);
+        _leaderLog.Lines.Should().BeEmpty("a proposal would fail, and be logged each second");
+        _api.Replica.Role = RaftRole.Leader;
+        await RunAsync(1);
+        Events.Should().Equal(EventKind.FindingRaised);
     }
 
     /// <param name="votes">For each replica, the initial of its verdict, or "-" for none, "x" for unreachable, "w" for a witness.</param>
@@ -370,8 +372,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
         Fitness = new() { Findings = FindingCodec.Write(new(Address(replica), Forwards: true, [.. findings], 0, verdicts)) },
     };
 
-    private FindingLeader NewLeader() =>
-        new(_latest, _api.Replica, _api.Store, _api.Proposer, _api.Time, NullLogger<FindingLeader>.Instance);
+    private FindingLeader NewLeader() => new(_latest, _api.Replica, _api.Store, _api.Proposer, _api.Time, _leaderLog);
 
     private async Task RunAsync(int seconds)
     {

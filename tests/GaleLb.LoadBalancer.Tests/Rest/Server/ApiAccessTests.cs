@@ -77,14 +77,29 @@ public sealed class ApiAccessTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("/api/v1/nodes", true)]
+    [InlineData("/readyz", true)]
+    [InlineData("/metrics", false)]
+    [InlineData("/openapi/v1.json", false)]
+    public void Refuse_WithoutToken_FiltersOnlyAnswersThatMayQuoteChecks(string path, bool isFiltered)
+    {
+        HttpRequest request = Request("GET", path, IPAddress.Loopback, authorization: null);
+        request.Host = new HostString("localhost");
+
+        WithoutKey.Api(tokens: null, mutualTls: false, _refusals).Refuse(request).Should().BeNull();
+
+        (request.HttpContext.Features.Get<CheckTextFilter>() is not null).Should().Be(isFiltered);
+    }
+
     [Fact]
     public void Refuse_WithATokenOrACertificate_TakesAnyName()
     {
         using Certificates certificates = new();
         HttpRequest shown = Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Parse("10.98.2.11"), "Bearer secret");
-        shown.Host = new HostString("lb-1.example:5555");
+        shown.Host = new HostString("other.example:5555");
         HttpRequest certified = Request("GET", "/api/v1/nodes", IPAddress.Parse("10.98.2.11"), authorization: null);
-        certified.Host = new HostString("lb-1.example:5555");
+        certified.Host = new HostString("other.example:5555");
         certified.Scheme = "https";
         certified.HttpContext.Connection.ClientCertificate = certificates.Issue("operator").Certificate;
 
