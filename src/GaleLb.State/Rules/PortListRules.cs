@@ -21,7 +21,7 @@ internal static class PortListRules
         // A list would ignore the ports of nodes, unless it has another target port for the nodes without one.
         ushort[] used = [.. t.State.Nodes.Values.Where(former.Includes).Select(node => node.ForwardedPort)];
         ushort other = Array.Find(used, port => port != after.Port);
-        return other == 0 || used.Contains(default) ? former : former with { TargetPort = other };
+        return other == 0 || used.Contains(default) ? former : former with { TargetPort = other, TargetPortSet = false };
     }
 
     /// <summary>Clients reach the port that they connect to, and the check stays at the port that was the first one.</summary>

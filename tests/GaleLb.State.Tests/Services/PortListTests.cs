@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Keys;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
@@ -175,6 +176,60 @@ public sealed class PortListTests
 
         NodeCollision.Find([Web("80,443")], nodes)!.Message.Should().Contain("with a list of ports, every node needs an address");
     }
+
+    [Theory]
+    [InlineData(8080, 8080, 8080)]
+    [InlineData(9001, 9002, 9002)]
+    [InlineData(9001, 0, 8080)]
+    public void Replace_ByAListWhileNodesHavePorts_KeepsClientsThereUntilTheCheck(ushort first, ushort second, ushort target)
+    {
+        Cluster cluster = Cluster.Bootstrapped();
+        foreach ((string name, ushort port) in new[] { ("1", first), ("2", second) })
+        {
+            cluster.Apply(new NodeRegister(name, LogIndex.Zero, Cluster.At($"10.0.0.{name}", port: port), Serving: true));
+            cluster.Apply(new NodeRoutable(name, cluster.Seen(name))).IsOk.Should().BeTrue();
+        }
+
+        cluster.Apply(new ReplaceService(Cluster.Web with { FurtherPorts = [81], HealthCheck = new() { Type = CheckType.Http } }));
+
+        cluster.State.Services["web"].Forwarded.PortOn(second).Should().Be(target);
+        cluster.Shares("web").Should().HaveCount(2);
+    }
+
+    [Theory]
+    [InlineData(8080, 0, 0)]
+    [InlineData(82, 0, 8080)]
+    [InlineData(82, 9, 9)]
+    public void Replace_FirstPortOfAList_KeepsTheFormerCheckAtItsPort(ushort first, ushort checkedBefore, ushort checkedMeanwhile)
+    {
+        Cluster cluster = Cluster.Bootstrapped();
+        cluster.Apply(new ReplaceService(Cluster.Web with { FurtherPorts = [81], HealthCheck = new() { Port = checkedBefore } }));
+        ServiceDefinition next = Cluster.Service("web", first) with { FurtherPorts = [81], HealthCheck = new() { Type = CheckType.Http } };
+
+        cluster.WithRoutable(1).Apply(new ReplaceService(next)).IsOk.Should().BeTrue();
+
+        cluster.State.Services["web"].Forwarded.HealthCheck.Should().Be(new ServiceCheck { Port = checkedMeanwhile });
+    }
+
+    [Theory]
+    [InlineData("80", "81", true, false)]
+    [InlineData("80", "81", false, true)]
+    [InlineData("80,443", "81", true, true)]
+    [InlineData("80", "81-82", true, true)]
+    public void MovesTargetPort_UnlessASinglePortWithNatChanges(string before, string after, bool usesNat, bool moves)
+    {
+        (ServicePorts.TryParse(before, out ServicePorts one), ServicePorts.TryParse(after, out ServicePorts other))
+            .Should().Be((true, true));
+
+        ServicePorts.MovesTargetPort(one, other, usesNat).Should().Be(moves);
+    }
+
+    [Theory]
+    [InlineData("80")]
+    [InlineData("80-81-82")]
+    [InlineData("80-x")]
+    [InlineData("81-80")]
+    public void TryParseRange_OtherText_IsRefused(string text) => ServicePorts.TryParseRange(text, out _).Should().BeFalse();
 
     /// <summary>Reads ports, and a target port after a "&gt;".</summary>
     private static ServiceDefinition Web(string text)
