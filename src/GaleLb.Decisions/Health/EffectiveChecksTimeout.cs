@@ -27,7 +27,7 @@ internal sealed class EffectiveChecksTimeout
         if (!state.IsBootstrapped)
             return false;
         long setting = state.NodeHealth.ChecksTimeoutMs;
-        if (_settingMs is not null && setting != _settingMs && setting < _timeoutMs)
+        if (_settingMs is not null && setting != _settingMs)
             _formerUntil = now + TimeSpan.FromTicks(IntervalsToLearn * Interval.Ticks);
         _settingMs = setting;
         if (setting == _timeoutMs || (setting < _timeoutMs && now < _formerUntil))

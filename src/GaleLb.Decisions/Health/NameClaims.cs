@@ -86,7 +86,7 @@ internal sealed class NameClaims(LeaderView view)
             return new NodeRegister(tracker.Name, seen, description, process.IsServing);
 
         NodeHealthTracker occupantTracker = view[occupant.Name];
-        TimeSpan silence = now - (occupantTracker.Find(occupant.Instance)?.HeardAt ?? now);
+        TimeSpan silence = now - occupantTracker.Registered(occupant.Instance, now).HeardAt;
         if (occupant.IsStatic || silence < view.Timeout)
         {
             process.Refusal = $"address {description.Address} is held by node '{occupant.Name}'";
@@ -113,7 +113,7 @@ internal sealed class NameClaims(LeaderView view)
         // After a restart, the rival is the process that has ended.
         if (HasMissedHeartbeat(rival, now))
             return;
-        Notify(tracker, rival, $"another process, at {rival.Description?.Address}, claims the name '{tracker.Name}' and is refused", now);
+        Notify(tracker, rival, $"another process, at {rival.Description!.Address}, claims the name '{tracker.Name}' and is refused", now);
     }
 
     private bool HasMissedHeartbeat(NodeInstance process, TimeSpan now) =>

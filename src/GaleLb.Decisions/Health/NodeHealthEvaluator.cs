@@ -260,10 +260,10 @@ public sealed class NodeHealthEvaluator
     public string? HeardVia(string node) => LastHeard(node)?.Via;
 
     /// <summary>What the last failed health check found; empty while all pass.</summary>
-    public string CheckFailure(string node) => LastHeard(node)?.Last?.Detail ?? "";
+    public string CheckFailure(string node) => LastHeard(node)?.Last!.Detail ?? "";
 
     /// <inheritdoc cref="Heartbeat.MayBeOtherRole"/>
-    public bool? MayBeOtherRole(string node) => LastHeard(node)?.Last?.MayBeOtherRole;
+    public bool? MayBeOtherRole(string node) => LastHeard(node)?.Last!.MayBeOtherRole;
 
     /// <summary>The lasting disagreements of the replicas' checks, in the order of the nodes.</summary>
     public ImmutableArray<CheckDisagreement> Disagreements(TimeSpan now)

@@ -16,7 +16,7 @@ public sealed class ForwardingTableBuilder
     private ImmutableSortedDictionary<RingInput, BuiltRing> _rings = ImmutableSortedDictionary<RingInput, BuiltRing>.Empty;
     private ForwardingTable? _last;
     private byte[] _lastRows = [];
-    private ClusterState? _lastState;
+    private ClusterState _lastState = ClusterState.Empty;
 
     /// <summary>Computes the table of a state without a cache.</summary>
     public static ForwardingTable Derive(ClusterState state) => new ForwardingTableBuilder().Next(state);
@@ -24,7 +24,7 @@ public sealed class ForwardingTableBuilder
     /// <summary>Computes the table of a state. Equal parts are shared with the previous table.</summary>
     public ForwardingTable Next(ClusterState state)
     {
-        if (_last is null || _lastState is null || !SameRows(_lastState, state))
+        if (_last is null || !SameRows(_lastState, state))
             _last = Derive(state, out _lastRows);
         else if (!ReferenceEquals(_lastState.Blocks, state.Blocks))
             _last = Table(state, _last.Services, _last.Rings, _last.Nodes, _lastRows);

@@ -131,7 +131,7 @@ internal static class RestoreRules
         if (leftOut.Length > 0)
             text = new(TextCode.RestoredWithoutTokens, text, leftOut.Length, leftOut[0]);
         t.Record(EventKind.StateRestored, saved.ClusterId.ToString(), text);
-        if (members is not null && !present.IsMachineOnly)
+        if (members is not null)
             MovedClusterRules.Follow(t, saved, members.Value);
         return t.Ok(text);
     }
