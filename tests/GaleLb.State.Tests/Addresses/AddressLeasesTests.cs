@@ -315,6 +315,35 @@ public sealed class AddressLeasesTests
         _leases.Decide(state, () => Members, _now).Select(assigned => assigned.Machine).Distinct().Should().Equal(machines);
     }
 
+    [Fact]
+    public void Decide_BeforeAnyTerm_AssignsNothing()
+    {
+        AddressLeases follower = new() { IntroducedNetworks = () => ClusterNetworks.None, FitnessOf = _ => ReplicaFitness.Unknown };
+
+        follower.Answer(Term, _cluster.State, _replicas[One].Ask(true, Term, null), _now).Should().BeNull();
+        follower.Decide(_cluster.State, () => Members, _now).Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Assign_RepeatedForAnotherMachine_KeepsTheFirstOne()
+    {
+        _machine = 7;
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+        AddressAssignment before = _cluster.State.Addresses[IpKey.Of(Vip)];
+
+        _cluster.Apply(new AssignAddress(Vip, before.Epoch, before.Holder, AssignmentReason.First, Term, Machine: 8));
+
+        _cluster.State.Addresses[IpKey.Of(Vip)].Should().Be(before);
+    }
+
+    [Fact]
+    public void Inherit_ServiceAddress_IsRefused()
+    {
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+
+        _cluster.Apply(new InheritSourceAddress(Vip, MemberId.None, Two)).Outcome.Should().Be(CommandOutcome.NotFound);
+    }
+
     private MemberId HolderOf(IPAddress address) => _cluster.State.Addresses[IpKey.Of(address)].Holder;
 
     private bool IsHeldBy(MemberId member, IPAddress address) =>

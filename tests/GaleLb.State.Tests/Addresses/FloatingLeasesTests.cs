@@ -182,6 +182,13 @@ public sealed class FloatingLeasesTests
         Run(Passes, Passes, Passes).Should().Be(3);
     }
 
+    [Theory]
+    [InlineData(Retries, "", true)]
+    [InlineData(Retries, "refused", false)]
+    [InlineData(Passes, "", false)]
+    public void IsRising_OnlyWhileChecksPassAndWaitForRise(Suitability suitability, string detail, bool isRising) =>
+        new FloatingOffer(suitability, 0, detail).IsRising.Should().Be(isRising);
+
     private void Define(FloatingDefinition floating) =>
         _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { Floating = [floating] }, [], false, Overrides.None))
             .IsOk.Should().BeTrue();

@@ -39,6 +39,10 @@ public sealed class PublicNetworksTests
         Enumerable.Range(1, 4).Where(n => networks.Serves(new MemberId((ulong)n), IPAddress.Parse(address))).Should().Equal(expected);
     }
 
+    [Fact]
+    public void InterfaceOf_ReplicaThatReportsNone_IsNull() =>
+        ClusterNetworks.None.InterfaceOf(new MemberId(1), IPAddress.Parse("10.0.0.1")).Should().BeNull();
+
     internal static PublicNetwork Network(string name, params string[] subnets) =>
         new(name, HasLink: true, [.. subnets.Select(subnet => IPNetwork.Parse(subnet))]);
 }

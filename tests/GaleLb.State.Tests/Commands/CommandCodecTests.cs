@@ -161,6 +161,23 @@ public sealed class CommandCodecTests
     public void DecodeAnswer_AnotherFormat_IsRefused() =>
         Assert.Throws<InvalidDataException>(() => CommandAnswerCodec.Decode([3])).Message.Should().Contain("version 1 expected, 3 found");
 
+    [Fact]
+    public void Stamp_NoCommand_IsRefused()
+    {
+        byte[] bytes = CommandCodec.Encode(Envelope(new UndrainNode("a")), ClusterState.StateVersionMax);
+
+        foreach (byte[] wrong in (byte[][])[bytes[..2], [0, .. bytes[1..]], [9, .. bytes[1..]]])
+            Assert.Throws<InvalidDataException>(() => CommandCodec.Stamp(wrong, default, 0));
+    }
+
+    [Fact]
+    public void Pack_LargeCommands_GetAnEntryEach()
+    {
+        RestoreState large = new([.. new byte[1 << 20]], Force: false);
+
+        Batch.Pack([large, large]).Should().Equal(large, large);
+    }
+
     private static CommandEnvelope Envelope(Command command) => new(command)
     {
         LogTime = new LogTime(12_345),

@@ -181,6 +181,30 @@ public sealed class ForwardingTableTests
         }
     }
 
+    [Fact]
+    public void Next_OnlyTheHashSeedChanges_ComputesTheTableAgain()
+    {
+        ClusterState state = Cluster.Bootstrapped().WithRoutable(1).State;
+        ForwardingTableBuilder builder = new();
+        builder.Next(state);
+
+        builder.Next(state with { HashSeed = 7 }).HashSeed.Should().Be(7);
+    }
+
+    [Theory]
+    [InlineData(false, false, 2)]
+    [InlineData(false, true, 1)]
+    [InlineData(true, false, 2)]
+    public void Present_RowsOfOneName_IsTheNewestThatIsNoFormerOne(bool isFirstFormer, bool isSecondFormer, uint generation)
+    {
+        NodeRow row = Cluster.Bootstrapped().WithRoutable(1).Table().Nodes[0];
+        NodeRow first = row with { Generation = new(1), IsFormer = isFirstFormer };
+        NodeRow second = row with { Generation = new(2), IsFormer = isSecondFormer };
+
+        new[] { first, second }.Present().Single().Generation.Value.Should().Be(generation);
+        new[] { second, first }.Present().Single().Generation.Value.Should().Be(generation);
+    }
+
     private static IEnumerable<string> SlotNames(ForwardingTable table)
     {
         Dictionary<NodeIndex, string> names = table.Nodes.ToDictionary(n => n.Index, n => n.Name);

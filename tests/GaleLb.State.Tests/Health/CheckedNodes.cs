@@ -55,21 +55,26 @@ internal sealed class CheckedNodes
     /// <summary>What all replicas find on the database of a node.</summary>
     public Func<string, ImmutableArray<LoginResult>> Logins { get; set; } = _ => [];
 
+    /// <summary>Changes the result of a replica before the leader gets it.</summary>
+    public Func<string, Heartbeat, Heartbeat> Change { get; set; } = (_, result) => result;
+
+    private IEnumerable<NodeRecord> Defined => Simulation.State.Nodes.Values.Where(node => node.IsStatic);
+
     public void Run(double seconds)
     {
         for (int step = 0; step < seconds * 10; step++)
         {
-            foreach (NodeRecord node in Simulation.State.Nodes.Values)
+            foreach (NodeRecord node in Defined)
             {
                 foreach (string replica in Replicas)
-                    Simulation.Check.Observe(Result(replica, node), Simulation.Now, via: replica);
+                    Simulation.Check.Observe(Change(replica, Result(replica, node)), Simulation.Now, via: replica);
             }
 
             Simulation.Run(0.1);
         }
     }
 
-    private Heartbeat Result(string replica, NodeRecord node)
+    public Heartbeat Result(string replica, NodeRecord node)
     {
         ImmutableArray<string> failing = [.. Simulation.State.Services.Keys.Where(s => Fails(Finds(replica, node.Name, s)))];
         Finding atSecond = FindsAtSecond(replica, node.Name);
@@ -85,7 +90,7 @@ internal sealed class CheckedNodes
                 .Select(s => s.CheckChange.Value - 1).Append(Simulation.State.FindChecksIndex().Value).Min(),
             ForwardsNothing = replica.StartsWith("witness", StringComparison.Ordinal),
             Silent = [.. Simulation.State.Services.Keys.Where(s => IsSilent(Finds(replica, node.Name, s)))],
-            Unreached = [.. failing.Where(s => Simulation.State.Nodes.Keys.All(other => IsSilent(Finds(replica, other, s))))],
+            Unreached = [.. failing.Where(s => Defined.All(other => IsSilent(Finds(replica, other.Name, s))))],
         };
     }
 

@@ -49,6 +49,50 @@ public sealed class HeldChangeTests
         _simulation.Apply(new ServiceChecked("web", Web.CheckChange, [_simulation.Record("n1").Place!.Index])).IsOk.Should().BeFalse();
     }
 
+    [Theory]
+    [InlineData("is wanted")]
+    [InlineData("is drained")]
+    [InlineData("is banned")]
+    [InlineData("has the weight 0")]
+    [InlineData("is listed with the weight 0")]
+    [InlineData("is silent")]
+    [InlineData("leaves")]
+    public void Change_OneNodePassesTheTrial_IsTriedAgainOnlyIfThatOneCouldServe(string node)
+    {
+        NodeList list = new([new("n1"), new("n2", node == "is listed with the weight 0" ? 0 : null)]);
+        _simulation.Apply(new ReplaceService(Cluster.Web with { TargetPort = 9000, Nodes = list })).IsOk.Should().BeTrue();
+        _simulation.Losing = command => command is RetryCheck;
+        Run(10);
+        _open.Add(("n2", 9000));
+        Run(2);
+
+        _simulation["n2"].Silent = node == "is silent";
+        _simulation["n2"].Status = node == "leaves" ? ServingStatus.Leaving : ServingStatus.Serving;
+        _simulation.Apply(node switch
+        {
+            "is drained" => new DrainNode("n2", Force: true),
+            "is banned" => new BanNode("n2", DurationMs: 600_000, "", Force: true),
+            _ => new SetNodeWeight("n2", node == "has the weight 0" ? 0 : null, Force: true),
+        }).IsOk.Should().BeTrue();
+        Run(8);
+        _simulation.Proposed.Clear();
+        Run(20);
+
+        _simulation.Proposed.OfType<RetryCheck>().Any().Should().Be(node == "is wanted");
+    }
+
+    [Theory]
+    [InlineData("web")]
+    [InlineData("gone")]
+    public void Retry_NothingIsHeld_ChangesNothing(string service)
+    {
+        var before = _simulation.State.Services;
+
+        _simulation.Apply(new RetryCheck(service, Web.CheckChange, Force: true)).IsOk.Should().BeTrue();
+
+        _simulation.State.Services.Should().BeSameAs(before);
+    }
+
     private void Move() => _simulation.Apply(new ReplaceService(Cluster.Web with { TargetPort = 9000 }));
 
     /// <summary>Returns each way in which the service has forwarded.</summary>
@@ -61,7 +105,8 @@ public sealed class HeldChangeTests
             foreach (SimulatedNode node in new[] { _simulation["n1"], _simulation["n2"] })
             {
                 node.ChecksIndex = Web.CheckChange.Value;
-                node.Status = _open.Contains((node.Name, Web.Checked.TargetPort)) ? ServingStatus.Serving : ServingStatus.NotServing;
+                if (node.Status != ServingStatus.Leaving)
+                    node.Status = _open.Contains((node.Name, Web.Checked.TargetPort)) ? ServingStatus.Serving : ServingStatus.NotServing;
                 if (_runsTrials)
                     node.PassedTrials = _open.Contains((node.Name, 9000)) ? ["web"] : [];
             }

@@ -110,6 +110,42 @@ public sealed class KeptVerdictsTests
         nodes.Simulation.Ring("web").Should().Equal("n1", "n2");
     }
 
+    [Theory]
+    [InlineData(0, "n1 n2")]
+    [InlineData(1, "n2")]
+    public void Observe_ResultIsForAChangeThatTheLeaderLacks_KeepsNoVerdict(ulong ahead, string ring)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+
+        (simulation["n1"].Status, simulation["n1"].Logins) = (ServingStatus.NotServing, [Read("full")!]);
+        simulation["n1"].ChecksIndex = simulation.State.AppliedIndex.Value + ahead;
+
+        string.Join(' ', simulation.Run(0.5).Ring("web")).Should().Be(ring);
+    }
+
+    [Theory]
+    [InlineData("gone")]
+    [InlineData("db")]
+    public void Observe_LoginOfAServiceThatDoesNotHaveTheNode_ExcusesNoFailure(string service)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation.Apply(new AddService(Cluster.Service("db", 5432) with { Nodes = new([new("n2")]) })).IsOk.Should().BeTrue();
+
+        simulation.Run(3)["n1"].Status = ServingStatus.NotServing;
+        simulation["n1"].Logins = [Read("full")! with { Service = service }];
+
+        simulation.Run(2).Record("n1").InRing.Should().BeFalse();
+    }
+
+    [Fact]
+    public void Combine_NoReplicaHasALogin_HasNoResult() => Combine("old old").Should().BeNull();
+
+    [Theory]
+    [InlineData("standby", true)]
+    [InlineData("promoted", false)]
+    [InlineData("passed", false)]
+    public void HasWrongRole_HoldsUntilALaterPass(string login, bool hasWrongRole) => Read(login)!.HasWrongRole.Should().Be(hasWrongRole);
+
     private static LoginResult Combine(string votes) => LoginVotes.Combine(
         "web",
         [

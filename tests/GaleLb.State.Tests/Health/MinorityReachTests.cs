@@ -146,6 +146,17 @@ public sealed class MinorityReachTests
         Simulation.Proposed.Should().BeEmpty();
     }
 
+    [Fact]
+    public void Decide_AnotherNodeSendsHeartbeats_CountsAsReachedByAMajority()
+    {
+        Simulation.Apply(new ReplaceService(Cluster.Web with { Nodes = Cluster.AllNodes })).IsOk.Should().BeTrue();
+        Simulation.Add("agent", "10.0.0.9");
+
+        See("+-- -+- --+", Whole, seconds: 40);
+
+        Simulation.Proposed.OfType<NodeDown>().Should().NotBeEmpty();
+    }
+
     private void See(string first, string second, double seconds = 10)
     {
         _nodes.Finds = (replica, node, _) => Read(first, replica, node);

@@ -179,4 +179,17 @@ public sealed class NewLeaderTests
         NodeRecord node = simulation.Run(6).Record("n1");
         (node.DownReason, node.Fails).Should().Be((DownReason.Silent, 0));
     }
+
+    [Fact]
+    public void ConsiderAges_NodeWasHeardLately_KeepsTheRestOfItsTimeout()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
+        simulation["n2"].Silent = true;
+        simulation.ChangeLeader();
+
+        simulation.Check.ConsiderAges([new("n2", 1, TimeSpan.FromSeconds(1))], complete: true, simulation.Now);
+
+        simulation.Run(3.8).Record("n2").Phase.Should().Be(NodePhase.Routable);
+        simulation.Run(0.5).Record("n2").Phase.Should().Be(NodePhase.Down);
+    }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Decisions.Health;
 using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Settings;
 
@@ -368,5 +369,90 @@ public sealed class NodeHealthEvaluatorTests
         simulation.Check.Lost(simulation.Proposed.OfType<ServiceChecked>());
 
         simulation.Run(0.1).Proposed.OfType<ServiceChecked>().Should().HaveCount(2);
+    }
+
+    [Fact]
+    public void Decide_RemovedNodeRegistersAgain_IsNotTimedOutByItsFormerDeadline()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation["n1"].Silent = true;
+        simulation.Apply(new RemoveNode("n1", Force: true)).IsOk.Should().BeTrue();
+
+        simulation.Run(0.2)["n1"].Silent = false;
+
+        simulation.Run(30).Ring("web").Should().Equal("n1", "n2");
+        simulation.Proposed.OfType<NodeDown>().Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Decide_BlacklistedNodeGetsAnotherAddress_KeepsItsRecordUpToDate()
+    {
+        HealthSimulation simulation = new HealthSimulation(new NodeHealthSettings { BlackListAfterFails = 1 }).AddRoutable(2);
+        simulation["n1"].Status = ServingStatus.NotServing;
+        simulation.Run(2).Record("n1").Phase.Should().Be(NodePhase.Blacklisted);
+
+        (simulation["n1"].Status, simulation["n1"].Address) = (ServingStatus.Serving, IPAddress.Parse("10.0.0.77"));
+
+        NodeRecord node = simulation.Run(2).Record("n1");
+        (node.Phase, node.Place!.Address).Should().Be((NodePhase.Blacklisted, simulation["n1"].Address));
+    }
+
+    [Fact]
+    public void Decide_UnknownNodeSaysFarewell_IsNotRegistered()
+    {
+        HealthSimulation simulation = new();
+
+        simulation.Add("n1", "10.0.0.1").Status = ServingStatus.Leaving;
+
+        simulation.Run(3).State.Nodes.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Decide_NodeFailsAServiceThatDoesNotExist_StaysInTheOthers()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+
+        simulation["n1"].NotServing = ["gone"];
+
+        simulation.Run(10).Ring("web").Should().Equal("n1");
+    }
+
+    [Fact]
+    public void Answer_NodeThatTheLeaderDoesNotKnow_IsProbingWithoutDetails()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        NodeHealthEvaluator check = simulation.Check;
+        simulation.Add("new", "10.0.0.9");
+        simulation.Add("n1#restarted", "10.0.0.1", instance: 2);
+
+        simulation.Answer("new").Should().Be(new HeartbeatAnswer(AnsweredState.Probing, 0, 0, 0, ""));
+        simulation.Answer("n1#restarted").Reason.Should().BeEmpty();
+        (check.HeardVia("new"), check.CheckFailure("new"), check.MayBeOtherRole("new"), check.Passes("new"))
+            .Should().Be((null, "", null, 0));
+    }
+
+    [Fact]
+    public void Observe_FailedCheck_KeepsItsDetailsForDisplay()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        NodeHealthEvaluator check = simulation.Check;
+
+        check.Observe(simulation["n1"].Heartbeat() with { Detail = "standby", MayBeOtherRole = true }, simulation.Now, via: "lb-2");
+
+        (check.HeardVia("n1"), check.CheckFailure("n1"), check.MayBeOtherRole("n1")).Should().Be(("lb-2", "standby", true));
+    }
+
+    [Fact]
+    public void Observe_TooManyNames_RefusesOnlyFurtherOnes()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        Heartbeat heartbeat = simulation["n1"].Heartbeat();
+
+        for (int n = 2; n <= 2 * ForwardingTable.NodesMax; n++)
+            simulation.Check.Observe(heartbeat with { Node = $"n{n}" }, simulation.Now);
+        simulation.Check.Observe(heartbeat with { Node = "further" }, simulation.Now);
+
+        simulation.Check.Verdict("further", 1, simulation.Now).Refusal.Should().EndWith("node names, which is the maximum");
+        simulation.Answer("n1").State.Should().Be(AnsweredState.Routable);
     }
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Decisions.Health;
 using GaleLb.Decisions.Preview;
 using GaleLb.State.Commands;
@@ -7,6 +8,7 @@ using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
+using GaleLb.State.Tests.Settings;
 
 namespace GaleLb.State.Tests.Health;
 
@@ -262,6 +264,87 @@ public sealed class PendingCheckTests
         simulation.Losing = _ => false;
 
         simulation.Run(3).State.Services.Values.Should().OnlyContain(service => service.Pending == null && service.Input.Nodes == 2);
+    }
+
+    [Fact]
+    public void Replace_AllNodesBeginToAskForADrain_TakesEffectWithThem()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation["n1"].NotServing = simulation["n2"].NotServing = simulation["n1"].Draining = simulation["n2"].Draining = ["web"];
+
+        Watch(simulation, new ReplaceService(Moved)).Should().Equal("8080: n1 n2", "9000: n1 n2");
+    }
+
+    [Theory]
+    [InlineData("db-10.0.0.7", false)]
+    [InlineData("db-other", true)]
+    public void Add_WriterWhileASourceHasNoNode_WaitsForItsFirstAnswer(string node, bool waits)
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 1);
+        HealthSimulation simulation = nodes.Simulation;
+        ClusterSettings file = simulation.State.Baseline with { Sources = [new("db", "/nodes", [], 0, 100, [])] };
+        simulation.Apply(new ApplySettings(file, [], Prune: false, Overrides.None)).IsOk.Should().BeTrue();
+        simulation.Apply(new DefineNode(new(node, IPAddress.Parse("10.0.0.7"), 0, 100, []))).IsOk.Should().BeTrue();
+        nodes.Run(2);
+
+        simulation.Apply(new AddService(Write with { Scheduler = Scheduler.First })).IsOk.Should().BeTrue();
+
+        nodes.Run(2);
+        simulation.Ring("write").Should().HaveCount(waits ? 0 : 1);
+        nodes.Run(4);
+        simulation.Ring("write").Should().ContainSingle();
+    }
+
+    [Theory]
+    [InlineData(Scheduler.First, true)]
+    [InlineData(Scheduler.Maglev, false)]
+    public void Add_FirstChecksOfADefinedNodeAreSlow_OnlyTheChoiceOfAWriterWaits(Scheduler scheduler, bool waits)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        simulation.Apply(new DefineNode(new("slow", IPAddress.Parse("10.0.0.7"), 0, 100, []))).IsOk.Should().BeTrue();
+
+        simulation.Run(6).Apply(new AddService(Write with { Scheduler = scheduler })).IsOk.Should().BeTrue();
+
+        simulation.Run(3).Ring("write").Should().HaveCount(waits ? 0 : 1);
+    }
+
+    [Fact]
+    public void Lost_ResultsOfAPendingService_AreProposedAgainAtOnce()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        simulation.Losing = _ => true;
+        simulation.Apply(new AddService(Write)).IsOk.Should().BeTrue();
+        simulation.Until(() => simulation.Proposed[^1] is ServiceChecked, atMost: 2);
+        simulation.Losing = _ => false;
+
+        simulation.Check.Lost([new ServiceChecked("gone", LogIndex.Zero, [])]);
+        simulation.Run(0.1).Ring("write").Should().BeEmpty();
+        simulation.Check.Lost([simulation.Proposed[^1]]);
+        simulation.Run(0.1).Ring("write").Should().Equal("n1");
+    }
+
+    [Fact]
+    public void Replace_FormerCheckDoesNotFitTheNewPorts_IsNotKept()
+    {
+        Cluster cluster = Cluster.Bootstrapped();
+        cluster.Apply(new ReplaceService(Stricter)).IsOk.Should().BeTrue();
+        ServiceDefinition range = Stricter with { LastPort = 8081, HealthCheck = Stricter.HealthCheck! with { Port = 81 } };
+
+        cluster.WithRoutable(1).Apply(new ReplaceService(range)).IsOk.Should().BeTrue();
+
+        cluster.State.Services["web"].Forwarded.Check().Should().BeNull();
+        cluster.Shares("web").Keys.Should().Equal("node-1");
+    }
+
+    [Fact]
+    public void Replace_ListIsPendingAndANodeInUseGetsAnotherPort_KeepsTheFormerList()
+    {
+        EditedCluster edited = new([EditedCluster.Web with { Nodes = EditedCluster.List("a") }]);
+        edited.Do(new ReplaceService(EditedCluster.Web with { Nodes = EditedCluster.List("b") }));
+
+        edited.Do(new DefineNode(EditedCluster.A with { Port = 82 }));
+
+        edited.Cluster.Shares("web").Keys.Should().Equal("a");
     }
 
     /// <summary>Applies a command, and returns each way in which its service forwards before it, if at all, and in the next 15 s.</summary>

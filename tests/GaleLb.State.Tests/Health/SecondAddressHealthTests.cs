@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.Health;
@@ -86,6 +87,19 @@ public sealed class SecondAddressHealthTests
         (cluster["n1"].NotServing, cluster["n1"].Second) = (["other"], new(Six, []));
 
         cluster.Run(2).ProposedFor("n1").Select(c => c.GetType()).Should().Equal(typeof(NodeServiceHealth), typeof(NodeSecondAddress));
+    }
+
+    [Theory]
+    [InlineData("2001:db8::1", "n1", true)]
+    [InlineData("192.0.2.1", "n1", false)]
+    [InlineData("2001:db8::1", "n2", false)]
+    public void Decide_FailureAtTheSecondAddress_CountsOnlyForServicesThatUseIt(string address, string listed, bool counts)
+    {
+        _cluster.Apply(new AddService(Cluster.Service("db", 5432, address) with { Nodes = new([new ListedNode(listed)]) }))
+            .IsOk.Should().BeTrue();
+        _cluster.Run(3);
+
+        Report("db").SecondNotServing.Contains("db").Should().Be(counts);
     }
 
     /// <summary>"web" fails at the second address of n1, and one passed check is enough.</summary>

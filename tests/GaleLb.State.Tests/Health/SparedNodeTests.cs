@@ -6,6 +6,7 @@ using GaleLb.State.Events;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
+using GaleLb.State.Settings;
 using GaleLb.State.Tests.Services;
 
 namespace GaleLb.State.Tests.Health;
@@ -221,6 +222,66 @@ public sealed class SparedNodeTests
         Block(simulation.AddRoutable(1), "n1").Run(30);
 
         AnycastAddress.Find(simulation.State, IPAddress.Parse("192.0.2.1"))!.HasNode(simulation.State).Should().BeTrue();
+    }
+
+    [Fact]
+    public void Silence_BesideAStaticNodeWithLateResults_SparesNoNode()
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, nodes: 1, Cluster.Web with { Nodes = Cluster.AllNodes });
+        nodes.Simulation.Add("agent", "10.0.0.9");
+        nodes.Run(5);
+        Block(nodes.Simulation, "agent").Ring("web").Should().Equal("agent", "n1");
+        nodes.Run(1);
+
+        nodes.Simulation.Run(4.2).Ring("web").Should().Equal("n1");
+    }
+
+    [Theory]
+    [InlineData("passes", false)]
+    [InlineData("fails", true)]
+    [InlineData("fails this service", true)]
+    [InlineData("answers no client", true)]
+    public void Silence_BesideANodeWhoseFailureIsNotInTheLogYet_SparesTheNode(string other, bool isSpared)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation.Losing = command => command is NodeDecision { Node: "n2" };
+        simulation["n2"].Status = other == "fails" ? ServingStatus.NotServing : ServingStatus.Serving;
+        simulation["n2"].NotServing = other == "fails this service" ? ["web"] : [];
+        simulation.Check.Unanswered(other == "answers no client" ? ["n2"] : []);
+
+        Block(simulation, "n1").Run(20).Record("n1").IsSpared.Should().Be(isSpared);
+    }
+
+    [Theory]
+    [InlineData("this silence", "")]
+    [InlineData("an earlier silence", "n1")]
+    [InlineData("the time as a suspect", "n1")]
+    public void SparedNode_ProbeFindsAClosedPort_CountsOnlyIfItBeganWhileItWasSpared(string probedIn, string ring)
+    {
+        HealthSimulation simulation = new HealthSimulation { AreProbesAnswered = false }.AddRoutable(1);
+        NodeRecord earlier = Block(simulation, "n1").Run(10).Record("n1");
+        simulation["n1"].Silent = false;
+        NodeRecord present = Block(simulation.Run(10), "n1").Run(10).Record("n1");
+        NodeRecord probed = probedIn == "an earlier silence" ? earlier : present with { IsSpared = probedIn == "this silence" };
+
+        simulation.Check.ProbedPorts(probed, ["web"], NodeReach.Unreachable, simulation.Now);
+
+        string.Join(' ', simulation.Run(2).Ring("web")).Should().Be(ring);
+    }
+
+    [Theory]
+    [InlineData("n1 n2", true)]
+    [InlineData("n1", false)]
+    public void Suspect_ReturnsBeforeASuspectWriter_WaitsOnlyIfItCouldTakeOver(string listed, bool waits)
+    {
+        HealthSimulation simulation = new(new NodeHealthSettings { MinRoutable = 3 });
+        simulation.Apply(new AddService(Db(listed.Split(' ')) with { Scheduler = Scheduler.First })).IsOk.Should().BeTrue();
+        Block(simulation.AddRoutable(3).Run(10), "n2").Run(6);
+        Block(simulation, "n1").Run(10).Ring("db").Should().Equal("n1");
+
+        simulation["n2"].Silent = false;
+
+        simulation.Run(1).Record("n2").IsSuspect.Should().Be(waits);
     }
 
     private static HealthSimulation SilentPair() => Block(new HealthSimulation().AddRoutable(2), "n1", "n2").Run(30);

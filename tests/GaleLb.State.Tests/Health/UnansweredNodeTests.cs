@@ -314,6 +314,33 @@ public sealed class UnansweredNodeTests
         nodes.Simulation.Probe(isReached: true).Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData(5, "n1")]
+    [InlineData(1, "")]
+    public void Probe_UnansweredNodeSendsHeartbeats_IsTriedUnlessItIsBlacklisted(int limit, string probed)
+    {
+        HealthSimulation simulation = new HealthSimulation(new NodeHealthSettings { BlackListAfterFails = limit }).AddRoutable(3);
+
+        simulation.Check.Unanswered(["n1"]).Should().Equal("n1");
+
+        simulation.Run(3).Probe(isReached: true).Should().Be(probed);
+    }
+
+    [Fact]
+    public void Probe_NodeWasRemovedMeanwhile_HasNoEffect()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        NodeRecord probed = simulation.Record("n1");
+        simulation["n1"].Silent = true;
+        simulation.Apply(new RemoveNode("n1", Force: true));
+        simulation.Run(1).Proposed.Clear();
+
+        simulation.Check.Probed(probed, isReached: false);
+        simulation.Check.ProbedPorts(probed, ["web"], NodeReach.Unreachable, simulation.Now);
+
+        simulation.Run(1).Proposed.Should().BeEmpty();
+    }
+
     private static HealthSimulation GoneDown(NodeHealthSettings health)
     {
         HealthSimulation simulation = new HealthSimulation(health).AddRoutable(3);

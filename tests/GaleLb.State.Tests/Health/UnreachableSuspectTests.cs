@@ -1,3 +1,4 @@
+using GaleLb.Decisions.Health;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
@@ -109,6 +110,20 @@ public sealed class UnreachableSuspectTests
         nodes.Simulation.Probe(isReached: false).Should().Be("n3 n4");
 
         nodes.Simulation.Ring("web").Should().Equal("n5");
+    }
+
+    [Theory]
+    [InlineData(true, "n2")]
+    [InlineData(false, "")]
+    public void Probe_SuspectThatCouldLeave_IsTriedOnlyIfItIsSilent(bool isSilent, string probed)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
+        simulation.Losing = _ => true;
+        (simulation["n2"].Status, simulation["n2"].Silent) = (ServingStatus.NotServing, isSilent);
+        foreach (string node in new[] { "n1", "n2" })
+            simulation.Apply(new NodeDown(node, simulation.Record(node).LastChange, DownReason.Timeout));
+
+        simulation.Run(6).Probe(isReached: false).Should().Be(probed);
     }
 
     private static HealthSimulation Silence(HealthSimulation simulation)

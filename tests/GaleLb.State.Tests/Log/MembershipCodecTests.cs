@@ -78,4 +78,20 @@ public sealed class MembershipCodecTests
         Action encode = () => MembershipCodec.Encode(new Membership([new Member(new MemberId(1), new string('x', 513), MemberRole.Voter)]));
         encode.Should().Throw<ArgumentException>();
     }
+
+    [Fact]
+    public void Membership_IdTwice_IsRefused() =>
+        Assert.Throws<ArgumentException>(() => new Membership([.. Sample.Members, Sample.Members[0]]));
+
+    [Fact]
+    public void Encode_TooManyMembers_IsRefused() => Assert.Throws<ArgumentException>(() => MembershipCodec.Encode(
+        new(Enumerable.Range(1, MembershipCodec.MembersMax + 1).Select(n => new Member(new((ulong)n), $"{n}", MemberRole.Voter)))));
+
+    [Fact]
+    public void Decode_MemberWithoutAnId_IsRefused()
+    {
+        byte[] bytes = MembershipCodec.Encode(new([new Member(MemberId.None, "a", MemberRole.Voter)]));
+
+        Assert.Throws<InvalidDataException>(() => MembershipCodec.Decode(bytes)).Message.Should().Contain("other than zero");
+    }
 }

@@ -48,4 +48,12 @@ public sealed class NodeDefinitionTests
 
         others.Where(other => Node.Equals(other)).Should().BeEmpty();
     }
+
+    [Fact]
+    public void Check_SecondAddressOfNoHost_IsRefused() =>
+        ((Node with { SecondAddress = IPAddress.IPv6Any }).Check()?.Field).Should().Be(SecondReport.Field);
+
+    [Fact]
+    public void Describe_AddressWithAZone_EqualsTheStoredOne() =>
+        (Node with { Address = IPAddress.Parse("fe80::1%3") }).Describe(instance: 1).Address.Should().Be(IPAddress.Parse("fe80::1"));
 }

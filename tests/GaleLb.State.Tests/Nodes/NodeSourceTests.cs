@@ -52,4 +52,14 @@ public sealed class NodeSourceTests
 
         others.Where(other => File.Equals(other)).Should().BeEmpty();
     }
+
+    [Fact]
+    public void ShortNameHint_IsOnlyForDnsWithoutADomain() =>
+        new[] { Dns with { Location = "db" }, Dns with { Location = "db.example" }, File }.Select(source => source.ShortNameHint is null)
+            .Should().Equal(false, true, true);
+
+    [Fact]
+    public void Check_EmptyLocation_NamesTheKeyOfItsKind() =>
+        new[] { Dns, File, File with { IsHost = true } }.Select(source => (source with { Location = "" }).Check()?.Field)
+            .Should().Equal("dns", "file", "host");
 }

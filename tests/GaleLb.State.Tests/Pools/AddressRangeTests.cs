@@ -54,4 +54,32 @@ public sealed class AddressRangeTests
     [InlineData("10.0.0.8-10.0.0.9", false)]
     public void Overlaps_RangeOnEitherSide_NeedsACommonAddress(string other, bool overlaps) =>
         AddressRange.Parse("10.0.0.5-10.0.0.7").Overlaps(AddressRange.Parse(other)).Should().Be(overlaps);
+
+    [Theory]
+    [InlineData("192.0.2.0/x")]
+    [InlineData("192.0.2.1-x")]
+    public void Parse_TextOfAnotherForm_Throws(string text) => Assert.Throws<FormatException>(() => AddressRange.Parse(text));
+
+    [Theory]
+    [InlineData("192.0.2.1-192.0.2.9", "192.0.2.5")]
+    [InlineData("192.0.2.5", "192.0.2.1-192.0.2.9")]
+    public void Check_PoolsOverlap_BlamesTheLaterOne(string first, string second) =>
+        (AddressPool.Check([new("a", [AddressRange.Parse(first)]), new("b", [AddressRange.Parse(second)])])?.Field)
+            .Should().Be("pools.b.addresses");
+
+    [Theory]
+    [InlineData("a-1", 1, true)]
+    [InlineData("A", 1, false)]
+    [InlineData("a.b", 1, false)]
+    [InlineData("a~", 1, false)]
+    [InlineData("a", AddressPool.NamespacesMax + 1, false)]
+    public void Check_Namespaces_AreAsInKubernetes(string name, int count, bool isValid)
+    {
+        AddressPool pool = new("a", [AddressRange.Parse("192.0.2.1")])
+        {
+            Namespaces = [.. Enumerable.Range(0, count).Select(n => $"{name}{n}")],
+        };
+
+        (AddressPool.Check([pool]) is null).Should().Be(isValid);
+    }
 }

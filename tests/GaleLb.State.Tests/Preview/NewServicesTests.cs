@@ -30,4 +30,16 @@ public sealed class NewServicesTests
 
         NewServices.Describe(before, _cluster.State).First().Should().EndWith(end);
     }
+
+    [Theory]
+    [InlineData(20, 20)]
+    [InlineData(25, 21)]
+    public void Describe_ManyServices_NamesTwentyAndHasOneLineForTheOthers(int services, int lines)
+    {
+        ClusterState before = _cluster.State;
+
+        _cluster.Apply(new Batch([.. Enumerable.Range(1, services).Select(n => new AddService(Cluster.Service($"s{n}", (ushort)n)))]));
+
+        NewServices.Describe(before, _cluster.State, notesEmpty: true).Should().HaveCount(lines);
+    }
 }

@@ -56,5 +56,18 @@ public sealed class BindingRulesTests
         _pools.State.Bindings.Values.Should().Equal(new GroupBinding("prod", "first"));
     }
 
+    [Fact]
+    public void Bind_AtTheLimitOfGroups_OnlyChangesExistingOnes()
+    {
+        Apply(new Batch([.. Enumerable.Range(1, GroupRecord.GroupsMax - 1).Select(n => new BindGroup($"g{n}", "first", ""))]));
+
+        Apply(new BindGroup("further", "first", "")).Should().Be(CommandOutcome.Conflict);
+        Apply(new BindGroup("prod", "a.b_c-d:e/f", "first")).Should().Be(CommandOutcome.Ok);
+    }
+
+    [Fact]
+    public void CheckController_TooLong_IsRefused() =>
+        GroupBinding.CheckController(new string('a', GroupBinding.ControllerLengthMax + 1)).Should().NotBeNull();
+
     private CommandOutcome Apply(Command command) => _pools.Cluster.Apply(command).Outcome;
 }

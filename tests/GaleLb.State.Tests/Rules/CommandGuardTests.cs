@@ -80,6 +80,40 @@ public sealed class CommandGuardTests
         cluster.Apply(guarded).Index.Should().Be(first.Index);
     }
 
+    [Theory]
+    [InlineData("10.0.0.", "fd00::2", "idle backups", null)]
+    [InlineData("10.0.0.", "fd00::2", "backups in use", "IPv6")]
+    [InlineData("fd00::", "10.0.0.2", "backups in use", "IPv4")]
+    [InlineData("10.0.0.", "fd00::2", "all ask for a drain", "IPv6")]
+    public void Drain_OnlyNodeWithASecondAddress_IsRefusedWhileItGetsClients(string network, string second, string use, string? lost)
+    {
+        Cluster cluster = Cluster.Bootstrapped();
+        cluster.Apply(new ReplaceService(Cluster.Web with { BackupNodes = use == "all ask for a drain" ? [] : ["n2", "n3"] }));
+        foreach (int n in Enumerable.Range(use == "idle backups" ? 1 : 2, use == "idle backups" ? 3 : 2))
+        {
+            NodeRecord node = cluster.Route($"n{n}", $"{network}{n}");
+            if (use == "all ask for a drain")
+                cluster.Apply(new NodeDrainRequests(node.Name, node.LastChange, ["web"], ["web"])).IsOk.Should().BeTrue();
+        }
+
+        cluster.Apply(new NodeSecondAddress("n2", cluster.Seen("n2"), IPAddress.Parse(second), [])).IsOk.Should().BeTrue();
+
+        cluster.Apply(new DrainNode("n2", Force: false)).Message
+            .Should().MatchRegex(lost is null ? "^$" : $"last node for {lost} clients");
+    }
+
+    [Theory]
+    [InlineData("node-1", true)]
+    [InlineData("other", false)]
+    public void Replace_Guarded_KeepsANodeInTheService(string listed, bool isOk)
+    {
+        Cluster cluster = Cluster.Bootstrapped().WithRoutable(2);
+
+        cluster.Apply(new ReplaceService(Cluster.Web with { Nodes = new([new(listed)]) }) { IsGuarded = true }).IsOk.Should().Be(isOk);
+
+        cluster.Shares("web").Should().HaveCount(isOk ? 1 : 2);
+    }
+
     private static Command Request(string request, string node, bool force) => request switch
     {
         "drain" => new DrainNode(node, force),

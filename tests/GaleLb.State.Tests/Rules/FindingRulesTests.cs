@@ -151,6 +151,17 @@ public sealed class FindingRulesTests
         cluster.Apply(new RecordFinding(Key, IsRaised: true, "")).Message.Should().Contain("no command is of kind 29");
     }
 
+    [Fact]
+    public void Bypass_ByASecondService_CountsTheNodeOnceForTheGuards()
+    {
+        Cluster cluster = Cluster.Bootstrapped(null, Cluster.Web, Cluster.Service("db", 5432)).WithRoutable(4);
+        cluster.Apply(Bypass).IsOk.Should().BeTrue();
+
+        cluster.Wait(1).Apply(Bypass with { Service = "db" }).IsOk.Should().BeTrue();
+
+        cluster.Apply(Bypass with { Node = "node-2" }).IsOk.Should().BeTrue("half of the nodes may leave");
+    }
+
     private static Cluster Bypassing()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(2);

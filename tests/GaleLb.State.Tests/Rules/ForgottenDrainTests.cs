@@ -98,6 +98,32 @@ public sealed class ForgottenDrainTests
         (dropped.Subject, dropped.Cause).Should().Be(("n0", "only the drains of the last 1000 forgotten nodes are kept"));
     }
 
+    [Fact]
+    public void Undrain_ForgottenNodeAlsoHasTheWeightZero_EndsOneOrderAtATime()
+    {
+        Cluster cluster = WithForgotten();
+        SetNodeDrains undrain = new(["n1"], IsDrained: false, Force: false);
+
+        cluster.Apply(undrain).Message.Should().BeEmpty();
+        cluster.State.ForgottenDrains.Should().ContainSingle().Which.HasWeightZero.Should().BeTrue();
+        cluster.Apply(undrain).Message.Should().NotBeEmpty("it says that nothing has changed");
+        cluster.State.Events.Count(e => e.Kind == EventKind.NodeUndrained).Should().Be(1);
+        cluster.Apply(undrain with { IsDrained = true }).Outcome.Should().Be(CommandOutcome.NotFound);
+
+        cluster.Apply(new SetNodeWeight("n1", Weight: null, Force: false)).IsOk.Should().BeTrue();
+        cluster.State.ForgottenDrains.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Weight_OfAForgottenNodeEnds_KeepsItsDrain()
+    {
+        Cluster cluster = WithForgotten();
+
+        cluster.Apply(new SetNodeWeight("n1", Weight: null, Force: false)).IsOk.Should().BeTrue();
+
+        cluster.Route("n1", "10.0.0.1").Draining.Should().BeTrue();
+    }
+
     private static Cluster WithForgotten()
     {
         Cluster cluster = Cluster.Bootstrapped();

@@ -5,6 +5,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Rules;
+using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.Rules;
 
@@ -107,6 +108,79 @@ public sealed class InvalidCommandTests
         foreach (string start in new[] { "", "a" })
             _cluster.Apply(new UndrainNode(start + string.Concat(Enumerable.Repeat("😀", 1023)))).Message.Should().EndWith("😀…");
     }
+
+    [Fact]
+    public void Apply_DecisionWithAnInvalidNameOfAService_IsRefused()
+    {
+        LogIndex seen = _cluster.Seen("node-1");
+        Command[] commands =
+        [
+            new NodeSpared("node-1", seen, ["a b"]), new NodeClosedPorts("node-1", seen, ["a b"]),
+            new NodeSecondAddress("node-1", seen, IPAddress.Parse("fd00::1"), ["a b"]),
+        ];
+
+        commands.Select(command => _cluster.Apply(command).Outcome).Should().AllBeEquivalentTo(CommandOutcome.Invalid);
+    }
+
+    [Fact]
+    public void Spare_NodeThatIsDown_CountsNoFurtherFailure()
+    {
+        _cluster.Down("node-1");
+
+        _cluster.Apply(new NodeSpared("node-1", _cluster.Seen("node-1"), ["web"])).Outcome.Should().Be(CommandOutcome.Conflict);
+
+        _cluster.Node("node-1").Fails.Should().Be(1);
+    }
+
+    [Fact]
+    public void Batch_InABatch_IsRefusedAlone()
+    {
+        Batch batch = new([new Batch([new DrainNode("node-1", Force: true)]), new UndrainNode("node-2")]);
+
+        DryRun(_cluster.State, batch).Items.Select(item => item.Outcome).Should().Equal(CommandOutcome.Invalid, CommandOutcome.Ok);
+    }
+
+    [Fact]
+    public void Batch_IsRepeated_HasItsRefusalsWithoutTheirTexts()
+    {
+        CommandEnvelope batch = new(new Batch([new UndrainNode("node-1"), new UndrainNode("gone")])) { IdempotencyKey = "key" };
+        CommandAnswer first = _cluster.Apply(batch);
+
+        _cluster.Apply(batch).Items.Select(item => (item.Outcome, item.Message))
+            .Should().Equal((CommandOutcome.Ok, first.Items[0].Message), (CommandOutcome.NotFound, ""));
+    }
+
+    [Fact]
+    public void IfMatch_ResourceDoesNotExist_CreatesAndMovesNothing()
+    {
+        Command[] creating =
+        [
+            new DefineNode(new("new", IPAddress.Parse("10.0.9.9"), 0, 100, [])), new BlockClients(Noise, DurationMs: null, ""),
+            new ChangeGroup("new", Overrides.None, LogIndex.Zero, 0, new ClusterSettings(new(), []), [], []),
+            new ChangeClaims("new", LogIndex.Zero, 0, [], []),
+        ];
+
+        creating.Select(Outcome).Should().AllBeEquivalentTo(CommandOutcome.PreconditionFailed);
+        Outcome(new MoveAddress(Public, new MemberId(1))).Should().Be(CommandOutcome.NotFound);
+
+        CommandOutcome Outcome(Command command) => _cluster.Apply(new CommandEnvelope(command) { IfMatch = new LogIndex(1) }).Outcome;
+    }
+
+    [Fact]
+    public void DrainMember_AtTheLimit_AllowsOnlyAnUndrain()
+    {
+        ClusterState full = _cluster.State with
+        {
+            DrainedMembers = [.. Enumerable.Range(1, SetMemberDrain.MembersMax).Select(n => new MemberId((ulong)n))],
+        };
+
+        DryRun(full, new SetMemberDrain(new MemberId(ulong.MaxValue), IsDrained: true)).Outcome.Should().Be(CommandOutcome.Conflict);
+        DryRun(full, new SetMemberDrain(new MemberId(1), IsDrained: false)).IsOk.Should().BeTrue();
+    }
+
+    [Fact]
+    public void Apply_PresentFileWithUnstageWhileNothingIsStaged_IsNoError() =>
+        _cluster.Apply(new ApplySettings(_cluster.State.Baseline, [], Prune: false, Overrides.Unstage)).IsOk.Should().BeTrue();
 
     private static CommandAnswer DryRun(ClusterState state, Command command) =>
         CommandRules.Apply(state, state.AppliedIndex.Next(), new(command)).Answer;

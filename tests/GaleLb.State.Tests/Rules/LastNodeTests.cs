@@ -173,4 +173,17 @@ public sealed class LastNodeTests
 
         cluster.State.Tally.Should().Match<NodeTally>(t => t.Down == 2 && t.Blacklisted == 1);
     }
+
+    [Fact]
+    public void Down_BesideAHealthyNodeAndABypassedSuspect_IsBlacklisted()
+    {
+        Cluster cluster = Cluster.Bootstrapped(OneFail with { MaxEjectSharePermille = 100 }).WithRoutable(3);
+        cluster.Apply(new SetBypass("node-1", "web", IsBypassed: true)).IsOk.Should().BeTrue();
+        cluster.Down("node-1");
+        cluster.Node("node-1").IsSuspect.Should().BeTrue();
+
+        cluster.Wait(cluster.State.NodeHealth.ChecksTimeoutMs + 1).Down("node-3");
+
+        cluster.Node("node-3").Phase.Should().Be(NodePhase.Blacklisted);
+    }
 }

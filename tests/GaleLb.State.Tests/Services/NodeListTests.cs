@@ -192,6 +192,17 @@ public sealed class NodeListTests
         cluster.State.Services["web"].Definition.Should().Be(Cluster.Web);
     }
 
+    [Fact]
+    public void Check_ItemForNoNode_StandsAloneWithoutAWeight()
+    {
+        ListedNode none = new(ListedNode.NoNode);
+
+        new NodeList([none]).Check().Should().BeNull();
+        new NodeList([none, new("a")]).Check().Should().Contain("stands for no node");
+        new NodeList([none with { Weight = 1 }]).Check().Should().Contain("stands for no node");
+        new ListedNode[] { none, new("a*"), new("a") }.Select(item => item.IsOneNode).Should().Equal(false, false, true);
+    }
+
     private void Set(NodeList nodes) => _cluster.Apply(new ReplaceService(Cluster.Web with { Nodes = nodes })).IsOk.Should().BeTrue();
 
     private IEnumerable<string> Percents(string service) =>

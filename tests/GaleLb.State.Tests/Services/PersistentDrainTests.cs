@@ -74,6 +74,16 @@ public sealed class PersistentDrainTests
         Cluster.BootstrappedAt(StateVersions.PersistentSessions - 1).Invoking(cluster => cluster.Apply(new ReplaceService(Web)))
             .Should().Throw<ArgumentException>().WithMessage("*cannot store the key persistence_during_drain*");
 
+    [Fact]
+    public void Table_ServiceWaitsForItsFirstChecks_KeepsNoClients()
+    {
+        Apply("drain");
+
+        _cluster.Apply(new AddService(Web with { Name = "new", Port = 82, Nodes = Cluster.AllNodes })).IsOk.Should().BeTrue();
+
+        Kept().Should().Equal("node-1 web");
+    }
+
     private void Apply(string how) => _cluster.Apply(how switch
     {
         "drain" => new DrainNode("node-1", Force: false),

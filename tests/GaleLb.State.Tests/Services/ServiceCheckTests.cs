@@ -98,5 +98,37 @@ public sealed class ServiceCheckTests
         }
     }
 
+    [Theory]
+    [InlineData("200", true)]
+    [InlineData("100-599", true)]
+    [InlineData("99", false)]
+    [InlineData("99-200", false)]
+    [InlineData("200-600", false)]
+    [InlineData("200-x", false)]
+    [InlineData("300-200", false)]
+    [InlineData("200-300-400", false)]
+    public void StatusRange_Text_IsOneStatusOrARange(string text, bool isValid) => StatusRange.TryParse(text, out _).Should().Be(isValid);
+
+    [Theory]
+    [InlineData(CheckType.Tcp, "", false)]
+    [InlineData(CheckType.Tcp, "AUTH", true)]
+    [InlineData(CheckType.MySql, "", true)]
+    [InlineData(CheckType.Udp, "AUTH", false)]
+    public void MayLogIn_AtADatabaseOrByADialogueOverTcp(CheckType type, string send, bool mayLogIn) =>
+        new ServiceCheck { Type = type, Send = send }.MayLogIn.Should().Be(mayLogIn);
+
+    [Fact]
+    public void Replace_OnlyTheFallbackOfTheCheck_KeepsTheResults()
+    {
+        Cluster cluster = Cluster.Bootstrapped();
+        ServiceCheck check = new() { Port = 82 };
+        cluster.Apply(new ReplaceService(Cluster.Web with { HealthCheck = check })).IsOk.Should().BeTrue();
+
+        cluster.WithRoutable(1).Apply(new ReplaceService(Cluster.Web with { HealthCheck = check with { FallbackPort = 81 } }))
+            .IsOk.Should().BeTrue();
+
+        cluster.State.Services["web"].Pending.Should().BeNull();
+    }
+
     private static AddService Add(ServiceCheck check) => new(Cluster.Service("db", 5432) with { HealthCheck = check });
 }

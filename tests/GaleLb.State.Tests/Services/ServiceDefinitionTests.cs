@@ -113,5 +113,48 @@ public sealed class ServiceDefinitionTests
         (found.Field, found.Message).Should().Be((field, $"nodes 'a' and 'b' would both serve 'web' at 10.0.0.1:80; {remedy}"));
     }
 
+    [Fact]
+    public void Check_KeysOfPersistenceAndDatagramsThatDoNotFit_AreNamed()
+    {
+        FieldOf(Web with { Persistence = new(Prefix: 24) }).Should().Be("persistence_prefix");
+        FieldOf(Web with { Persistence = new(Prefix6: 64) }).Should().Be("persistence_prefix6");
+        FieldOf(Web with { Persistence = new() { DuringDrain = true } }).Should().Be("persistence_during_drain");
+        FieldOf(Web with { Persistence = new() { IsShared = true } }).Should().Be("persistence_shared");
+        ServiceDefinition each = Udp with { PerDatagram = true };
+        FieldOf(each with { LogConnections = true }).Should().BeNull();
+        ServiceDefinition[] unfit =
+        [
+            each with { Protocol = Protocol.Tcp }, each with { Persistence = new(60_000) }, each with { Hash = HashPolicy.Source },
+            each with { Scheduler = Scheduler.First }, each with { LogConnections = true, Forwarding = ForwardingMode.L3 },
+        ];
+        unfit.Select(FieldOf).Should().AllBe("per_datagram");
+    }
+
+    [Fact]
+    public void Check_InvalidName_IsNamed() => FieldOf(Web with { Name = "a b" }).Should().Be("name");
+
+    [Fact]
+    public void Check_IndependentServiceWithACheck_SaysWhichOne()
+    {
+        ServiceDefinition independent = Web with { IsIndependent = true };
+
+        independent.Check()!.Value.Message.Should().Contain("has the default check");
+        (independent with { HealthCheck = new() }).Check()!.Value.Message.Should().Contain("has a check");
+    }
+
+    [Fact]
+    public void Collision_OwnAddressOfTheReplicas_IsNoServiceAddress()
+    {
+        ServiceDefinition own = Web with { Addresses = [] };
+
+        (ServiceCollision.Find(own, Web), ServiceCollision.Find(Web, own), ServiceCollision.Find(own, own))
+            .Should().Be((null, null, "self:80/tcp"));
+    }
+
+    [Fact]
+    public void Persistence_Prefixes_CountInAnIPv6Address() =>
+        (new Persistence(60_000, 24, 64).BitsOf(isIPv4: true), new Persistence(60_000, 24, 64).BitsOf(isIPv4: false))
+            .Should().Be(((ushort)120, (ushort)64));
+
     private static string? FieldOf(ServiceDefinition service) => service.Check()?.Field;
 }

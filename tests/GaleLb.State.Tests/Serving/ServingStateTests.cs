@@ -44,6 +44,12 @@ public sealed class ServingStateTests
         {
             Local = facts.Local with { Copies = new() { NatSenders = [new(IsReachable: true, IsComplete: false, TimeSpan.Zero)] } },
         },
+        ["direct copies pending"] = facts => facts with
+        {
+            Local = facts.Local with { Copies = new() { DirectSenders = [new(IsReachable: true, IsComplete: false, TimeSpan.Zero)] } },
+        },
+        ["disk full"] = facts => facts with { HasDiskFailed = true },
+        ["2 is ahead"] = facts => Change(facts, Second, other => other with { TableIndex = new LogIndex(9) }),
         ["stops"] = facts => facts with { IsStopping = true },
         ["no leader"] = facts => facts with { HasLeader = false },
         ["others stopped"] = facts => facts with { RulesOutAnotherQuorum = true },
@@ -215,6 +221,28 @@ public sealed class ServingStateTests
 
             Describe(Run(state, "", 20, 40)).Should().Be(Describe(Run(new(setup), "", 0, 5)), "seed {0} has no fault left", seed);
         }
+    }
+
+    [Fact]
+    public void Start_AnotherReplicaStillSendsItsDirectFlows_WaitsForSomeSeconds()
+    {
+        ServingState state = Run(new(Setups["arp"]), "direct copies pending", 0, 4);
+
+        state.Decision.Unready.Should().Contain("waits for the L2 and L3 connections");
+        Run(state, "direct copies pending", 4, 6).Decision.Unready.Should().BeNull();
+    }
+
+    [Fact]
+    public void Unfitness_DiskTakesNoWrites_SaysSoUntilItHasCaughtUp()
+    {
+        ServingState state = Run(Run(new(Setups["bgp"]), "", 0, 5), "disk full", 5, 7);
+        Offers(state).Should().BeTrue();
+
+        state = Run(state, "disk full", 7, 20);
+        state.Decision.Unfitness.Should().Contain("its disk takes no writes");
+        Offers(Run(state, "", 20, 29)).Should().BeFalse();
+        Offers(Run(state, "2 is ahead", 20, 40)).Should().BeFalse();
+        Offers(Run(state, "", 20, 31)).Should().BeTrue();
     }
 
     private static ClusterState CreateState()

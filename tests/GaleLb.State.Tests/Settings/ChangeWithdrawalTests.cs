@@ -1,3 +1,4 @@
+using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
@@ -25,5 +26,32 @@ public sealed class ChangeWithdrawalTests
 
         edited.State.Services["web"].Definition.PortOn(7).Should().Be(former);
         edited.State.Nodes["b"].Port.Should().Be(moved.Port);
+    }
+
+    [Theory]
+    [InlineData("apply", "")]
+    [InlineData("group", "shop")]
+    public void Build_PendingPortOfANode_TakesItBack(string way, string group)
+    {
+        EditedCluster edited = new([Web], way);
+        edited.Edit([A with { Port = 82 }, B, C]);
+
+        edited.Do(new ChangeWithdrawal(edited.State, group, [edited.State.Services["web"]]).Build([], new MemberId(1)));
+
+        edited.State.Nodes.Values.Select(node => node.Definition).Should().Equal(A, B, C);
+    }
+
+    [Fact]
+    public void Build_FileOfTheMemberHasAnotherPort_KeepsThatOne()
+    {
+        EditedCluster edited = new([Web]);
+        MemberId member = new(1);
+        edited.Edit([A with { Port = 83 }, B, C]);
+        ClusterSettings next = edited.State.Baseline with { Nodes = [A with { Port = 82 }, B, C] };
+        edited.Do(new ApplySettings(next, [new(member, "digest")], Prune: false, Overrides.None));
+
+        Command withdrawal = new ChangeWithdrawal(edited.State, "", [edited.State.Services["web"]]).Build([], member);
+
+        withdrawal.Should().BeOfType<ReloadSettings>().Which.File.Nodes.Should().Equal(A with { Port = 83 }, B, C);
     }
 }

@@ -254,6 +254,18 @@ public sealed class GroupTests
         _cluster.Apply(new RemoveGroup("a", Force: true)).IsOk.Should().BeTrue();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Remove_GroupHasTheLastRoutableNodes_NeedsForce(bool force)
+    {
+        EditedCluster edited = new([EditedCluster.Web], "group");
+        ClusterSettings file = edited.State.Baseline with { NodeHealth = new() { MinRoutable = 1 } };
+        edited.Do(new ApplySettings(file, [], Prune: false, Overrides.None));
+
+        edited.Cluster.Apply(new RemoveGroup("shop", force)).IsOk.Should().Be(force);
+    }
+
     private static NodeDefinition Node(string name, int host = 1) => new(name, IPAddress.Parse($"10.0.5.{host}"), 30080, 100, []);
 
     private ChangeGroup Command(string group, ServiceDefinition[] services, params NodeDefinition[] nodes) => ChangeGroup.To(

@@ -88,6 +88,48 @@ public sealed class MovedClusterTests
         FileAddresses.BaselineAfter(present, isOwn ? old.State : BackupOf(old)).IsSameAs(present.Baseline).Should().Be(!changes);
     }
 
+    [Fact]
+    public void Keep_SameAddresses_ReturnsTheBackup()
+    {
+        ClusterState saved = BackupOf(new([Web]));
+
+        FileAddresses.Keep(saved, saved.Baseline).Should().BeSameAs(saved);
+    }
+
+    [Fact]
+    public void Keep_AddressOfTheOtherIpVersion_IsCheckedBeforeItGetsClients()
+    {
+        ClusterState saved = BackupOf(new([Web]));
+
+        ClusterState kept = FileAddresses.Keep(saved, saved.Baseline with { Nodes = [A with { Address = IPAddress.Parse("fd00::1") }] });
+
+        kept.Nodes["a"].Phase.Should().Be(NodePhase.Probing);
+    }
+
+    [Fact]
+    public void Restore_SameAddresses_LeavesTheSettingsAlone()
+    {
+        EditedCluster fresh = new([Web]);
+        LogIndex before = fresh.State.SettingsLastChange;
+
+        fresh.Do(RestoreState.Of(BackupOf(new([Web])), force: true) with { Members = [new(new MemberId(1), "digest")] });
+
+        fresh.State.SettingsLastChange.Should().Be(before);
+    }
+
+    [Fact]
+    public void Restore_MemberWithoutADigest_KeepsItsFileAcceptable()
+    {
+        EditedCluster fresh = Fresh(Web);
+        ClusterSettings file = fresh.State.Baseline;
+        MemberId known = new(1), silent = new(2);
+
+        fresh.Do(RestoreState.Of(BackupOf(new([Web])), force: true) with { Members = [new(known, "digest"), new(silent, "")] });
+
+        fresh.State.MemberFiles[known].Taken.IsSameAs(fresh.State.Baseline).Should().BeTrue();
+        fresh.State.MemberFiles[silent].Taken.IsSameAs(file).Should().BeTrue();
+    }
+
     private static EditedCluster Fresh(ServiceDefinition service)
     {
         EditedCluster fresh = new([service]) { Services = [service with { Addresses = [NewAddress] }] };

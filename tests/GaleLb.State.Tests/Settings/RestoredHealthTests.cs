@@ -88,4 +88,34 @@ public sealed class RestoredHealthTests
         edited.State.Services["db"].Chosen.Should().Be("a");
         edited.Ending().Should().Equal("db b");
     }
+
+    [Fact]
+    public void Restore_OfARemovedService_BringsItsWriterBack()
+    {
+        EditedCluster edited = new([Db]);
+        edited.Cluster.Pass("db");
+        RestoreState restore = RestoreState.Of(edited.State, force: true);
+        edited.Do(new RemoveService("db"));
+
+        edited.Do(restore);
+
+        edited.Cluster.Shares("db").Keys.Should().Equal("a");
+    }
+
+    [Theory]
+    [InlineData(82, 82)]
+    [InlineData(83, 0)]
+    public void Restore_BackupAwaitsTheCheckOfAPort_WaitsAgainUnlessThatPortIsInUse(ushort present, ushort forwarded)
+    {
+        EditedCluster edited = new([Web]);
+        edited.Edit([A with { Port = 82 }, B, C]);
+        RestoreState restore = RestoreState.Of(edited.State, force: true);
+        edited.Edit([A with { Port = present }, B, C]);
+        edited.Cluster.Pass("web");
+
+        edited.Do(restore);
+
+        edited.Cluster.Node("a").ForwardedPort.Should().Be(forwarded);
+        (edited.State.Services["web"].Pending is null).Should().Be(present == 82);
+    }
 }

@@ -94,6 +94,24 @@ public sealed class InconsistentSnapshotTests
     public void Decode_AnotherFormatThanTheStateNeeds_IsRefused(byte format, int emptyEnding, string fault) =>
         Refuses([format, .. StateSnapshotCodec.Encode(State).Skip(1), .. new byte[emptyEnding]], fault);
 
+    [Fact]
+    public void Decode_SecondAddressWithoutAFirstOfTheOtherVersion_IsRefused()
+    {
+        NodeRecord node = _cluster.Node("node-1");
+        NodePlace second = new(new NodeIndex(9), new Generation(9), IPAddress.Parse("fd00::1"));
+
+        Refuses(With(node with { SecondPlace = second, Place = null }), "cannot have the second address");
+        Refuses(With(node with { SecondPlace = second with { Address = IPAddress.Parse("10.0.9.9") } }), "cannot have the second address");
+    }
+
+    [Fact]
+    public void Decode_RemovedNodeWithTheIndexOfAnother_IsRefused()
+    {
+        LingeringPlace left = new("old", "", _cluster.Node("node-1").Place!, 0, State.AppliedIndex);
+
+        Refuses(State with { Lingering = State.Lingering.Add(left) }, "has the index of another one");
+    }
+
     private static void Refuses(ClusterState state, string fault) => Refuses(StateSnapshotCodec.Encode(state), fault);
 
     private static void Refuses(byte[] snapshot, string fault) =>
