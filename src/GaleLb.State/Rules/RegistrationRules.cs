@@ -66,6 +66,7 @@ internal static class RegistrationRules
     /// <summary>Takes the address from a node, because another one uses it.</summary>
     public static void LoseAddress(Transition t, NodeRecord node, StateText cause)
     {
+        NodePlace? place = node.Place;
         bool wasUp = node.Phase is NodePhase.Probing or NodePhase.Routable;
         t.PutNode(node, node with
         {
@@ -77,7 +78,8 @@ internal static class RegistrationRules
             DownReason = ReasonWithoutAddress(t.State, node),
             SuspectSince = null,
         });
-        FreeIndex(t, node.Place!.Index);
+        if (place is not null)
+            FreeIndex(t, place.Index);
         if (node.SecondPlace is not null)
             Retire(t, node.SecondPlace, node.Name);
         t.Record(EventKind.NodeAddressLost, node.Name, cause);

@@ -27,8 +27,8 @@ internal static class SizeRules
     {
         ChangeGroup change => change.Group,
         ChangeSourceNode change => change.Group,
-        ServiceCommand requested => after.Services[requested.Service].Definition.Group,
-        NodeCommand requested => after.Nodes[requested.Node].Group,
+        ServiceCommand requested => after.FindService(requested.Service)?.Definition.Group ?? "",
+        NodeCommand requested => after.FindNode(requested.Node)?.Group ?? "",
         _ => "",
     };
 }
