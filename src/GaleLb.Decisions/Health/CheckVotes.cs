@@ -28,6 +28,9 @@ internal sealed partial class CheckVotes
     private readonly SortedList<string, (Heartbeat Result, TimeSpan At)> _latest = new(StringComparer.Ordinal);
     private TimeSpan _order;
 
+    /// <summary>The checks for which a quorum has results, and when this leader first counted them.</summary>
+    private (ulong ChecksIndex, TimeSpan At)? _firstCount;
+
     /// <summary>The last combined result, if the node is healthy for all and no result has changed since, and what it depends on.</summary>
     private (Heartbeat Combined, (ulong ChecksIndex, int Quorum, NodePlace? Second, ulong Voters) Basis)? _healthy;
 
@@ -77,13 +80,16 @@ internal sealed partial class CheckVotes
             _differences = [];
         if (votes.Length < quorum)
             return null;
+        ulong countedIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1));
+        if (_firstCount?.ChecksIndex != countedIndex)
+            _firstCount = (countedIndex, now);
         Heartbeat combined = new(node.Name, votes[0].Result.Description, ServingStatus.Serving, [], "")
         {
             IsCombined = true,
             PassedTrials = PassedTrialsOf(votes),
             Logins = CombineLogins(votes, state),
             Second = node.SecondPlace is null ? null : CombineSecond(node, count),
-            ChecksIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1)),
+            ChecksIndex = countedIndex,
         };
         if (combined.ChecksIndex == checksIndex && votes.All(vote => vote.Result.NotServing.IsEmpty))
         {
@@ -99,10 +105,13 @@ internal sealed partial class CheckVotes
         foreach (ServiceRecord service in services)
         {
             string name = service.Name;
-            if (combined.ChecksIndex < service.CheckChange.Value)
+            CheckVote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
+            if (countedIndex < service.CheckChange.Value || AwaitsFirstResults(current, service, IsIn(node, name), count))
             {
                 // Too few replicas have results of its present check, so nothing changes.
                 isAwaited = true;
+                if (service.Pending is not null && combined.ChecksIndex >= service.CheckChange.Value)
+                    combined = combined with { ChecksIndex = service.CheckChange.Value - 1 };
                 if (!IsIn(node, name))
                     notServing.Add(name);
                 if (node.DrainRequests.Contains(name))
@@ -110,7 +119,6 @@ internal sealed partial class CheckVotes
                 continue;
             }
 
-            CheckVote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
             bool isOut = IsOut(current, service, IsIn(node, name), count);
             NoteDifferences(current, node, service, isOut, before, now);
             if (!isOut)
@@ -184,7 +192,10 @@ internal sealed partial class CheckVotes
         // A replica may still report a service that was removed or has lost its check.
         bool Fails(string name) => count.State.FindService(name) is { } service
             && service.Forwarded.CheckIn(count.State.StateVersion) is not null
-            && IsOut(votes, service, isIn: !node.SecondNotServing.Contains(name), count);
+            && FailsThere(service, isIn: !node.SecondNotServing.Contains(name));
+
+        bool FailsThere(ServiceRecord service, bool isIn) =>
+            AwaitsFirstResults(votes, service, isIn, count) ? !isIn : IsOut(votes, service, isIn, count);
     }
 
     /// <summary>
@@ -219,6 +230,16 @@ internal sealed partial class CheckVotes
     /// </summary>
     private static bool IsSpare(NodeRecord node, ServiceRecord[] services) => node.InRing && services.All(
         service => service.Definition.ListsByName(node.Name) && !service.HasAsRegular(node) && !service.HasAsBackup(node));
+
+    /// <summary>Whether a minority would decide a failure, only because the first results of other replicas have yet to arrive.</summary>
+    /// <remarks>One failed check is a first result, but a pass needs rise of them. So failures tend to arrive first.</remarks>
+    private bool AwaitsFirstResults(CheckVote[] votes, ServiceRecord service, bool isIn, VoteCount count)
+    {
+        TimeSpan? waited = count.Now - _firstCount?.At;
+        if (AreComplete(votes.Length, count) || waited >= SettlingTime(service) || waited >= MissingResultsTime)
+            return false;
+        return votes.Count(vote => vote.Fails(service.Name)) < count.Quorum && IsOutvoted(votes, service.Name, isIn);
+    }
 
     /// <summary>Whether the votes put or keep an address of the node out of a service.</summary>
     /// <param name="isIn">Whether the service uses the address now.</param>
