@@ -66,7 +66,7 @@ public sealed partial class DotNextReplica
         return true;
     }
 
-    /// <summary>Promises the leader of a term to vote for nobody for an election timeout. Returns false if the term has ended.</summary>
+    /// <summary>Promises a leader to vote for nobody for <see cref="LeaderTimeout"/>. Returns false if its term has ended.</summary>
     private bool TryConfirm(Term leader)
     {
         // Before the term is read again: if this replica votes meanwhile, either the term has changed, or the vote is withheld.
@@ -76,11 +76,11 @@ public sealed partial class DotNextReplica
     }
 
     /// <summary>
-    /// Lets the pre-vote continue if the election timeout may end before the next tick. <see cref="BallotOf"/> waits for the rest.
+    /// Lets the pre-vote continue if the leader may be missed before the next tick. <see cref="BallotOf"/> waits for the rest.
     /// </summary>
     private void NoticeSilence(TimeSpan nextTick)
     {
-        if (Now - Volatile.Read(ref _heardAt) >= (_options.ElectionTimeoutMin - nextTick).TotalMilliseconds)
+        if (Now - Volatile.Read(ref _heardAt) >= (LeaderTimeout - nextTick).TotalMilliseconds)
             EndRepetition(mayCampaign: true);
     }
 
@@ -88,7 +88,7 @@ public sealed partial class DotNextReplica
     /// <param name="mayCampaign">False if DotNext has handled a request that restarts its timer, or begins another pre-vote.</param>
     private void EndRepetition(bool mayCampaign) => Interlocked.Exchange(ref _repeated, null)?.Ended.SetResult(mayCampaign);
 
-    private bool IsRecent(RepeatedHeartbeat heartbeat) => Now - heartbeat.At < _options.ElectionTimeoutMin.TotalMilliseconds / 2;
+    private bool IsRecent(RepeatedHeartbeat heartbeat) => Now - heartbeat.At < LeaderTimeout.TotalMilliseconds / 2;
 
     /// <summary>Counts in <see cref="_storing"/> until it is disposed.</summary>
     private sealed class Storing : IDisposable

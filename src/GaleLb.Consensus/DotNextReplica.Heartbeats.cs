@@ -50,6 +50,7 @@ public sealed partial class DotNextReplica
         if (_ticks++ % _ticksPerHeartbeat == 0)
             SendRegularHeartbeats();
         FollowPace();
+        FollowEarlyTimeout();
         NoticeSilence(TickInterval);
         if (_periodicWork.IsCompleted)
             _periodicWork = RunPeriodicWorkAsync(isFirst: false);

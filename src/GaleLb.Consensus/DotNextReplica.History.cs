@@ -82,7 +82,7 @@ public sealed partial class DotNextReplica
         bool hasTurn = TakeRepairTurn(answer.From, isNeeded: contradicts || sender.IsIncomplete);
         if (!contradicts)
             return true;
-        bool isConfirmed = _cluster.IsLeading && SinceConfirmed(leading) < _options.ElectionTimeoutMin;
+        bool isConfirmed = _cluster.IsLeading && SinceConfirmed(leading) < LeaderTimeout;
         Calls.Notify(new Contradiction(Self, answer.From, leading, sender.Committed, SetAside: hasTurn && isConfirmed));
         return false;
     }

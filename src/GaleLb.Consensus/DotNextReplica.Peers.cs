@@ -87,9 +87,9 @@ public sealed partial class DotNextReplica
         bool inDoubt = Loss == LogLoss.Possible;
         // After a restart, this replica does not know whether a leader relies on its promise not to vote.
         bool isBound = _options.LeaseReads && !request.Transfer && Now < _options.ElectionTimeoutMin.TotalMilliseconds;
-        // DotNext has not seen the answers to this leader's heartbeats.
-        if (SinceConfirmed(Term) is { } ago)
-            _cluster.Confirmed(ago);
+        // DotNext has not seen the answers to this leader's heartbeats. They may come from afar, so they count for the whole timeout.
+        if (SinceConfirmed(Term) - Earliness is { } ago)
+            _cluster.Confirmed(ago > TimeSpan.Zero ? ago : TimeSpan.Zero);
         if (IsAskedByLeader(request))
             _cluster.ForgetLeader();
         // If this replica succeeded its leader in an earlier term, that voter would end the leadership at once.

@@ -84,6 +84,7 @@ public sealed partial class DotNextReplica : IReplica
         _observers = new ObserverReplication(
             _log, _applier, member => new ClusterPeer(member, this), options.Tick * options.Raft.HeartbeatTicks, time);
         _cluster = new ReplicaCluster(_consensusLog, options, new ClusterErrors(_observer.Noted, FailUnlessStopping));
+        FollowEarlyTimeout();
         _bootstrapping = new BootstrapPolicy(Self, options.Address, options.Addresses, options.Bootstrap, randomness.NewMemberId);
     }
 
@@ -280,20 +281,11 @@ public sealed partial class DotNextReplica : IReplica
     /// <summary>Returns the election to which the current request to a member belongs.</summary>
     internal Ballot BallotOf(long term, bool preVote, MemberId voter)
     {
+        long campaignAt = preVote && !IsSuccessorIn(new Term((ulong)term), preVote) ? FindCampaignTime() : Now;
         lock (_gate)
         {
             if (_ballot is null || !_ballot.TryAsk(term, preVote, voter))
             {
-                long campaignAt = Now;
-                if (preVote && !IsSuccessorIn(new Term((ulong)term), preVote))
-                {
-                    int timeout = (int)_options.ElectionTimeoutMin.TotalMilliseconds;
-                    // DotNext's timer has not seen every heartbeat.
-                    campaignAt = Math.Max(campaignAt, Volatile.Read(ref _heardAt) + timeout) + _jitter.Next(timeout);
-                    // Replicas that can write come first.
-                    campaignAt += _log.DiskFull ? timeout : 0;
-                }
-
                 _ballot = new Ballot(term, preVote, _inForce, preVote || _ballot is not { IsPreVote: true } ? null : _ballot, campaignAt);
                 _ballot.TryAsk(term, preVote, voter);
             }

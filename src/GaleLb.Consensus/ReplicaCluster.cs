@@ -23,6 +23,9 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
     /// <summary>The time of a candidacy in election timeouts.</summary>
     private const int CandidacyTimeouts = 4;
 
+    /// <summary>The timeout of a member that campaigns without waiting, in milliseconds.</summary>
+    private const int AtOnce = 1;
+
     private readonly ConsensusLog _log;
     private readonly int _electionTimeout;
 
@@ -91,13 +94,25 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
     /// <summary>Restores the time after which this replica misses a leader.</summary>
     public void CandidacyBegun() => Volatile.Write(ref Inside<ClusterPeer>.ElectionTimeout(this), _electionTimeout);
 
+    /// <summary>
+    /// Sets for how long DotNext refuses votes after it has heard a leader, and its timer from the next time that this ends. Called at each
+    /// tick, because each election restores the election timeout.
+    /// </summary>
+    public void MissLeaderAfter(int milliseconds)
+    {
+        ref int timeout = ref Inside<ClusterPeer>.ElectionTimeout(this);
+        // Other values are those of a campaign that is beginning.
+        if (Volatile.Read(ref timeout) is > AtOnce and var present && present <= _electionTimeout)
+            Interlocked.CompareExchange(ref timeout, milliseconds, present);
+    }
+
     /// <summary>Lets this member campaign at once.</summary>
     public async Task CampaignAsync(CancellationToken token)
     {
         // DotNext begins to wait for a leader when it leaves the standby mode.
         if (!await EnableStandbyModeAsync(token).ConfigureAwait(false))
             return;
-        Volatile.Write(ref Inside<ClusterPeer>.ElectionTimeout(this), 1);
+        Volatile.Write(ref Inside<ClusterPeer>.ElectionTimeout(this), AtOnce);
         try
         {
             await RevertToNormalModeAsync(token).ConfigureAwait(false);
@@ -200,7 +215,7 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
         {
             // DotNext also refuses votes for this time. If it were random, the first candidate would often ask too early, and
             // the election would take as long as the longest timeout instead of the shortest. So the random part follows later, in
-            // DotNextReplica.MayStillCampaignAsync.
+            // DotNextReplica.FindCampaignTime.
             int timeout = TimeoutOf(options);
             ElectionTimeout = new ElectionTimeout { LowerValue = timeout, UpperValue = timeout };
         }

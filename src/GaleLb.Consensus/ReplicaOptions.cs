@@ -55,7 +55,13 @@ public sealed record ReplicaOptions
     /// <summary>For how long after its start a replica without a leader waits for voters that are silent or have a newer log.</summary>
     public TimeSpan NewerLogWait { get; init; }
 
-    /// <summary>How long a member that hears no leader waits at least before it starts an election or votes for another member.</summary>
+    /// <summary>
+    /// Returns a shorter time than <see cref="ElectionTimeoutMin"/> for the first election after a leader has fallen silent; null for none.
+    /// It can change at any time, and has no effect with <see cref="LeaseReads"/>.
+    /// </summary>
+    public Func<TimeSpan?> EarlyTimeout { get; init; } = static () => null;
+
+    /// <summary>How long a member that hears no leader waits at least before it votes or campaigns, except in an early election.</summary>
     public TimeSpan ElectionTimeoutMin => Tick * Raft.ElectionTicks;
 
     /// <summary>The longest time in which a member that hears no leader starts an election.</summary>

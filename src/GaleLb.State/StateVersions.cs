@@ -226,6 +226,9 @@ public static class StateVersions
     /// <summary>The answer to a command without effect keeps the code of its text on the way to the replica that proposed it.</summary>
     public const uint CodedAnswers = 12;
 
+    /// <summary>All replicas vote early after a leader has fallen silent. Those of earlier releases would refuse.</summary>
+    public const uint EarlyElections = 12;
+
     /// <summary>What operators get with each version above the floor, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [

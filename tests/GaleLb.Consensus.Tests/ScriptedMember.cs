@@ -23,7 +23,13 @@ internal sealed class ScriptedMember : IAsyncDisposable
     {
         _cluster = new TestCluster(3, time: _time)
         {
-            Configure = options => options with { Raft = raft, NewerLogWait = NewerLogWait, LeaseReads = LeaseReads },
+            Configure = options => options with
+            {
+                Raft = raft,
+                NewerLogWait = NewerLogWait,
+                LeaseReads = LeaseReads,
+                EarlyTimeout = () => EarlyTimeout,
+            },
             Send = message =>
             {
                 _sent.Enqueue((CalledMessage)message);
@@ -38,6 +44,9 @@ internal sealed class ScriptedMember : IAsyncDisposable
 
     /// <inheritdoc cref="NewerLogWait"/>
     public bool LeaseReads { get; set; }
+
+    /// <summary>Applies from the next <see cref="Beat"/> on.</summary>
+    public TimeSpan? EarlyTimeout { get; set; }
 
     public HeldSyncs Disk { get; } = new();
 

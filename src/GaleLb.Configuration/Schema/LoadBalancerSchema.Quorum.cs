@@ -65,7 +65,8 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<TimeSpan> ElectionTimeout = Section.Key("election_timeout",
             ValueKinds.Duration("50ms", "1m"), "\"300ms\"", (o, v) => o with { ElectionTimeout = v },
             "Time without a message from the leader after which a replica starts an election. Each replica adds a random time of up "
-            + "to the same length.");
+            + "to the same length. Without this key, the first attempt begins after a little more than a third of failover_time if "
+            + "addresses move (failover) and lease_reads is false.");
 
         public static readonly ConfigurationKey<TimeSpan> HeartbeatInterval = Section.Key("heartbeat_interval",
             ValueKinds.Duration("5ms", "10s"), "\"50ms\"", (o, v) => o with { HeartbeatInterval = v },

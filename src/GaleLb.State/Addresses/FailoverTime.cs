@@ -27,6 +27,12 @@ public readonly record struct FailoverTime(uint Milliseconds)
     /// <summary>An election begins after up to twice this time. Above the default, that approaches the length of a lease.</summary>
     public TimeSpan ElectionTimeout => InEngineTicks(Math.Max(LeaseMs / 2, Math.Min(LeaseMs * 3 / 5, 300)));
 
+    /// <summary>
+    /// After so long a silence of the leader, the early election begins. It leaves the next leader the time to renew leases, and to listen
+    /// for <see cref="Silence"/> before those of its predecessor end.
+    /// </summary>
+    public TimeSpan EarlyElection => InEngineTicks(LeaseMs * 9 / 25);
+
     /// <summary>A replica that was silent for longer gets no address.</summary>
     public TimeSpan Silence => TimeSpan.FromMilliseconds(Math.Min(LeaseMs / 2, 200));
 

@@ -7,6 +7,7 @@ using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 
@@ -54,6 +55,36 @@ public sealed class FailoverTimeTests
             new() { Address = "a", Addresses = [] }, ConfigurationFile.ReadLoadBalancer("f", file).Options!.Quorum, leasesAddresses: true);
 
         (engine.PromisedTimeout?.TotalMilliseconds).Should().Be(promisedMs);
+    }
+
+    [Theory]
+    [InlineData("", 180.0)]
+    [InlineData("failover_time = '5s'", 1630.0)]
+    [InlineData("failover_time = '200ms'", 60.0, 200u)]
+    [InlineData("failover_time = '200ms'", 180.0)]
+    [InlineData("heartbeat_interval = '80ms'", 240.0)]
+    [InlineData("election_timeout = '300ms'", null)]
+    [InlineData("", null, 550u, false)]
+    [InlineData("", null, 550u, true, StateVersions.EarlyElections - 1)]
+    public void FindEarlyTimeout_Settings_FollowsTheLongestLease(
+        string key, double? expectedMs, uint grantedMs = 550, bool leases = true, uint version = StateVersions.EarlyElections)
+    {
+        byte[] file = Encoding.UTF8.GetBytes($$"""
+            private_interface.net_interface_private = "priv"
+            public_interface.net_interface_public = "pub"
+            [load_balancer_quorum]
+            addresses = [{ ip = "10.0.1.1", port = 9090 }]
+            {{key}}
+            """);
+        ClusterState state = ClusterState.Empty with
+        {
+            StateVersion = version,
+            FailoverTimes = FailoverTimes.Default with { Granted = new(grantedMs) },
+        };
+
+        TimeSpan? early = ConsensusEngine.FindEarlyTimeout(ConfigurationFile.ReadLoadBalancer("f", file).Options!.Quorum, leases, state);
+
+        (early?.TotalMilliseconds).Should().Be(expectedMs);
     }
 
     [Fact]
