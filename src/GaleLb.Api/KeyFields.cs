@@ -269,7 +269,10 @@ public sealed partial record CheckFields
     [KeyField("expect")]
     public string? Expect { get; set; }
 
-    /// <summary>Interval between two checks of a node by one replica. A duration such as "30s". Default: "2s".</summary>
+    /// <summary>
+    /// Interval between two checks of a node by one replica. A result that contradicts the node's state is checked again sooner
+    /// (docs/reference/checks.md). A duration such as "30s". Default: "2s".
+    /// </summary>
     [KeyField("interval")]
     public string? Interval { get; set; }
 

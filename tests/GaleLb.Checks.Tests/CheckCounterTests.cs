@@ -35,7 +35,8 @@ public sealed class CheckCounterTests
     public void DecidedAs_AfterPasses_CountsThemAgain()
     {
         CountingRule rule = new(Rise: 2, Fall: 3);
-        CheckCounter counter = new CheckCounter(CheckOutcome.Passed).After(CheckOutcome.Passed, rule).DecidedAs(CheckOutcome.Failed);
+        CheckCounter counter = new CheckCounter(CheckOutcome.Passed).After(CheckOutcome.Passed, rule)
+            .DecidedAs(CheckOutcome.Failed, TimeSpan.Zero);
 
         counter.IsDecided.Should().BeTrue();
         counter.After(CheckOutcome.Passed, rule).State.Should().Be(CheckOutcome.Failed);

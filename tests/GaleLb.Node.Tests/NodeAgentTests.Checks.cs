@@ -104,12 +104,12 @@ public sealed partial class NodeAgentTests
         (await _first.NextAsync()).Status.Should().Be(ServingStatus.Serving);
         _service.Close();
 
-        for (int failure = 1; failure <= 3; failure++)
+        foreach (double seconds in new[] { 2, 0.2, 2 })
         {
             // At this point, the last check has finished and the delay before the next one has started.
-            await UntilAsync(() => _time.NextDue == TimeSpan.FromSeconds(2));
+            await UntilAsync(() => _time.NextDue == TimeSpan.FromSeconds(seconds));
             _first.Heard.Reader.Count.Should().Be(0, "fewer than three checks have failed");
-            _time.Advance(TimeSpan.FromSeconds(2));
+            _time.Advance(TimeSpan.FromSeconds(seconds));
         }
 
         (await _first.NextAsync()).Status.Should().Be(ServingStatus.NotServing);

@@ -80,8 +80,8 @@ internal static class NodeSchema
 
         public static readonly ConfigurationKey<int> Fall = Section.Key("fall", ValueKinds.Integer(1, 100), "1",
             (o, v) => o with { Fall = v },
-            "Number of failed checks in a row after which the node reports a failure. Each additional check delays the report by "
-            + "interval. The first check after a start always counts.");
+            "Number of failed checks in a row after which the node reports a failure. The second check can follow early "
+            + "(docs/reference/checks.md). The first check after a start always counts.");
     }
 
     public static class Load

@@ -138,9 +138,10 @@ internal sealed class KeepalivedChecks(Statement real, Statement inherited, Impo
 
     private void NoteShorterRetries(SourceLine at, double toleratedMs, ServiceCheck check)
     {
-        long fall = (long)Math.Ceiling(toleratedMs / check.IntervalMs) + 1;
+        // The second check follows early.
+        long fall = (long)Math.Ceiling(toleratedMs / check.IntervalMs) + 2;
         string remedy = fall <= ServiceCheck.CountMax ? $"set fall = {fall}" : "raise interval and fall";
-        setup.Note(at, $"delay_before_retry: a server is removed {KeepalivedTimes.Format((check.Fall - 1) * check.IntervalMs)} after its "
-            + $"first failed check instead of {KeepalivedTimes.Format(toleratedMs)}; {remedy} in check to wait as long");
+        setup.Note(at, $"delay_before_retry: a server is removed within {KeepalivedTimes.Format((check.Fall - 1) * check.IntervalMs)} "
+            + $"of its first failed check instead of {KeepalivedTimes.Format(toleratedMs)}; {remedy} in check to wait as long");
     }
 }

@@ -140,6 +140,7 @@ internal sealed class FloatingSection(FloatingDefinition definition)
             return;
         // The first result decides at once. Only a candidate waits for more passes, by IsRising.
         CountingRule rule = new(_counter.State is null ? 1 : Definition.CheckInForce.Rise, Definition.CheckInForce.Fall);
+        // There are no early checks here: a move ends connections and runs programs, so fall and rise keep their whole time.
         _counter = _counter.After(passed ? CheckOutcome.Passed : CheckOutcome.Failed, rule);
     }
 

@@ -19,9 +19,10 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
 
     /// <summary>Returns the report for a check with this <paramref name="result"/>.</summary>
     /// <param name="services">The names of the checked services; empty for the node as a whole.</param>
-    public ServiceReport Count(ServiceReport result, ImmutableArray<string> services)
+    /// <param name="begun">When the check began.</param>
+    public ServiceReport Count(ServiceReport result, ImmutableArray<string> services, TimeSpan begun = default)
     {
-        ServiceReport report = CountFinished(result, services);
+        ServiceReport report = CountFinished(result, services, begun);
         // A service keeps its state until it has a result. Without one, it asks for a drain, which is neither a pass nor a failure.
         string[] draining = [.. result.Awaited.Where(service => StateOf(service) is null or CheckOutcome.Draining)];
         ImmutableArray<string> awaited = [.. result.Awaited.Where(service => StateOf(service) == CheckOutcome.Failed).Union(draining)];
@@ -39,7 +40,20 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
         return allHaveFailed ? report with { Status = ServingStatus.NotServing, NotServing = [] } : report;
     }
 
-    private ServiceReport CountFinished(ServiceReport result, ImmutableArray<string> services)
+    /// <summary>Returns the time from the start of the last check to that of the next.</summary>
+    /// <remarks>All services are checked together, so an early check must bring none of them closer to a failure than it allows.</remarks>
+    public TimeSpan FindWait(ImmutableArray<string> services, TimeSpan interval, TimeSpan timeout, TimeSpan now)
+    {
+        CheckCounter[] all = [.. services.DefaultIfEmpty("").Select(service => _counters.GetValueOrDefault(service))];
+        CheckCounter[] contradicted = Array.FindAll(all, counter => counter.IsContradicted);
+        if (contradicted.Length > 0)
+            return contradicted.Max(WaitOf);
+        return Array.TrueForAll(all, counter => counter.State == CheckOutcome.Failed) ? all.Min(WaitOf) : interval;
+
+        TimeSpan WaitOf(CheckCounter counter) => counter.FindWait(interval, timeout, now) ?? interval;
+    }
+
+    private ServiceReport CountFinished(ServiceReport result, ImmutableArray<string> services, TimeSpan begun)
     {
         if (services.IsEmpty)
             services = [""];
@@ -48,7 +62,7 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
         {
             CheckOutcome outcome = failing.Contains(service) ? CheckOutcome.Failed : CheckOutcome.Passed;
             CheckCounter counter = _counters.GetValueOrDefault(service);
-            _counters[service] = counter.After(result.Draining.Contains(service) ? CheckOutcome.Draining : outcome, _rule);
+            _counters[service] = counter.After(result.Draining.Contains(service) ? CheckOutcome.Draining : outcome, _rule, begun);
         }
 
         ImmutableArray<string> draining = [.. failing.Where(service => StateOf(service) == CheckOutcome.Draining)];

@@ -121,11 +121,14 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         {
             Limit = settings.Timeout > settings.Interval ? (settings.Interval, time) : null,
         };
-        return new Running(withNewPorts, settings, time, Count, changed, BeforeReturn);
+        return new Running(withNewPorts, settings.Timeout, time, Count, changed, BeforeReturn);
 
-        ServiceReport Count(ServiceReport result)
+        (ServiceReport, TimeSpan) Count(ServiceReport result, TimeSpan took) =>
+            (ReportOf(result, begun: Now - took), _failures.FindWait(services, settings.Interval, settings.Timeout, Now));
+
+        ServiceReport ReportOf(ServiceReport result, TimeSpan begun)
         {
-            ServiceReport counted = _failures.Count(_logins.Take(result, services, _failures.IsPassing, Now), services);
+            ServiceReport counted = _failures.Count(_logins.Take(result, services, _failures.IsPassing, Now), services, begun);
             counted = WithFailureOfNode(counted);
             return withNewPorts.AddRefusals(counted) with
             {
@@ -159,12 +162,12 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         private readonly Task _run;
 
         public Running(
-            NewPortCheck check, HealthCheckOptions settings, TimeProvider time, Func<ServiceReport, ServiceReport> count,
+            NewPortCheck check, TimeSpan timeout, TimeProvider time, Func<ServiceReport, TimeSpan, (ServiceReport, TimeSpan)> count,
             Action<ServiceReport> changed, Func<CancellationToken, Task>? beforeReturn)
         {
             _check = check;
             _changed = changed;
-            ServiceMonitor monitor = new(check, settings.Interval, settings.Timeout, time, count, Take) { BeforeReturn = beforeReturn };
+            ServiceMonitor monitor = new(check, timeout, time, count, Take) { BeforeReturn = beforeReturn };
             _run = monitor.RunAsync(_stop.Token);
         }
 

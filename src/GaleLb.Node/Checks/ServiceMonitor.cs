@@ -4,10 +4,13 @@ using GaleLb.Rpc.V1;
 namespace GaleLb.Node.Checks;
 
 /// <summary>Checks the node's service periodically and reports each change of the result.</summary>
-/// <param name="count">Converts the result of a check to a report, in which a first failure may not be counted yet.</param>
+/// <param name="count">
+/// Takes the result of a check and its duration. Returns the report, in which a first failure may not be counted yet, and the time from the
+/// start of this check to that of the next.
+/// </param>
 /// <param name="changed">Called with the first report and after each change, never concurrently.</param>
 internal sealed class ServiceMonitor(
-    IServiceCheck check, TimeSpan interval, TimeSpan timeout, TimeProvider time, Func<ServiceReport, ServiceReport> count,
+    IServiceCheck check, TimeSpan timeout, TimeProvider time, Func<ServiceReport, TimeSpan, (ServiceReport, TimeSpan)> count,
     Action<ServiceReport> changed)
 {
     /// <summary>Delays a report in which a service returns and none fails anew; null if nothing has to precede that.</summary>
@@ -20,7 +23,8 @@ internal sealed class ServiceMonitor(
         while (true)
         {
             long started = time.GetTimestamp();
-            ServiceReport report = count(await CheckAsync(stop));
+            ServiceReport result = await CheckAsync(stop);
+            (ServiceReport report, TimeSpan wait) = count(result, time.GetElapsedTime(started));
             if (last is not null && BeforeReturn is not null && report.IsBetterThan(last))
                 await BeforeReturn(stop);
             if (last is null || !last.IsAlike(report))
@@ -28,7 +32,7 @@ internal sealed class ServiceMonitor(
                 last = report;
                 changed(report);
             }
-            TimeSpan left = interval - time.GetElapsedTime(started);
+            TimeSpan left = wait - time.GetElapsedTime(started);
             if (left > TimeSpan.Zero)
                 await Task.Delay(left, time, stop);
         }

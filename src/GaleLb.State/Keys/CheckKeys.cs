@@ -208,7 +208,8 @@ public static class CheckKeys
     public static readonly Key<ServiceCheck> Interval = All.Add<long>(new(
         tag: 20, "interval", new DurationKind(100, ServiceCheck.IntervalMsMax), c => c.IntervalMs, (c, v) => c with { IntervalMs = v })
     {
-        Help = "Interval between two checks of a node by one replica.",
+        Help = "Interval between two checks of a node by one replica. A result that contradicts the node's state is checked again sooner "
+            + "(docs/reference/checks.md).",
     });
 
     public static readonly Key<ServiceCheck> Timeout = All.Add<long>(new(

@@ -165,7 +165,7 @@ public sealed class KeepalivedWordTests
         {
             Service = ["delay_loop 6"],
             Server = ["TCP_CHECK {", "retry 3", "delay_before_retry 20", "}"],
-            Notes = ["8: delay_before_retry: *18s *instead of 60s; set fall = 11 "],
+            Notes = ["8: delay_before_retry: *18s *instead of 60s; set fall = 12 "],
         },
         new()
         {

@@ -25,6 +25,29 @@ public sealed class ConsecutiveFailuresTests
         said.Should().Be(reports, "only the first check of all counts at once");
     }
 
+    /// <summary>Each round names the failing ones of the services a and b, which have passed before.</summary>
+    [Theory]
+    [InlineData(3, ",a,a,a", "2000 200 2000 2000")]
+    [InlineData(3, "a,ab", "200 2000")]
+    [InlineData(1, "ab,ab,", "200 200 2000")]
+    [InlineData(1, "a,a", "2000 2000")]
+    public void FindWait_SeveralServices_IsShortOnlyIfThatEndangersNone(int fall, string rounds, string expected)
+    {
+        ConsecutiveFailures failures = new(fall, _log.Add);
+        TimeSpan now = TimeSpan.Zero;
+        failures.Count(ServiceReport.Serving, ["a", "b"], now);
+
+        IEnumerable<double> waits = rounds.Split(',').Select(failing =>
+        {
+            failures.Count(new(ServingStatus.Serving, [.. failing.Select(service => $"{service}")], ""), ["a", "b"], now);
+            TimeSpan wait = failures.FindWait(["a", "b"], TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(1), now);
+            now += wait;
+            return wait.TotalMilliseconds;
+        });
+
+        string.Join(' ', waits).Should().Be(expected);
+    }
+
     [Fact]
     public void Count_SingleServices_AreCountedOneByOne()
     {

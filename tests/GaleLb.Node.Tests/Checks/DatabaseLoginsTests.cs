@@ -90,7 +90,8 @@ public sealed class DatabaseLoginsTests : IAsyncLifetime, IDisposable
             }
 
             await _started;
-            await _time.UntilDueAsync(_interval);
+            // The check has ended when the next timer is later than its timeout.
+            await _time.UntilAsync(() => _time.NextDue > _interval / 2);
         }
     }
 

@@ -10,10 +10,12 @@ public sealed class ServiceMonitorTests
     private static readonly TimeSpan Watchdog = TimeSpan.FromMinutes(2);
     private static readonly ServiceReport Failing = new(ServingStatus.NotServing, [], "port closed");
 
-    [Fact]
-    public async Task RunAsync_SameResultAgain_IsReportedOnce()
+    [Theory]
+    [InlineData(2000)]
+    [InlineData(200)]
+    public async Task RunAsync_SameResultAgain_IsReportedOnce(int waitMs)
     {
-        Fixture fixture = new();
+        Fixture fixture = new() { Wait = TimeSpan.FromMilliseconds(waitMs) };
         fixture.Results.Enqueue(ServiceReport.Serving);
         fixture.Results.Enqueue(ServiceReport.Serving);
         fixture.Results.Enqueue(Failing);
@@ -58,7 +60,9 @@ public sealed class ServiceMonitorTests
     private sealed class Fixture : IServiceCheck
     {
         public Fixture() =>
-            Monitor = new ServiceMonitor(this, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(1), Time, result => result, Told.Add);
+            Monitor = new ServiceMonitor(this, TimeSpan.FromSeconds(1), Time, (result, _) => (result, Wait), Told.Add);
+
+        public TimeSpan Wait { get; init; } = TimeSpan.FromSeconds(2);
 
         public ManualTime Time { get; } = new();
 
@@ -97,7 +101,7 @@ public sealed class ServiceMonitorTests
                 // At this point, the timer for the next check has been set.
                 await Time.UntilAsync(() => Results.Count == checks - i && Time.Pending == 1).WaitAsync(Watchdog);
                 if (i < checks)
-                    Time.Advance(TimeSpan.FromSeconds(2));
+                    Time.Advance(Wait);
             }
             await stop.CancelAsync();
             await run.Invoking(r => r).Should().ThrowAsync<OperationCanceledException>();

@@ -146,10 +146,10 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     }
 
     /// <summary>Counts a result at the node's first address, and repeats the check soon if its success is awaited.</summary>
-    public void TakeAtFirst(CheckResult result, TimeSpan now)
+    public void TakeAtFirst(CheckResult result, TimeSpan begun, TimeSpan now)
     {
         bool isStarting = now < _startsUntil;
-        Take(result, isStarting, now);
+        Take(result, isStarting, begun, now);
         if (State == CheckOutcome.Passed)
             _startsUntil = TimeSpan.Zero;
         else if (IsAwaited || (isStarting && result.Outcome != CheckOutcome.Unreached))
@@ -163,9 +163,25 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
             Turn.MoveTo(now + AwaitedInterval);
     }
 
+    /// <summary>Moves the next check to the time that the last result asks for, if that is not the regular turn.</summary>
+    /// <param name="mayHurry">Called if that is less than an interval after the last check. Returns false to wait for a whole one.</param>
+    public void Pace(TimeSpan now, Func<bool> mayHurry)
+    {
+        TimeSpan interval = TimeSpan.FromMilliseconds(Check.IntervalMs);
+        if (now < _startsUntil || _counter.FindWait(interval, TimeSpan.FromMilliseconds(Check.TimeoutMs), now) is not { } wait)
+            return;
+        // Linux sends only about one "port unreachable" a second. Early checks would use these up, and closed ports would seem open.
+        if (Request.PassesOnSilence || (Request.UsesUdp && State == CheckOutcome.Failed))
+            return;
+        TimeSpan next = _counter.BegunAt + (wait < interval && mayHurry() ? wait : interval);
+        // A verdict from other evidence delays no check.
+        if (_counter.InRow > 0 || next < Turn.NextAt)
+            Turn.MoveTo(next);
+    }
+
     /// <summary>Counts a result, and changes the state after enough equal ones in a row.</summary>
     /// <param name="isStarting">Whether the server may still be starting. An earlier failure then says nothing about the server.</param>
-    public void Take(CheckResult result, bool isStarting = false, TimeSpan now = default)
+    public void Take(CheckResult result, bool isStarting = false, TimeSpan begun = default, TimeSpan now = default)
     {
         bool isKept = Logins?.Take(result, State == CheckOutcome.Passed, now) == true;
         CountingRule rule = new(Check.Rise, Check.Fall)
@@ -175,7 +191,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
             // The port of the new check may open later. Until then, the service forwards as before.
             AwaitsStart = isStarting && ReplacesCheck && result.Outcome == CheckOutcome.Failed,
         };
-        (Last, _counter) = (result, _counter.After(isKept ? CheckOutcome.Passed : result.Outcome, rule));
+        (Last, _counter) = (result, _counter.After(isKept ? CheckOutcome.Passed : result.Outcome, rule, begun));
         IsInDoubt &= result.Outcome == CheckOutcome.Unreached && _counter.InRow < Check.Fall;
         bool isRising = _counter is { Last: CheckOutcome.Passed, State: not CheckOutcome.Passed };
         IsSilent = result.Outcome == CheckOutcome.Unreached || (IsSilent && isRising);
@@ -200,8 +216,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     }
 
     /// <summary>Sets the state to passed after a single check, which has run out of turn.</summary>
-    public void Pass(TimeSpan begun) => (_counter, IsSilent, OutdatedUntil) = (_counter.DecidedAs(CheckOutcome.Passed), false, begun);
+    public void Pass(TimeSpan begun) =>
+        (_counter, IsSilent, OutdatedUntil) = (_counter.DecidedAs(CheckOutcome.Passed, begun), false, begun);
 
     /// <summary>Sets the state to failed, because clients cannot connect. The checks then have to pass from the start.</summary>
-    public void Fail() => _counter = _counter.DecidedAs(CheckOutcome.Failed);
+    public void Fail(TimeSpan now) => _counter = _counter.DecidedAs(CheckOutcome.Failed, now);
 }

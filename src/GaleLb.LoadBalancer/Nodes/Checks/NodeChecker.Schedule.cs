@@ -12,6 +12,9 @@ internal sealed partial class NodeChecker
     /// <summary>The size of a batch of checks. The answers that have arrived are read before the next checks start.</summary>
     private const int StartsAtOnce = 8;
 
+    /// <summary>The most early checks in a second. If more nodes change together, the others keep their intervals.</summary>
+    internal const int EarlyChecksMax = 500;
+
     /// <summary>The part of a round in which checks start.</summary>
     private static readonly TimeSpan StartTime = TimeSpan.FromMilliseconds(30);
 
@@ -24,6 +27,9 @@ internal sealed partial class NodeChecker
     /// <summary>The nodes by their next visit. An entry counts only if it has the node's <see cref="CheckedNode.DueAt"/>.</summary>
     private readonly PriorityQueue<CheckedNode, TimeSpan> _visits = new();
     private readonly CheckQueue<DueCheck> _due = new();
+
+    /// <summary>The early checks that were planned in one second of <see cref="Now"/>.</summary>
+    private (long Second, int Count) _early;
 
     private TimeSpan Late => environment.OwnDelay?.Late ?? TimeSpan.Zero;
 
@@ -150,6 +156,22 @@ internal sealed partial class NodeChecker
 
     private void LogCouldNotRun(Exception error, CheckedService service, CheckTarget target) =>
         Log.LogWarning(error, "The check of service {Service} at {Target} could not run", service.Service, target.EndPoint);
+
+    /// <summary>Plans the next checks of services with a new result. They count as one early check, because they may share it.</summary>
+    private void Pace(IEnumerable<CheckedService> services)
+    {
+        bool? isGranted = null;
+        Func<bool> mayHurry = () => isGranted ??= TakeEarlyCheck();
+        foreach (CheckedService service in services)
+            service.Pace(Now, mayHurry);
+    }
+
+    private bool TakeEarlyCheck()
+    {
+        long second = (long)Now.TotalSeconds;
+        _early = (second, _early.Second == second ? _early.Count + 1 : 1);
+        return _early.Count <= EarlyChecksMax;
+    }
 
     /// <summary>Lets the next checks of these services begin when they are due.</summary>
     private void Release(CheckedNode node, CheckedService[] services)

@@ -109,6 +109,8 @@ internal sealed partial class NodeChecker
             bool counts = !stop.IsCancellationRequested && Counts(result, begun, services);
             int silent = CountSilent(services);
             bool hasChanged = counts && Array.FindAll(services, service => TakeAtSecond(node, service, result, begun.At)).Length > 0;
+            if (counts)
+                Pace(services);
             if (hasChanged || silent != CountSilent(services))
                 ReportChange(node);
             Release(node, services);
@@ -131,7 +133,8 @@ internal sealed partial class NodeChecker
         if (begun <= service.OutdatedUntil)
             return false;
         CheckOutcome? before = service.State;
-        service.Take(WorksAtSecond(node, service, result) ? result with { Outcome = CheckOutcome.Passed } : result, now: Now);
+        CheckResult counted = WorksAtSecond(node, service, result) ? result with { Outcome = CheckOutcome.Passed } : result;
+        service.Take(counted, isStarting: false, begun, Now);
         if (WasCutOffSince(begun))
             DiscardAtSecond(node, service);
         service.HurryFirstVerdict(Now);

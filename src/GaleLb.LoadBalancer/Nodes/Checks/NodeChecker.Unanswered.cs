@@ -22,7 +22,8 @@ internal sealed partial class NodeChecker
     {
         List<CheckedService> used =
             services.FindAll(service => service is { Last.Outcome: CheckOutcome.Passed, IsTrial: false, Weight: > 0 });
-        services.ForEach(service => service.Fail());
+        services.ForEach(service => service.Fail(Now));
+        Pace(services);
         if (used.Count > LifeDiagnosis.EndpointsMax)
             return;
         foreach (CheckedService service in used.Where(service => service.NewPort is null))

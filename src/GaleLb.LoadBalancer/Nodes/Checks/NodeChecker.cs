@@ -129,9 +129,10 @@ internal sealed partial class NodeChecker(
         lock (_gate)
         {
             int silent = CountSilent(services);
-            CheckedService[] changed = !stop.IsCancellationRequested && Counts(handshake ?? result, begun, services)
-                ? Array.FindAll(services, Changes)
-                : [];
+            bool counts = !stop.IsCancellationRequested && Counts(handshake ?? result, begun, services);
+            CheckedService[] changed = counts ? Array.FindAll(services, Changes) : [];
+            if (counts)
+                Pace(services);
             Release(node, services);
             foreach (IGrouping<CheckOutcome?, CheckedService> equal in changed.Where(s => !s.IsTrial).GroupBy(s => s.State))
                 LogChange(node.Record.Name, [.. equal], equal.First().Last!.Value);
@@ -146,7 +147,7 @@ internal sealed partial class NodeChecker(
         bool Changes(CheckedService service)
         {
             (CheckOutcome? before, bool wasReached) = (service.State, IsReached(service));
-            service.TakeAtFirst(Judge(node, service, result, handshake), Now);
+            service.TakeAtFirst(Judge(node, service, result, handshake), begun.At, Now);
             if (wasReached != IsReached(service) && IsPresent(node) && node.Services.Contains(service))
                 _reached?[service.Service] = _reached.GetValueOrDefault(service.Service) + (wasReached ? -1 : 1);
             if (WasCutOffSince(begun.At))

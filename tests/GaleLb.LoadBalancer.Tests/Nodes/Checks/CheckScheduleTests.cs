@@ -258,6 +258,80 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         Failing().Should().BeEmpty();
     }
 
+    /// <summary>The first three checks of a routable node fail after this time each.</summary>
+    [Theory]
+    [InlineData(0, new[] { 0, 200, 2200 })]
+    [InlineData(1000, new[] { 0, 1000, 2000 })]
+    public async Task RoutableNode_Fails_IsCheckedEarlyAndReportedAtOnce(int tookMs, int[] expected)
+    {
+        _side.Route("db");
+        long start = _side.Time.GetTimestamp();
+        List<int> begun = [];
+        _result = _ =>
+        {
+            begun.Add((int)_side.Time.GetElapsedTime(start).TotalMilliseconds);
+            _side.Time.Advance(TimeSpan.FromMilliseconds(tookMs));
+            return Task.FromResult(Refused);
+        };
+
+        for (int round = 0; round < 100 && begun.Count < 3; round++)
+        {
+            int before = begun.Count;
+            await _side.Checker.RunOnceAsync(CancellationToken.None);
+            _side.Time.Advance(TimeSpan.FromMilliseconds(begun.Count == before ? 50 : 0));
+        }
+
+        begun.Should().Equal(expected);
+        Failing().Should().Equal("default");
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public async Task Node_HasNotAnsweredClients_ReturnsByEarlyChecksUnlessItFlaps(int removals, bool fails)
+    {
+        _side.Apply(new NodeRegister("other", LogIndex.Zero, NodeSide.Heartbeat("other", "127.0.0.22").Description, Serving: true));
+        _side.Route("other");
+        _side.Route("db");
+        await RunAsync(2);
+
+        for (int removal = 1; removal <= removals; removal++)
+        {
+            if (removal > 1)
+            {
+                _side.Apply(new NodeReturned("db", _side.Node("db").LastChange));
+                _side.Route("db");
+                await _side.Checker.RunOnceAsync(CancellationToken.None);
+            }
+
+            _side.Apply(new NodeDown("db", _side.Node("db").LastChange, DownReason.Unanswered));
+            for (int round = 0; round < 3; round++)
+            {
+                await _side.Checker.RunOnceAsync(CancellationToken.None);
+                _side.Time.Advance(TimeSpan.FromMilliseconds(200));
+            }
+        }
+
+        Failing().Contains("default").Should().Be(fails);
+    }
+
+    [Fact]
+    public async Task Nodes_ReturnTogether_OnlySomeAreCheckedEarly()
+    {
+        for (int i = 0; i < NodeChecker.EarlyChecksMax + 20; i++)
+            _side.Apply(new DefineNode(new($"a{i}", new IPAddress([127, 1, (byte)(i / 200), (byte)(1 + (i % 200))]), 0, 100, ["default"])));
+        _result = _ => Task.FromResult(Refused);
+        await RunAsync(2);
+        _result = _ => Task.FromResult(CheckResult.Passed);
+        await _side.Checker.RunOnceAsync(CancellationToken.None);
+        _ports.Clear();
+
+        _side.Time.Advance(TimeSpan.FromMilliseconds(200));
+        await _side.Checker.RunOnceAsync(CancellationToken.None);
+
+        _ports.Should().HaveCount(NodeChecker.EarlyChecksMax);
+    }
+
     [Theory]
     [InlineData(2000, 1000, false)]
     [InlineData(2000, 100, true)]

@@ -37,6 +37,22 @@ public sealed class CheckedServiceTests
     }
 
     [Theory]
+    [InlineData(CheckType.Tcp, CheckOutcome.Failed, true)]
+    [InlineData(CheckType.Dns, CheckOutcome.Passed, true)]
+    [InlineData(CheckType.Dns, CheckOutcome.Failed, false)]
+    [InlineData(CheckType.Udp, CheckOutcome.Passed, false)]
+    public void Pace_ResultContradictsTheState_UsesUpNoErrorsOfClosedUdpPorts(CheckType type, CheckOutcome state, bool isEarly)
+    {
+        CheckedService service = new("web", new ServiceCheck { Type = type }, new IPEndPoint(IPAddress.Loopback, 1), state);
+        service.Turn.MoveTo(TimeSpan.FromSeconds(2));
+        service.Take(state == CheckOutcome.Passed ? Failed : CheckResult.Passed);
+
+        service.Pace(TimeSpan.Zero, mayHurry: () => true);
+
+        service.Turn.NextAt.Should().Be(TimeSpan.FromMilliseconds(isEarly ? 200 : 2000));
+    }
+
+    [Theory]
     [InlineData("nothing", CheckOutcome.Failed)]
     [InlineData("discard", CheckOutcome.Draining)]
     [InlineData("restart", CheckOutcome.Draining)]
