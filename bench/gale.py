@@ -16,12 +16,19 @@ TIMEOUT = 60  # of each wait in a benchmark, in seconds
 HAS_KEY = not os.environ.get("GALE_BENCH_NO_KEY")
 NODES = (1, 2, 3)
 
+# Gives a session the nice value $0. The programs stand for different machines, so that none should starve the others.
+WITH_SHARE = '[ ! -e /proc/self/autogroup ] || echo "$0" >/proc/self/autogroup; exec nice -n "$0" "$@"'
+
 
 def run_benchmark(main: Callable[[], None]) -> None:
     try:
         main()
     except Failed as failure:
         raise SystemExit(f"bench: failed: {failure}") from None
+
+
+def with_share(nice: int = -10) -> list[object]:
+    return ["setsid", "sh", "-c", WITH_SHARE, nice]
 
 
 def cluster_key(binaries: pathlib.Path, directory: pathlib.Path) -> pathlib.Path | None:

@@ -48,8 +48,11 @@ def write_json(path, records):
     pathlib.Path(path).write_text(json.dumps(records, indent=1, allow_nan=False) + "\n")
 
 
-def report(bench, results, first, path=None):
-    """Each result is round, contender, metric and value. Several values of one round, as of three replicas, count as one round."""
+def summarize(bench, results, first):
+    """Returns the records and the ratios to the first contender, both by metric and contender.
+
+    Each result is round, contender, metric and value. Several values of one round, as of three replicas, count as one round.
+    """
     samples = {}
     for turn, contender, metric, value in results:
         samples.setdefault((metric, contender), {}).setdefault(turn, []).append(float(value))
@@ -72,7 +75,15 @@ def report(bench, results, first, path=None):
         records[key] = {
             "bench": bench, "name": name, "variant": contender, "unit": unit, **spread(sum(samples[key].values(), [])),
             **(ratio.fields() if ratio else NO_RATIO), "rounds": by_round[key]}
+    return records, ratios
 
+
+def report(bench, results, first, path=None):
+    """Prints the tables of the results that summarize() takes, and writes their records."""
+    results = list(results)
+    records, ratios = summarize(bench, results, first)
+    metrics = list(dict.fromkeys(metric for metric, _ in records))
+    contenders = sorted(dict.fromkeys(contender for _, contender, _, _ in results), key=lambda contender: contender != first)
     texts = {key: spread_text(record) for key, record in records.items()}
     print_table(["min / median / max", *contenders], [[metric, *(texts.get((metric, c)) for c in contenders)] for metric in metrics])
     compared = dict.fromkeys(metric for (metric, _), ratio in ratios.items() if ratio and ratio.verdict != rounds.TOO_FEW)

@@ -5,7 +5,7 @@ import shutil
 import signal
 import subprocess
 
-from gale import TIMEOUT, cluster_key
+from gale import TIMEOUT, cluster_key, with_share
 from harness.checks import wait
 from harness.configs import member, merged, replica_tables, toml_tables
 from harness.machines import Machines
@@ -15,9 +15,6 @@ from harness.replicas import Replica
 ADDRESS, PORT, FARM = "10.98.1.50", 8080, "10.98.64.0/18"
 LOAD = pathlib.Path(".build/bench/wire/load").resolve()
 REPLICAS = (1, 2, 3)
-
-# Gives a session the nice value $0. The programs stand for different machines, so that none should starve the others.
-WITH_SHARE = '[ ! -e /proc/self/autogroup ] || echo "$0" >/proc/self/autogroup; exec nice -n "$0" "$@"'
 
 
 def address_of(node: int) -> str:
@@ -35,10 +32,6 @@ def service(port: int, keys: str = "") -> str:
 def unchecked(port: int, keys: str = "") -> str:
     """Returns a service with two ports. A range has no default check."""
     return f'[[services]]\nname = "s{port}"\naddresses = ["{ADDRESS}"]\nport = "{port}-{port + 1}"\nprotocol = "udp"\n{keys}\n'
-
-
-def with_share(nice: int = -10) -> list[object]:
-    return ["setsid", "sh", "-c", WITH_SHARE, nice]
 
 
 class Network(Machines):
