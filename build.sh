@@ -79,6 +79,9 @@ usage: ./build.sh VERB [arguments]
   bench NAME [--quick] [--json FILE]
                                 a benchmark; --quick: only to see that it works
   bench release [COMMIT]        fails if packets, traffic or writes are clearly slower than in the last release, or in COMMIT; needs root
+  bench recovery [--programs DIRECTORY]
+                                fails if clients notice too much of a dying server or balancer, beside HAProxy with keepalived;
+                                --programs: those of that directory, without building any; needs root
   guides [NAME...] [--config FILE | --import]
                                 the files of configs/examples with real servers, beside HAProxy; gets its packages itself; needs root.
                                 --config: another lb.toml for one guide

@@ -53,6 +53,11 @@ def contest(work: str, peer: str, bench: str, name: str, unit: str) -> Compariso
     return Comparison(work, peer, (bench, name, ours, unit), (bench, name, peer.lower(), unit))
 
 
+def pause(work: str, contender: str) -> Comparison:
+    name = "holder_dies: pause"
+    return Comparison(work, "keepalived", ("recovery", name, f"{contender} l4 static", "s"), ("recovery", name, "pair-tuned", "s"))
+
+
 def highest_flood() -> Comparison:
     served = tuple(("flood", f"highest rate, {ms} ms: at once", "gale", "%") for ms in (100, 600))
     return dataclasses.replace(contest("highest rate of a SYN flood", "HAProxy", "flood", "highest rate: reached", "1/s"), served=served)
@@ -72,7 +77,8 @@ ALL = [
     packet("packet of one of ten million connections", "l4 tcp4 established, mixed", 10_000_000),
     packet("first packet of a connection", "l4 tcp4 new", 65536),
     packet("packet of a lasting SYN flood", "l4 tcp4 lasting flood", 2 ** 30),
-    contest("pause when a machine dies", "keepalived", "failover", "machine_dies: new connections fail for", "s"),
+    pause("pause when a machine dies", "gale"),
+    pause("pause when a machine dies, both tuned", "gale-tuned"),
     contest("writes of one client", "etcd", "raft", "1 client, writes", "1/s"),
     contest("writes of 16 clients", "etcd", "raft", "16 clients, writes", "1/s"),
     contest("writes of 256 clients", "etcd", "raft", "256 clients, writes", "1/s"),
@@ -88,7 +94,7 @@ def read(files: Iterable[pathlib.Path]) -> Results:
         except OSError as error:
             raise SystemExit(f"bench chart: {file}: {error.strerror}") from error
         except (ValueError, KeyError, TypeError) as error:
-            raise SystemExit(f"bench chart: {file}: expected what --json of packets, wire, flood, failover or raft writes") from error
+            raise SystemExit(f"bench chart: {file}: expected what --json of packets, wire, flood, recovery or raft writes") from error
         if repeated := {key[0] for key in found} & {key[0] for key in results}:
             raise SystemExit(f"bench chart: {file}: this is a second file of bench {min(repeated)}; give one for each benchmark")
         results |= found

@@ -3,7 +3,7 @@
 #
 #   run.sh [--svg FILE] [RESULTS...]
 #
-# RESULTS are the files that --json has written for packets (with --katran and --ten-million), wire --offload, flood, failover
+# RESULTS are the files that --json has written for packets (with --katran and --ten-million), wire --offload, flood, recovery
 # and raft. A benchmark without a file keeps the rows that the page has.
 # --svg: where the chart goes; by default, docs/images/benchmarks.svg
 # It needs the package python3-matplotlib.

@@ -1,4 +1,4 @@
-"""Measures what clients notice of failures. Started by run.sh, inside a namespace that reaches all balancers."""
+"""Measures what open connections notice of failures. Started by run.sh, inside a namespace that reaches all balancers."""
 
 import argparse
 import contextlib
@@ -90,6 +90,7 @@ class Faults:
 
 
 NAMES = ["machine_dies", "machine_returns", "leader_dies", "killed", "paused", "partition", "stopped"]
+ONLY_OPEN_CONNECTIONS = ("machine_dies", "leader_dies", "stopped")  # bench recovery measures the new ones
 
 
 def measure(options, balancers, fault):
@@ -113,13 +114,15 @@ def measure(options, balancers, fault):
         load.wait()
         probe.stop()
     *new, lost = [line.split() for line in (options.data / "load").read_text().splitlines()]
-    last = max(float(begun) for _, begun, _ in new) - PATIENCE
-    yield "new connections fail for, s", OPEN_EVERY * sum(float(begun) < last and float(took) > PATIENCE for _, begun, took in new)
-    # Those that were begun less than 3 s ago may still repeat their SYN.
-    yield "new connections never answered, in all", sum(float(begun) < last - 3 and took == "inf" for _, begun, took in new)
+    if fault not in ONLY_OPEN_CONNECTIONS:
+        last = max(float(begun) for _, begun, _ in new) - PATIENCE
+        yield "new connections fail for, s", OPEN_EVERY * sum(float(begun) < last and float(took) > PATIENCE for _, begun, took in new)
+        # Those that were begun less than 3 s ago may still repeat their SYN.
+        yield "new connections never answered, in all", sum(float(begun) < last - 3 and took == "inf" for _, begun, took in new)
     yield f"open connections lost, of {options.connections}", int(lost[1])
     yield f"downloads lost, of {options.downloads}", int(lost[2])
     answers = (options.data / "probe").read_text().split("\n\n")
+    yield "holders, in all", len({word for answer in answers for word in answer.split()} - {balancers.address})
     yield "two holders for, s", PROBE_EVERY * sum(len(set(answer.split())) > 2 for answer in answers)  # the address and more than one MAC
 
 

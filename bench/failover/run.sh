@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# bench/failover/run.sh - what clients notice when a balancer fails, for gale-lb and for keepalived with conntrackd. Needs root.
+# bench/failover/run.sh - whether connections survive a failed balancer, with gale-lb and with keepalived and conntrackd. Needs root.
 #
 #   run.sh [--quick] [--json FILE] [--rounds N] [--seconds N] [--replicas N] [--failover-time TIME] [--only FAULT,FAULT] [CONTENDER...]
 #
@@ -15,7 +15,8 @@
 #   partition      it and the other balancers do not reach each other; clients and nodes reach all
 #   stopped        gale-lb, or keepalived, gets SIGTERM
 # The load goes on for --seconds (6) after the fault.
-# "New connections fail" while they are not answered within 0.4 s. "Two holders" are machines that answer ARP requests for the address.
+# "Holders" are machines that answer ARP requests for the address. "New connections fail" while they are not answered within 0.4 s.
+# For machine_dies, leader_dies and stopped, bench recovery has the figures of new connections.
 # --failover-time: failover_time of gale-lb, such as 200ms or 5s; --seconds should be at least 4 more than that
 # --quick: one fault of gale-lb, to see that the benchmark works: no measurement
 set -euo pipefail

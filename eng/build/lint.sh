@@ -69,6 +69,7 @@ check_python() { # FILE... : the types of each suite as a whole, since its modul
 	done
 	MYPYPATH=bench/overload:bench:e2e mypy --config-file eng/setup.cfg --cache-dir .build/mypy/bench bench/overload || return
 	MYPYPATH=bench mypy --config-file eng/setup.cfg --cache-dir .build/mypy/chart bench/chart bench/tests/test_chart.py || return
+	MYPYPATH=bench:e2e mypy --config-file eng/setup.cfg --cache-dir .build/mypy/recovery bench/recovery bench/tests/test_recovery.py || return
 	MYPYPATH=bench:e2e mypy --config-file eng/setup.cfg --cache-dir .build/mypy/wire bench/wire/ports.py || return
 	MYPYPATH=tests/scripts mypy --config-file eng/setup.cfg --cache-dir .build/mypy/tests tests/scripts/*.py
 }

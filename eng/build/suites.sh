@@ -308,7 +308,8 @@ run_named() { # VERB PATTERN NAME ARGUMENTS...
 		bench_release "$@"
 		return
 	fi
-	if [[ $verb == bench && $name != chart ]]; then build_all release; fi # fuzzers build what they run, and the chart runs nothing
+	# Fuzzers build what they run, the chart runs nothing, and --programs names another build.
+	if [[ $verb == bench && $name != chart && " $* " != *" --programs"[\ =]* ]]; then build_all release; fi
 	spawn "$path" "$@"
 }
 bench_release() {

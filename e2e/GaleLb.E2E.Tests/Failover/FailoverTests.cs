@@ -21,7 +21,7 @@ public class FailoverFixture : ClusterFixture
 
 /// <summary>
 /// Service addresses that move between replicas. Somebody asks for them by ARP and neighbour discovery all the time: never do two replicas
-/// have one. <c>./build.sh bench failover</c> measures how long it takes.
+/// have one. <c>./build.sh bench recovery</c> measures how long it takes.
 /// </summary>
 public abstract class FailoverTests(FailoverFixture fixture) : SingleHolderTests(fixture)
 {

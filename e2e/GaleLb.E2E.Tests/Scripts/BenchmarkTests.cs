@@ -56,9 +56,19 @@ public sealed class BenchmarkTests
     {
         var medians = (await RunAsync("failover", "--replicas", "5")).ToDictionary(figure => figure.Name, figure => figure.Median);
 
-        medians["machine_dies: new connections fail for"].Should().BeInRange(0.1, 5);
+        medians["machine_dies: holders"].Should().BeGreaterThan(1);
         medians["machine_dies: open connections lost"].Should().Be(0);
         medians["machine_dies: two holders for"].Should().Be(0);
+    }
+
+    [RootFact]
+    public async Task Recovery_Quick_SeesTheFaultsInBothProducts()
+    {
+        var medians = (await RunAsync("recovery")).ToDictionary(figure => (figure.Name, figure.Variant), figure => figure.Median);
+
+        medians[("server_killed: failed", "gale l2 static")].Should().BePositive("with L2, the reset of a node bypasses the replica");
+        medians[("holder_dies: waited", "gale l4 gale-node")].Should().BePositive();
+        medians[("holder_dies: waited", "pair-tuned")].Should().BePositive();
     }
 
     private static async Task MeasuresAsync(string bench, string name, string unit) =>
