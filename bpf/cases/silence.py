@@ -2,17 +2,18 @@
 """Cases of nodes that do not answer SYNs."""
 from scapy.layers.inet import ICMP
 from scapy.layers.inet6 import ICMPv6DestUnreach
-from scapy.layers.l2 import Ether
+from scapy.layers.l2 import Dot1Q, Ether
 from scapy.packet import Raw
 
-from l4 import (ACK, CLIENT_PORT, DATA, FIN_CLIENT, FORWARDED, ISN_CLIENT, ISN_NODE, RETURNED, RST_NODE, SYN, SYN_ACK, V4, V6, Conversation,
-                both)
+from l4 import (ACK, CLIENT_PORT, DATA, FIN_CLIENT, FORWARDED, ISN_CLIENT, ISN_NODE, REQUEST, RETURNED, RST_NODE, SYN, SYN_ACK, V4, V6,
+                Conversation, both)
 from ring import hash_flow, others, slot
 from stateless import L2, L3, out_l2, out_l3
 from world import MAC_NODE, MAC_PRIVATE, PRIVATE, PUBLIC, TCP_NUMBER, Case, cursor, frame, next_hop, node, ring, service, world
 
 SEED = 7
 REFUSED = {"DROP_NODE_REFUSED": 1}
+MOVED = {"ANSWERED_REFUSAL": 1}
 HOST = {"PASS_NOT_OURS": 1}
 
 
@@ -80,42 +81,73 @@ def l4_cases(f):
     case.step(PUBLIC, first.from_client(**SYN), "redirect", first.to_node(**SYN), FORWARDED, half_open=both("SYN_RECEIVED"), later=1000)
     yield answered(case, first)
 
-    case = sent("reset of a SYN is dropped, and the client's next SYN goes to another node")
+    case = sent("reset of a SYN becomes that SYN for another node; the first one's later packets are the kernel's")
+    case.step(PRIVATE, first.from_node(**RST_NODE), "redirect", second.own_to_node(**SYN), MOVED, half_open=both("SYN_SENT"))
+    case.step(PRIVATE, first.from_node(**RST_NODE), "ok", None, HOST, half_open=both("SYN_SENT"))
+    case.step(PRIVATE, first.from_node(**SYN_ACK), "ok", None, HOST, half_open=both("SYN_SENT"))
+    case.step(PUBLIC, second.from_client(**SYN), "redirect", second.to_node(**SYN), FORWARDED, note="a duplicate")
+    yield answered(case, second)
+
+    case = sent("reset of a SYN becomes that SYN for a node in a VLAN", extra=[next_hop(1, tags=(30,))])
+    tagged = frame(MAC_PRIVATE, MAC_NODE[1], Dot1Q(vlan=30), Ether(second.own_to_node(**SYN)).payload)
+    yield case.step(PRIVATE, first.from_node(**RST_NODE), "redirect", tagged, MOVED, half_open=both("SYN_SENT"))
+
+    case = sent("reset from a VLAN becomes the SYN for a node without one")
+    tagged = frame(MAC_NODE[0], MAC_PRIVATE, Dot1Q(vlan=30), Ether(first.from_node(**RST_NODE)).payload)
+    yield case.step(PRIVATE, tagged, "redirect", second.own_to_node(**SYN), MOVED, half_open=both("SYN_SENT"))
+
+    for name, reset in (("another SYN", dict(RST_NODE, ack=ISN_CLIENT + 2)), ("nothing", dict(RST_NODE, flags="R"))):
+        case = sent("reset that acknowledges %s is dropped, and the client's next SYN goes to another node" % name)
+        case.step(PRIVATE, first.from_node(**reset), "shot", None, REFUSED, half_open=both("SYN_SENT"))
+        case.step(PUBLIC, second.from_client(**SYN), "redirect", second.to_node(**SYN), FORWARDED, half_open=both("SYN_SENT"))
+        yield answered(case, second)
+
+    case = sent("reset of a SYN with data is dropped, and the client's next SYN goes to another node")
+    case.step(PUBLIC, first.from_client(REQUEST, **SYN), "redirect", first.to_node(REQUEST, **SYN), FORWARDED)
     case.step(PRIVATE, first.from_node(**RST_NODE), "shot", None, REFUSED, half_open=both("SYN_SENT"))
     case.step(PUBLIC, second.from_client(**SYN), "redirect", second.to_node(**SYN), FORWARDED, half_open=both("SYN_SENT"))
     yield answered(case, second)
 
-    case = sent("reset reaches the client when the other node has refused too, and then at once")
-    case.step(PRIVATE, first.from_node(**RST_NODE), "shot", None, REFUSED)
-    case.step(PUBLIC, second.from_client(**SYN), "redirect", second.to_node(**SYN), FORWARDED, later=1000)
+    case = sent("reset after the node's SYN/ACK reaches the client")
+    case.step(PRIVATE, first.from_node(**SYN_ACK), "redirect", first.to_client(**SYN_ACK), RETURNED)
+    yield case.step(PRIVATE, first.from_node(**RST_NODE), "redirect", first.to_client(**RST_NODE), RETURNED, half_open=[])
+
+    case = sent("reset reaches the client when the other node has refused the SYN too")
+    case.step(PRIVATE, first.from_node(**RST_NODE), "redirect", second.own_to_node(**SYN), MOVED)
     case.step(PRIVATE, second.from_node(**RST_NODE), "redirect", second.to_client(**RST_NODE), RETURNED, half_open=[])
     other = Conversation(f, port=ports_of(f, 0)[1], source_port=20001)
-    case.step(PUBLIC, other.from_client(**SYN), "redirect", other.to_node(**SYN), FORWARDED)
-    case.step(PRIVATE, other.from_node(**RST_NODE), "redirect", other.to_client(**RST_NODE), RETURNED, half_open=[])
-    late = Conversation(f, port=ports_of(f, 0)[2], source_port=20002)
-    case.step(PUBLIC, late.from_client(**SYN), "redirect", late.to_node(**SYN), FORWARDED, later=5000)
-    case.step(PRIVATE, late.from_node(**RST_NODE), "shot", None, REFUSED, note="that was long ago: the other one may serve again")
-    yield case
+    case.step(PUBLIC, other.from_client(**SYN), "redirect", other.to_node(**SYN), FORWARDED, later=500)
+    back = Conversation(f, port=other.port, node=1, source_port=20001)
+    case.step(PRIVATE, other.from_node(**RST_NODE), "redirect", back.own_to_node(**SYN), MOVED, note="the other one may be back")
+    yield answered(case, back)
+
+    case = sent("reset reaches the client when the other node is silent")
+    case.step(PUBLIC, silent.from_client(**SYN), "redirect", silent.to_node(**SYN), FORWARDED)
+    yield case.step(PRIVATE, first.from_node(**RST_NODE), "redirect", first.to_client(**RST_NODE), RETURNED, later=600)
 
     nodes = 4
     tried = [0]
     port4 = ports_of(f, 0, nodes)[0]
     while len(tried) < 3:
         tried.append(next_node(f, port4, nodes, tried))
+    talks = [Conversation(f, port=port4, node=index) for index in tried]
     case = Case("reset of a third node reaches the client, though there are more",
                 world(f, extra=[ring(0, *range(nodes)), node(3, f.nodes[3]), next_hop(3)] + [cursor(n, 7) for n in range(1, nodes)]))
-    for index in tried:
-        talk = Conversation(f, port=port4, node=index)
-        case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED)
-        last = index == tried[-1]
-        case.step(PRIVATE, talk.from_node(**RST_NODE), "redirect" if last else "shot", talk.to_client(**RST_NODE) if last else None,
-                  RETURNED if last else REFUSED)
-    yield case
+    case.step(PUBLIC, talks[0].from_client(**SYN), "redirect", talks[0].to_node(**SYN), FORWARDED)
+    for talk, successor in zip(talks, talks[1:]):
+        case.step(PRIVATE, talk.from_node(**RST_NODE), "redirect", successor.own_to_node(**SYN), MOVED)
+    yield case.step(PRIVATE, talks[2].from_node(**RST_NODE), "redirect", talks[2].to_client(**RST_NODE), RETURNED, half_open=[])
 
-    unreachable = ICMP(type=3, code=1) if f is V4 else ICMPv6DestUnreach(code=3)
-    case = sent("host unreachable about a SYN is dropped, and the client's next SYN goes to another node")
-    error = frame(MAC_NODE[0], MAC_PRIVATE, f.ip(f.nodes[5], f.source), unreachable, Raw(bytes(Ether(first.to_node(**SYN)).payload)))
-    case.step(PRIVATE, error, "shot", None, REFUSED, half_open=both("SYN_SENT"))
+    def unreachable(syn):
+        error = ICMP(type=3, code=1) if f is V4 else ICMPv6DestUnreach(code=3)
+        return frame(MAC_NODE[0], MAC_PRIVATE, f.ip(f.nodes[5], f.source), error, Raw(bytes(Ether(first.to_node(**syn)).payload)))
+
+    case = sent("host unreachable about a SYN becomes that SYN for another node")
+    case.step(PRIVATE, unreachable(SYN), "redirect", second.own_to_node(**SYN), MOVED, half_open=both("SYN_SENT"))
+    yield answered(case, second)
+
+    case = sent("host unreachable about another SYN is dropped, and the client's next SYN goes to another node")
+    case.step(PRIVATE, unreachable(dict(SYN, seq=ISN_CLIENT + 1)), "shot", None, REFUSED, half_open=both("SYN_SENT"))
     case.step(PUBLIC, second.from_client(**SYN), "redirect", second.to_node(**SYN), FORWARDED, half_open=both("SYN_SENT"))
     yield case
 
@@ -151,6 +183,11 @@ def l4_cases(f):
     case.step(PUBLIC, own.from_client(**SYN), "redirect", own.to_node(**SYN), FORWARDED)
     case.step(PUBLIC, moved.from_client(**SYN), "redirect", moved.to_node(**SYN), FORWARDED, half_open=both("SYN_SENT"), later=1000)
     case.step(PRIVATE, own.from_node(**SYN_ACK), "ok", None, HOST, half_open=both("SYN_SENT"))
+    yield answered(case, moved)
+
+    case = Case("source_nat off: a refused SYN goes to another node", two_nodes(f, flags=1))
+    case.step(PUBLIC, own.from_client(**SYN), "redirect", own.to_node(**SYN), FORWARDED)
+    case.step(PRIVATE, own.from_node(**RST_NODE), "redirect", moved.own_to_node(**SYN), MOVED, half_open=both("SYN_SENT"))
     yield answered(case, moved)
 
 

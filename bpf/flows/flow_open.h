@@ -190,7 +190,7 @@ static __always_inline int syn_outlook(const struct packet *packet, const struct
 	return syn_prepare(packet->traits);
 }
 
-/* Makes flow_create take this node, instead of the one in the ring. moves: how many nodes have not answered. */
+/* Makes flow_create take this node, instead of the one in the ring. moves: how many nodes the flow has left or avoided. */
 static __always_inline void open_at(struct flow_opening *opening, int node_index, __u32 moves)
 {
 	opening->node_index = node_index;
@@ -384,6 +384,53 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
 }
 
 /*
+ * Gives the SYN in opening to another node, if its own is avoided and nothing speaks against the other one. Clients that must keep their
+ * node do not leave it on a suspicion. In a range, a refusal says nothing about the other ports.
+ * Reads opening->packet, service and node_index. Writes opening->node_index and moves, unless the SYN stays.
+ */
+__attribute__((noinline)) int syn_avoid_node(void)
+{
+	struct cpu_memory *memory = cpu_memory();
+	struct gale_config *settings = config_lookup();
+	struct flow_opening *opening;
+	struct gale_silence *silence;
+	struct gale_service *service;
+	__u64 search;
+	int other;
+
+	if (!memory || !settings)
+		return 0;
+	opening = &memory->opening;
+	service = &opening->service;
+	silence = silence_lookup(opening->node_index);
+	if (!silence || service->hash == GALE_HASH_SOURCE || service->extras & GALE_EXTRA_PERSISTENCE)
+		return 0;
+	search = (__u64)clock_ms() << 32 | service->service_id;
+	/* In a flood that no node answers, one search in a tick of the clock is enough. */
+	if (search == memory->futile_search)
+		return 0;
+	if (!is_avoided(silence, search >> 32, service->flags & GALE_SERVICE_RANGE ? GALE_SERVICES_MAX : service->service_id))
+		return 0;
+	other = choose_other(&opening->packet.key, service, settings, opening->node_index);
+	if (other >= 0 && other_doubt(other) == DOUBT_NONE)
+		open_at(opening, other, 1);
+	else
+		memory->futile_search = search;
+	return 0;
+}
+
+/* Whether the packet in opening is a SYN for its first node, and that node has a SYN to answer. */
+static __always_inline bool syn_may_avoid_node(const struct flow_opening *opening)
+{
+	struct gale_silence *silence;
+
+	if (opening->packet.key.protocol != IPPROTO_TCP || opening->moves)
+		return false;
+	silence = silence_lookup(opening->node_index);
+	return silence && silence->clients;
+}
+
+/*
  * The body of flow_open.
  * Reads opening->packet, service, half_open, flow, node_index and moves, and args->key, slot, version, port_index and has_cookie as
  * flow_find has left them. Writes the result to opening->flow, and its position to args->slot, version and port_index. Overwrites
@@ -410,6 +457,8 @@ __attribute__((noinline)) int flow_open_global(void)
 		if (result)
 			return result;
 	}
+	if (unlikely(syn_may_avoid_node(opening)))
+		syn_avoid_node();
 #pragma clang loop unroll(disable)
 	for (int attempt = 0; attempt < 3; attempt++) {
 		result = flow_create(opening, &opening->packet, &opening->service, &opening->flow);
@@ -418,7 +467,7 @@ __attribute__((noinline)) int flow_open_global(void)
 		other = flow_choose_again(result);
 		if (other < 0)
 			break;
-		open_at(opening, other & (OTHER_DOUBTFUL - 1), 1);
+		open_at(opening, other_node(other), 1);
 	}
 	/* A dead machine does not answer ARP either. Without this, only the checks would remove it. */
 	if (unlikely(result == GALE_DROP_UNRESOLVED) && opening->packet.key.protocol == IPPROTO_TCP)

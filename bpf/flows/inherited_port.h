@@ -3,7 +3,7 @@
  * A source port that was taken from another flow, which the node may still know. It then answers about every other SYN with an ACK, and a
  * reset makes it forget the port.
  *
- * An open connection answers with the same ACK. So the replica keeps the SYN only if both sides had closed the former flow. It then sends
+ * An open connection answers with the same ACK. So the replica acts only if both sides had closed the former flow. It then sends
  * the reset, and the SYN again. Otherwise the ACK goes to the client, which does both. Some nodes ignore such resets (tcp_rfc1337 = 1), so
  * that only another port helps.
  */
@@ -27,32 +27,47 @@ static __always_inline bool node_ignores_resets(const struct gale_node_ports *po
 }
 
 /*
- * Keeps the SYN that has arrived if its flow, which was found last, has the port of a closed connection. While flows are being moved here,
- * a later connection at that port may be still to come. A client with a cookie can answer no ACK itself, so its SYN is always kept.
- * Reads the parsed packet, opening->half_open, and args->key, slot, version, port_index and search.was_closed.
+ * Returns the enum kept_mark for the SYN of the flow in opening, beside KEPT_WHOLE. The replica may reset a port that was taken from a
+ * closed connection. While flows are being moved here, a later connection at that port may be still to come. A client with a cookie can
+ * answer no ACK itself, so the replica resets any port that its flow has inherited.
  */
-__attribute__((noinline)) int inherited_port_keep_syn(struct public_md *ctx)
+static __always_inline __u16 inherited_port_mark(const struct flow_opening *opening, const struct flow_args *args)
+{
+	struct gale_config *settings;
+
+	if (likely(!(opening->flow.port_status & PORT_INHERITED)) || !(args->search.was_closed || opening->packet.traits & PACKET_COOKIE))
+		return KEPT_REFUSAL_ONLY;
+	settings = config_lookup();
+	return settings && !(settings->flags & GALE_CONFIG_MOVING) ? 0 : KEPT_REFUSAL_ONLY;
+}
+
+/*
+ * Keeps the SYN that has arrived. Its flow was found last.
+ * Reads the parsed packet, opening->packet and flow, and args->key, slot, version, port_index and search.was_closed.
+ */
+__attribute__((noinline)) int syn_keep_global(struct public_md *ctx)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct flow_opening *opening = flow_opening();
-	struct gale_config *settings = config_lookup();
-	bool is_first;
+	__u16 marks;
 
 	if (!packet || !args || !opening)
 		return 0;
-	is_first = (args->search.was_closed || packet->traits & PACKET_COOKIE) && settings && !(settings->flags & GALE_CONFIG_MOVING);
-	if (!(is_first || opening->half_open) || public_pull(ctx, packet->l4_offset + packet->tcp_data_offset))
-		return 0;
-	kept_syn_store(args, (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK), (void *)(long)ctx->data_end, is_first);
+	marks = inherited_port_mark(opening, args);
+	if (packet->ip_length == length_before_data(packet) && segment_can_replace(packet))
+		marks |= KEPT_WHOLE;
+	if (!public_pull(ctx, packet->l4_offset + packet->tcp_data_offset))
+		kept_syn_store(args, (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK), (void *)(long)ctx->data_end,
+			       marks);
 	return 0;
 }
 
 /* Follows a client's segment with a SYN, once its options are those that the node gets. */
-static __always_inline void inherited_port_note_syn(struct public_md *ctx, const struct packet *packet, const struct gale_flow *flow)
+static __always_inline void syn_keep(struct public_md *ctx, const struct packet *packet, const struct gale_flow *flow)
 {
-	if (unlikely(flow->port_status & PORT_INHERITED && flow->state == GALE_FLOW_SYN_SENT) && is_syn(packet) && !is_explaining())
-		inherited_port_keep_syn(ctx);
+	if (flow->state == GALE_FLOW_SYN_SENT && is_syn(packet) && !is_explaining())
+		syn_keep_global(ctx);
 }
 
 /*

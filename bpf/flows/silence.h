@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
- * Nodes that do not answer SYNs. When a client repeats a SYN that its node has not answered or has refused, the SYN goes to another node of
- * the service. node_silence has what was seen of each node. It is written for SYNs and their answers only, and at most once in
- * SILENCE_GRAIN_MS while the node answers.
+ * Nodes that do not answer SYNs. When a client repeats a SYN that its node has not answered, the SYN goes to another node of the service.
+ * With L4, first SYNs avoid such a node for a while. node_silence has what was seen of each node. It is written for SYNs and their answers
+ * only, and at most once in SILENCE_GRAIN_MS while the node answers.
  */
 #ifndef GALELB_SILENCE_H
 #define GALELB_SILENCE_H
@@ -28,10 +28,37 @@ enum {
 	DEAD_FLOWS = 4,		   /* at least about so many clients */
 	EXHAUSTED_MS = 1000,	   /* for so long, a node without a free port is not the first choice for the flows of others */
 	OTHER_TRIES_MAX = 32,
-	OTHER_DOUBTFUL = 1 << 16, /* the node does not answer either */
-	FREE_TRIES_MAX = 128,	  /* with one node of 20 that is not full, one SYN in 700 does not find it */
-	FREE_TRIES_SAME = 32,	  /* then others in each second, so that the repeated SYN finds it */
+	OTHER_DOUBT_SHIFT = 16,
+	FREE_TRIES_MAX = 128, /* with one node of 20 that is not full, one SYN in 700 does not find it */
+	FREE_TRIES_SAME = 32, /* then others in each second, so that the repeated SYN finds it */
 	NODE_UNKNOWN = 0xffff,
+};
+
+/*
+ * When first SYNs avoid a node. Forged SYNs can make a healthy one look silent, for example with a wrong checksum. So each time that may
+ * have been avoided adds eight times its length to a debt, which passes with the clock. A node with too much debt gets all its SYNs.
+ */
+enum {
+	AVOID_AFTER_MS = 40,	 /* it has answered none of two or more clients for so long */
+	AVOID_SILENT_MS = 900,	 /* then it gets one SYN in this time. gale-lb reports it only if the last one is younger than 1 s */
+	AVOID_REFUSING_MS = 100, /* after a refusal, it gets the next one sooner, because that costs no client a wait */
+	AVOID_MAX_MS = 3000,	 /* after its first SYN without an answer. The replicas remove a dead node sooner */
+	DEBT_TICK_SHIFT = 10,	 /* from milliseconds */
+	DEBT_COST_SHIFT = DEBT_TICK_SHIFT - 3,
+	DEBT_LATE = 20, /* in addition, if the answer itself was late: the node is probably only slow or distant */
+	DEBT_ALLOWED = 32,
+	DEBT_MAX = 64,
+};
+
+/* What speaks against a node for a flow that leaves its own. Less is better. */
+enum node_doubt {
+	DOUBT_NONE = 0,
+	DOUBT_AVOIDED = 1,
+	DOUBT_FULL = 2,
+	DOUBT_REFUSING = 3,				       /* from here on, a node is doubtful */
+	DOUBT_REFUSES_NOW = DOUBT_REFUSING + SILENCE_PAUSE_MS, /* less the age of its last refusal */
+	DOUBT_SILENT,					       /* or it has no free port */
+	DOUBT_UNFIT,
 };
 
 _Static_assert(GALE_NODES_MAX <= NODE_UNKNOWN, "a node's index fits");
@@ -92,16 +119,38 @@ __attribute__((noinline)) int silence_note_syn_global(__u32 node_index)
 	return 0;
 }
 
-/* Notes that a node has accepted a connection to a service. */
-__attribute__((noinline)) int silence_end(__u32 node_index, __u32 service_id)
+static __always_inline __u32 silence_debt(const struct gale_silence *silence, __u32 now_ms)
+{
+	__u16 ticks = silence->debt_until - (now_ms >> DEBT_TICK_SHIFT);
+
+	return ticks < 2 * DEBT_MAX ? ticks : 0;
+}
+
+/* Adds the silence that ends now to a node's debt. */
+static __always_inline void silence_add_debt(struct gale_silence *silence, __u32 waited_ms, __u32 now_ms)
+{
+	__u32 silent_ms = ms_since_event(silence->since_ms, now_ms), debt;
+
+	if (silent_ms < AVOID_AFTER_MS)
+		return;
+	debt = silence_debt(silence, now_ms) + ((silent_ms < AVOID_MAX_MS ? silent_ms : AVOID_MAX_MS) >> DEBT_COST_SHIFT) + 1;
+	if (waited_ms >= AVOID_AFTER_MS)
+		debt += DEBT_LATE;
+	silence->debt_until = (now_ms >> DEBT_TICK_SHIFT) + (debt < DEBT_MAX ? debt : DEBT_MAX);
+}
+
+/* Notes that a node has accepted a connection to a service. waited_ms: how long that has taken, or 0 if it is unknown. */
+__attribute__((noinline)) int silence_end(__u32 node_index, __u32 service_id, __u32 waited_ms)
 {
 	struct gale_silence *silence = silence_lookup(node_index);
 	__u32 now_ms = clock_ms();
 
 	if (!silence || is_explaining())
 		return 0;
-	if (silence->clients)
+	if (silence->clients) {
+		silence_add_debt(silence, waited_ms, now_ms);
 		silence->clients = 0;
+	}
 	if (silence->refused_service == service_id + 1)
 		silence->refused_service = 0;
 	if (ms_since_event(silence->answered_ms, now_ms) >= SILENCE_GRAIN_MS)
@@ -109,9 +158,19 @@ __attribute__((noinline)) int silence_end(__u32 node_index, __u32 service_id)
 	return 0;
 }
 
+static __always_inline void silence_note_refusal(__u32 node_index, __u32 service_id, __u32 now_ms)
+{
+	struct gale_silence *silence = silence_lookup(node_index);
+
+	if (silence && !is_explaining()) {
+		silence->refused_ms = now_ms;
+		silence->refused_service = service_id + 1;
+	}
+}
+
 /*
- * Whether a node has left SYNs unanswered for so long, and nobody's was answered since. Without ms_since, whose registers ring_choose_other
- * would have to save: a SYN from a moment ahead only makes another node the first choice.
+ * Whether a node has left SYNs unanswered for so long, and nobody's was answered since. It needs no ms_since: a SYN from a moment ahead
+ * only makes another node the first choice.
  */
 static __always_inline bool is_silent(const struct gale_silence *silence, __u32 now_ms, __u32 for_ms)
 {
@@ -121,6 +180,20 @@ static __always_inline bool is_silent(const struct gale_silence *silence, __u32 
 static __always_inline bool is_refusing(const struct gale_silence *silence, __u32 now_ms, __u32 service_id)
 {
 	return silence->refused_service == service_id + 1 && (__u32)(now_ms - silence->refused_ms) < SILENCE_PAUSE_MS;
+}
+
+/* Whether first SYNs of a service avoid a node. A node that has refused its last SYN is not silent, so other services go on using it. */
+static __always_inline bool is_avoided(const struct gale_silence *silence, __u32 now_ms, __u32 service_id)
+{
+	__u32 silent_ms = ms_since_event(silence->since_ms, now_ms), asked_ms, refused_ms;
+
+	if (!silence->clients || silent_ms >= AVOID_MAX_MS || silence_debt(silence, now_ms) >= DEBT_ALLOWED)
+		return false;
+	asked_ms = ms_since_event(silence->asked_ms, now_ms);
+	refused_ms = ms_since_event(silence->refused_ms, now_ms);
+	if (silence->refused_service && refused_ms <= asked_ms)
+		return silence->refused_service == service_id + 1 && refused_ms < AVOID_REFUSING_MS;
+	return silence->flows & (silence->flows - 1) && silent_ms >= AVOID_AFTER_MS && asked_ms < AVOID_SILENT_MS;
 }
 
 static __always_inline int_bool is_exhausted(const struct gale_silence *silence, __u32 now_ms)
@@ -138,46 +211,79 @@ __attribute__((noinline)) int silence_note_exhausted(__u32 node_index)
 	return 0;
 }
 
-/*
- * Returns a node of a ring other than the avoided one, or -1. Adds OTHER_DOUBTFUL if all that were found have not answered lately or had no
- * free port.
- */
-__attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, __u32 avoided, __u32 service_id, __u32 family)
+/* Returns the enum node_doubt of a node for a service, apart from DOUBT_FULL. Only L4, which asks for one IP version, avoids nodes. */
+__attribute__((noinline)) int node_doubt(__u32 node_index, __u32 service_id, __u32 family)
 {
-	struct gale_silence *silence;
-	struct gale_node *node;
-	__u32 now_ms = clock_ms();
-	int node_index, doubtful = -1;
+	struct gale_silence *silence = silence_lookup(node_index);
+	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
+	__u32 now_ms = clock_ms(), refused_ms;
+
+	if (!node || !silence)
+		return DOUBT_UNFIT;
+	if (!node_accepts(node, node->generation) || !node_is_reached(node_index, family))
+		return DOUBT_UNFIT;
+	if (family < FAMILY_ANY && address_is_ipv4(&node->address) != (family == FAMILY_IPV4))
+		return DOUBT_UNFIT;
+	refused_ms = ms_since_event(silence->refused_ms, now_ms);
+	if (silence->refused_service == service_id + 1 && refused_ms < SILENCE_PAUSE_MS)
+		return DOUBT_REFUSES_NOW - refused_ms;
+	if (is_silent(silence, now_ms, SYN_REPEAT_MS) || is_exhausted(silence, now_ms))
+		return DOUBT_SILENT;
+	return family < FAMILY_ANY && is_avoided(silence, now_ms, service_id) ? DOUBT_AVOIDED : DOUBT_NONE;
+}
+
+/*
+ * Returns the first node of a ring with the least doubt, other than the one that is left, or -1. Read the result with the three functions
+ * below. The best one is kept without branches, like in least_choose.
+ */
+__attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, __u32 left, __u32 service_id, __u32 family)
+{
+	__u64 best = (__u64)DOUBT_UNFIT << 32, doubt, difference;
+	int node_index;
 
 #pragma clang loop unroll(disable)
-	for (int attempt = 0; attempt < OTHER_TRIES_MAX; attempt++) {
+	for (__u32 attempt = 0; attempt < OTHER_TRIES_MAX; attempt++) {
 		hash = hash_word(hash, attempt) >> 32;
 		node_index = ring_lookup(ring_number, ring_slot(hash));
 		if (node_index < 0)
 			return -1;
-		if (node_index == avoided)
+		if (node_index == left)
 			continue;
-		node = bpf_map_lookup_elem(&nodes, &node_index);
-		silence = silence_lookup(node_index);
-		if (!node || !silence)
-			continue;
-		if ((node->flags & (GALE_NODE_VALID | GALE_NODE_REFUSE)) != GALE_NODE_VALID || !node_is_reached(node_index, family))
-			continue;
-		if (family < FAMILY_ANY && address_is_ipv4(&node->address) != (family == FAMILY_IPV4))
-			continue;
-		if (!is_silent(silence, now_ms, SYN_REPEAT_MS) && !is_refusing(silence, now_ms, service_id) &&
-		    !is_exhausted(silence, now_ms))
+		doubt = (__u32)node_doubt(node_index, service_id, family);
+		/* Not in node_doubt, so that their stacks do not add up. */
+		if (doubt == DOUBT_NONE && family < FAMILY_ANY && node_is_full(node_index, 0))
+			doubt = DOUBT_FULL;
+		if (doubt == DOUBT_NONE)
 			return node_index;
-		doubtful = node_index | OTHER_DOUBTFUL;
+		difference = (doubt << 32 | attempt << OTHER_DOUBT_SHIFT | node_index) - best;
+		barrier_var(difference);
+		doubt = difference >> 63;
+		barrier_var(doubt);
+		best += difference * doubt;
 	}
-	return doubtful;
+	return best >> 32 == DOUBT_UNFIT ? -1 : (int)(best >> 32 << OTHER_DOUBT_SHIFT | (__u16)best);
 }
 
-/* The same for a client's packet to a service with NAT. */
-static __always_inline int choose_other(const struct gale_flow_key *key, const struct gale_service *service,
-					const struct gale_config *settings, __u32 avoided)
+static __always_inline int other_node(int other)
 {
-	return ring_choose_other(service->ring, hash_choice(key, service, settings->hash_seed), avoided, service->service_id,
+	return (__u16)other;
+}
+
+static __always_inline __u32 other_doubt(int other)
+{
+	return other >> OTHER_DOUBT_SHIFT;
+}
+
+static __always_inline bool other_is_doubtful(int other)
+{
+	return other_doubt(other) >= DOUBT_REFUSING;
+}
+
+/* Calls ring_choose_other for a client's packet to a service with NAT. */
+static __always_inline int choose_other(const struct gale_flow_key *key, const struct gale_service *service,
+					const struct gale_config *settings, __u32 left)
+{
+	return ring_choose_other(service->ring, hash_choice(key, service, settings->hash_seed), left, service->service_id,
 				 address_is_ipv4(&key->source) ? FAMILY_IPV4 : FAMILY_IPV6);
 }
 
@@ -242,7 +348,7 @@ static __always_inline int syn_successor(const struct packet *packet, const stru
 			return -1;
 	}
 	other = choose_other(&packet->key, service, settings, flow->node_index);
-	return other < 0 || (answers && other & OTHER_DOUBTFUL) ? -1 : other & (OTHER_DOUBTFUL - 1);
+	return other < 0 || (answers && other_is_doubtful(other)) ? -1 : other_node(other);
 }
 
 /*
@@ -272,57 +378,7 @@ __attribute__((noinline)) int syn_node(__u32 ring_number, __u32 family, __u32 ha
 			return known_node;
 	}
 	other = ring_choose_other(ring_number, hash, current, opening->service.service_id, family);
-	return other < 0 || (is_resolved && other & OTHER_DOUBTFUL) ? current : other & (OTHER_DOUBTFUL - 1);
-}
-
-/*
- * The body of syn_is_retried.
- * Reads opening->flow, and opening->packet.key, which is the client's key. Notes the refusal in node_silence.
- */
-__attribute__((noinline)) int_bool syn_is_retried_global(void)
-{
-	struct flow_opening *opening = flow_opening();
-	struct gale_config *settings = config_lookup();
-	struct gale_silence *silence;
-	struct gale_service *service;
-	struct gale_flow_key *key;
-	struct gale_flow *flow;
-	int other;
-
-	if (!opening || !settings)
-		return false;
-	key = &opening->packet.key;
-	flow = &opening->flow;
-	silence = silence_lookup(flow->node_index);
-	if (silence && !is_explaining()) {
-		silence->refused_ms = clock_ms();
-		silence->refused_service = flow->service_id + 1;
-	}
-	service = service_find(&key->destination, key->destination_port, key->protocol);
-	if (!service || flow->syn_status >> SYN_MOVES_SHIFT >= SYN_NODES_MAX - 1)
-		return false;
-	other = choose_other(key, service, settings, flow->node_index);
-	return other >= 0 && !(other & OTHER_DOUBTFUL);
-}
-
-/*
- * Handles a node's refusal of a SYN: a reset, or an ICMP error. key is that of the node's packets. Returns whether to drop the refusal,
- * because the client's next SYN can go to another node. If the nodes that are left refuse as well, the client is told at once.
- */
-static __always_inline bool syn_is_retried(struct gale_flow_key *key, const struct gale_flow *flow)
-{
-	struct flow_opening *opening = flow_opening();
-	struct gale_flow_key *other_key;
-
-	if (!opening || flow->state != GALE_FLOW_SYN_SENT)
-		return false;
-	other_key = &opening->packet.key;
-	flow_reverse_key(flow, key->protocol, other_key);
-	opening->flow = *flow;
-	if (!syn_is_retried_global())
-		return false;
-	flow_advance_now(FLOW_ARGS_PACKET, GALE_FLOW_SYN_SENT, flow->syn_status | SYN_REFUSED);
-	return true;
+	return other < 0 || (is_resolved && other_is_doubtful(other)) ? current : other_node(other);
 }
 
 #endif

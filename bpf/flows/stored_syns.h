@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
  * What the programs remember of SYNs: marks of dropped ones (handshakes.h), and headers of those that a node may need again
- * (inherited_port.h) or may answer (cookie_flow.h). They share a map, because a program can use only 64. Only the programs use it. It is
- * pinned, because the program that keeps a SYN and the one that repeats it may be of different objects, as with TC behind XDP.
+ * (inherited_port.h), may refuse (refused_syn.h) or may answer (cookie_flow.h). They share a map, because a program can use only 64. Only
+ * the programs use it. It is pinned, because the program that keeps a SYN and the one that repeats it may be of different objects, as with
+ * TC behind XDP.
  */
 #ifndef GALELB_STORED_SYNS_H
 #define GALELB_STORED_SYNS_H
@@ -22,12 +23,19 @@ struct dropped_syn_set {
 	__u16 mark[DROPPED_SYN_MARKS];
 };
 
+/* What a kept SYN is good for. The programs of 0.5.0 set no mark, and take no SYN that has one. */
+enum kept_mark {
+	KEPT_WHOLE = 1,	       /* the SYN had nothing but this header, so another node can get it */
+	KEPT_REFUSAL_ONLY = 2, /* kept_syn_take does not return it */
+};
+
 /* A flow. Slots and versions begin again in a table of another size, so they alone do not suffice. */
 struct syn_owner {
 	__u32 slot;
 	__u32 version; /* 0: none */
 	__be32 client; /* the last word of its address */
-	__u32 client_port;
+	__be16 client_port;
+	__u16 marks; /* enum kept_mark; no part of the comparison */
 };
 
 /* The TCP header of a SYN, as its node has got it. Flows share the elements, so the latest one has it. Readers take the lock too. */
@@ -71,12 +79,12 @@ static __always_inline bool syn_owner_equal(const struct syn_owner *a, const str
 }
 
 /*
- * Keeps the header of a client's SYN, whose flow was found last. It must be readable up to end. Unless is_first, this only replaces an
- * earlier SYN of the same flow.
+ * Keeps the header of a client's SYN, whose flow was found last. It must be readable up to end. If it replaces an earlier SYN of the same
+ * flow that could be taken, this one can be taken too.
  */
-static __always_inline void kept_syn_store(const struct flow_args *args, const __be32 *words, const void *end, bool is_first)
+static __always_inline void kept_syn_store(const struct flow_args *args, const __be32 *words, const void *end, __u16 marks)
 {
-	struct syn_owner owner = { args->slot, args->version, args->key.source.word[3], args->key.source_port };
+	struct syn_owner owner = { args->slot, args->version, args->key.source.word[3], args->key.source_port, marks };
 	__u32 index = kept_syn_index(args);
 	struct kept_syn *kept = bpf_map_lookup_elem(&stored_syns, &index);
 	struct flow_lock *lock = flow_lock(index);
@@ -85,26 +93,26 @@ static __always_inline void kept_syn_store(const struct flow_args *args, const _
 	if (!kept || !lock || (const void *)(words + TCP_WORDS) > end)
 		return;
 	bpf_spin_lock(&lock->lock);
-	if (is_first || syn_owner_equal(&kept->owner, &owner)) {
-		kept->owner = owner;
-		kept->sequence = ((const struct tcphdr *)words)->seq;
-		kept->control = words[TCP_CONTROL_WORD];
-		/* Words behind the header are never sent. */
+	if (syn_owner_equal(&kept->owner, &owner))
+		owner.marks &= kept->owner.marks | KEPT_WHOLE;
+	kept->owner = owner;
+	kept->sequence = ((const struct tcphdr *)words)->seq;
+	kept->control = words[TCP_CONTROL_WORD];
+	/* Words behind the header are never sent. */
 #pragma clang loop unroll(disable)
-		for (int n = 0; n < KEPT_OPTION_WORDS; n++) {
-			const __be32 *word = words + TCP_WORDS + n;
+	for (int n = 0; n < KEPT_OPTION_WORDS; n++) {
+		const __be32 *word = words + TCP_WORDS + n;
 
-			barrier_var(word);
-			if ((const void *)(word + 1) > end)
-				break;
-			kept->options[n] = *word;
-		}
+		barrier_var(word);
+		if ((const void *)(word + 1) > end)
+			break;
+		kept->options[n] = *word;
 	}
 	bpf_spin_unlock(&lock->lock);
 }
 
-/* Removes the SYN of the flow that a node's packet has found last, and copies it. Returns whether there was one. */
-static __always_inline bool kept_syn_take(const struct flow_args *args, struct kept_syn *copy)
+/* Copies the SYN of the flow that a node's packet has found last, and leaves it only for a refusal. Returns whether there was one. */
+static __always_inline bool kept_syn_read(const struct flow_args *args, struct kept_syn *copy)
 {
 	struct syn_owner owner = { args->slot, args->version, args->found.destination.word[3], args->found.destination_port };
 	__u32 index = kept_syn_index(args);
@@ -118,10 +126,16 @@ static __always_inline bool kept_syn_take(const struct flow_args *args, struct k
 	is_own = syn_owner_equal(&kept->owner, &owner);
 	if (is_own) {
 		*copy = *kept;
-		kept->owner.version = 0;
+		kept->owner.marks |= KEPT_REFUSAL_ONLY;
 	}
 	bpf_spin_unlock(&lock->lock);
 	return is_own;
+}
+
+/* The same for a SYN that was kept for more than a refusal. That succeeds only once. */
+static __always_inline bool kept_syn_take(const struct flow_args *args, struct kept_syn *copy)
+{
+	return kept_syn_read(args, copy) && !(copy->owner.marks & KEPT_REFUSAL_ONLY);
 }
 
 /* Makes a kept SYN the segment that is being built. */

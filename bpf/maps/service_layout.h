@@ -131,8 +131,8 @@ struct gale_silence {
 	__u32 flows;	       /* a bit for the hash of each client address and port that sent these SYNs */
 	__u32 refused_ms;      /* when the node last refused a connection */
 	__u16 refused_service; /* the service id of that connection, plus 1; 0: the node has accepted a connection to it since */
-	__u16 zero;
-	__u32 exhausted_ms; /* when a new flow last found no source port towards the node; 0: never */
+	__u16 debt_until;      /* in units of 1,024 ms. If this is more than 32 of them ahead, first SYNs do not avoid the node */
+	__u32 exhausted_ms;    /* when a new flow last found no source port towards the node; 0: never */
 };
 
 /*

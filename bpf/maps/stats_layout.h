@@ -67,7 +67,9 @@ enum gale_reason {
 	/* dropped */
 	GALE_DROP_COOKIE = 44,	       /* a segment that does not fit a handshake that the replica makes for a client with a cookie */
 	GALE_DROP_WRITER_UNKNOWN = 45, /* first: a new flow while replicas may disagree about its node. The client repeats it */
-	GALE_REASONS = 46,
+	/* answered here */
+	GALE_ANSWERED_REFUSAL = 46, /* a node's reset or ICMP error for a SYN: another node gets that SYN */
+	GALE_REASONS = 47,
 };
 
 /* Value of reason_stats (PERCPU_ARRAY by enum gale_reason), and in block_pages (by the index in blocks). */

@@ -8,7 +8,7 @@
 #include "services/node.h"
 #include "sides/private_route.h"
 #include "sides/public_icmp.h"
-#include "flows/silence.h"
+#include "forwarding/refused_syn.h"
 #include "packets/stats.h"
 
 static __always_inline int private_exit(const struct packet *packet, __u32 reason, int verdict)
@@ -30,7 +30,7 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 	struct gale_flow *flow;
 	void *data, *end;
 	__u64 diff = 0;
-	int is_error, has_quote, nobody;
+	int is_error, has_quote, nobody, reason;
 
 	if (!settings || !packet)
 		return TC_ACT_OK;
@@ -53,8 +53,9 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	if (packet->ttl <= 1)
 		return private_exit(packet, GALE_DROP_TTL, TC_ACT_SHOT);
-	if (quoted->key.protocol == IPPROTO_TCP && icmp_is_unreachable(packet, icmp) && syn_is_retried(&quoted->key, flow))
-		return private_exit(packet, GALE_DROP_NODE_REFUSED, TC_ACT_SHOT);
+	reason = quoted->key.protocol == IPPROTO_TCP && icmp_is_unreachable(packet, icmp) ? refusal_follow(skb, flow) : 0;
+	if (reason)
+		return reason == GALE_ANSWERED_REFUSAL ? refused_syn_send(skb, packet) : private_exit(packet, reason, TC_ACT_SHOT);
 	nobody = quoted->key.protocol == IPPROTO_UDP && icmp_is_port_unreachable(packet, icmp) &&
 		 address_equal(&packet->key.source, &quoted->key.source);
 	if (translate_quote(data, end, quoted, flow, &diff) || translate_error(data, end, packet, flow, diff) ||

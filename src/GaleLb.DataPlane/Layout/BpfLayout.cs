@@ -698,6 +698,8 @@ public partial record struct GaleSilence
     [FieldOffset(20)] public uint RefusedMs;
     /// <summary>the service id of that connection, plus 1; 0: the node has accepted a connection to it since</summary>
     [FieldOffset(24)] public ushort RefusedService;
+    /// <summary>in units of 1,024 ms. If this is more than 32 of them ahead, first SYNs do not avoid the node</summary>
+    [FieldOffset(26)] public ushort DebtUntil;
     /// <summary>when a new flow last found no source port towards the node; 0: never</summary>
     [FieldOffset(28)] public uint ExhaustedMs;
 }
@@ -1240,6 +1242,8 @@ public enum GaleReason : byte
     DropCookie = 44,
     /// <summary>first: a new flow while replicas may disagree about its node. The client repeats it</summary>
     DropWriterUnknown = 45,
+    /// <summary>a node's reset or ICMP error for a SYN: another node gets that SYN</summary>
+    AnsweredRefusal = 46,
 }
 
 public static class GaleRouteLimit

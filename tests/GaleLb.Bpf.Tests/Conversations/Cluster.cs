@@ -10,7 +10,7 @@ namespace GaleLb.Bpf.Tests.Conversations;
 /// Two replicas that copy their flows. Clients' packets reach the holder of the service address, and those of nodes the holder of their
 /// source address. After a move, each replica therefore sees one direction of the older flows, as with BGP.
 /// </summary>
-internal sealed class Cluster
+internal sealed partial class Cluster
 {
     public const int SweepMs = 5_000;
 
@@ -89,13 +89,12 @@ internal sealed class Cluster
     public void Drain(int node)
     {
         Time.Note(null, $"node {node} is drained");
+        _ring = [.. Enumerable.Range(node + 1, Replica.Nodes - 1).Select(other => other % Replica.Nodes)];
         foreach (Replica replica in _replicas)
         {
-            replica.Rig.PutRing(0, NodeOfSlot);
-            replica.Rig.PutRing(1, slot => (ushort)(World.FirstSix + NodeOfSlot(slot)));
+            replica.Rig.PutRing(0, slot => (ushort)_ring[slot % _ring.Length]);
+            replica.Rig.PutRing(1, slot => (ushort)(World.FirstSix + _ring[slot % _ring.Length]));
         }
-
-        ushort NodeOfSlot(int slot) => (ushort)((node + 1 + (slot % (Replica.Nodes - 1))) % Replica.Nodes);
     }
 
     /// <inheritdoc cref="Replica.Disconnect"/>
@@ -112,7 +111,8 @@ internal sealed class Cluster
     /// arrive only if a replica has translated them. Returns null if a step fails.
     /// </summary>
     /// <param name="first">The number of the client's first byte, and likewise <paramref name="nodeFirst"/>.</param>
-    public Route? OpenWithCookie(IPEndPoint client, uint first, uint nodeFirst)
+    /// <param name="isRefused">Whether the first node refuses the SYN. If the client is told, it connects again.</param>
+    public Route? OpenWithCookie(IPEndPoint client, uint first, uint nodeFirst, bool isRefused = false)
     {
         IPEndPoint service = World.Vip(client.AddressFamily == AddressFamily.InterNetwork);
         CookieRig.SetFlooded(Holder.Rig, true);
@@ -123,6 +123,13 @@ internal sealed class Cluster
         Time.Note(client.Address, $"{Holder.Name} sends a cookie");
         if (FromClient(client, PacketBuilder.Tcp, new Segment(PacketBuilder.Ack, first, cookie + 1)) is not { } route)
             return null;
+        if (isRefused)
+        {
+            if (Refuse(route, new Segment(PacketBuilder.Syn, first - 1), byError: false).Moved is not { } moved)
+                return OpenWithCookie(client, first, nodeFirst);
+            route = moved;
+        }
+
         _shifts[client] = cookie + 1 - nodeFirst;
         return Send(route, Side.Node, new Segment(PacketBuilder.Syn | PacketBuilder.Ack, nodeFirst - 1, first), nodeFirst) ? route : null;
     }
@@ -141,7 +148,10 @@ internal sealed class Cluster
         bool acknowledges = segment.Has(PacketBuilder.Ack);
         if (left is not null && acknowledges && !IsTranslated(client, left, _ => left.Acknowledged == segment.Acknowledged))
             left = null;
-        Time.Note(client.Address, $"client's {segment} at {Holder.Name}: {(left is null ? "refused" : $"from {left.Source}")}");
+        if (left is { TcpFlags: PacketBuilder.Syn })
+            _doubted.Add((Holder, left.Destination));
+        string result = left is null ? "refused" : $"from {left.Source} to {left.Destination}";
+        Time.Note(client.Address, $"client's {segment} at {Holder.Name}: {result}");
         return left;
     }
 

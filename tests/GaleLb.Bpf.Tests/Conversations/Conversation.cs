@@ -45,10 +45,10 @@ internal abstract class Conversation(Cluster cluster, Random random, IPEndPoint 
     protected Side AnySide() => (Side)random.Next(2);
 
     /// <summary>Has a packet arrive at the next station: mostly soon, but also never, or again much later.</summary>
-    protected void Travel(Action arrive)
+    protected void Travel(Action arrive, int usualMaxMs = 30)
     {
         if (random.Next(100) >= _faultPercent)
-            Time.After(random.Next(1, 30), arrive);
+            Time.After(random.Next(1, usualMaxMs), arrive);
         if (random.Next(200) < _faultPercent)
             Time.After(random.Next(30, 3_000), arrive);
     }

@@ -3,10 +3,10 @@ using GaleLb.Bpf.Tests.Support;
 
 namespace GaleLb.Bpf.Tests.Conversations;
 
-/// <summary>Runs sessions of random conversations, moves and drains on two replicas.</summary>
+/// <summary>Runs sessions of random conversations, moves, drains and faults of nodes on two replicas.</summary>
 internal sealed class ConversationSearch(ReplicaPair pair)
 {
-    private const int Steps = 300, AtOnce = 4, EventsShown = 60;
+    private const int Steps = 300, AtOnce = 4, CrowdMax = 16, EventsShown = 60;
 
     public long Packets { get; private set; }
 
@@ -54,7 +54,7 @@ internal sealed class ConversationSearch(ReplicaPair pair)
         {
             Conversation[] going = [.. all.Where(conversation => !conversation.IsOver)];
             int draw = random.Next(200);
-            if (going.Length < AtOnce)
+            if (going.Count(conversation => conversation is not Handshake) < AtOnce)
                 all.Add(Begin(cluster, random, all.Count, isUdp: !going.Any(conversation => conversation is UdpConversation)));
             else if (draw < 5)
                 cluster.Move();
@@ -64,6 +64,8 @@ internal sealed class ConversationSearch(ReplicaPair pair)
                 cluster.Drain(random.Next(Replica.Nodes));
             else if (draw < 14)
                 cluster.Time.Pass(random.Next(5_000, 100_000));
+            else if (draw < 20)
+                FailNodes(cluster, random, all);
             else
                 going[random.Next(going.Length)].Step();
             cluster.Time.Pass(random.Next(4) == 0 ? random.Next(60) : random.Next(1_500));
@@ -72,6 +74,19 @@ internal sealed class ConversationSearch(ReplicaPair pair)
 
         cluster.Time.Pass(5 * CopyStream.PassMs);
         all.ForEach(conversation => conversation.CheckReplicas());
+    }
+
+    /// <summary>Gives some nodes a fault, and lets a crowd of clients connect meanwhile.</summary>
+    private static void FailNodes(Cluster cluster, Random random, List<Conversation> all)
+    {
+        bool ipv4 = random.Next(2) == 0;
+        for (int clients = random.Next(2, CrowdMax), faults = 1; clients > 0; clients--, faults = random.Next(8) == 0 ? 2 : 0)
+        {
+            for (; faults > 0; faults--)
+                cluster.Fail(random.Next(Replica.Nodes), (Reception)random.Next(1, 4), random.Next(20, random.Next(2) == 0 ? 300 : 5_000));
+            all.Add(new Handshake(cluster, random, World.Client(ipv4, all.Count)));
+            cluster.Time.Pass(random.Next(60));
+        }
     }
 
     private static Conversation Begin(Cluster cluster, Random random, int number, bool isUdp)

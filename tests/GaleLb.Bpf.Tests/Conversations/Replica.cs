@@ -57,6 +57,7 @@ internal sealed class Replica : IDisposable
     public void Reset(Replica other)
     {
         World.SetUp(Rig, Nodes, slot => (ushort)(slot % Nodes), flags: GaleConfigFlag.Leases);
+        Rig.AvoidNodes();
         Rig.Map("config").TryLookUp(0u, out GaleConfig config).Should().BeTrue();
         (config.SourceV4[0], config.SourceV6[0]) = (Sources[0], Sources[1]);
         FlowTimeoutOptions defaults = new();
@@ -82,11 +83,13 @@ internal sealed class Replica : IDisposable
         _clock = (0, Environment.TickCount64);
     }
 
-    /// <summary>Ages the flows by the simulated time since the last call, whatever time has really passed.</summary>
+    /// <summary>Ages the flows and the nodes' answers by the simulated time since the last call, whatever time has really passed.</summary>
     public Replica At(long nowMs)
     {
         long real = Environment.TickCount64;
-        Rig.AgeFlows(unchecked((uint)(nowMs - _clock.Simulated - (real - _clock.Real))));
+        uint milliseconds = unchecked((uint)(nowMs - _clock.Simulated - (real - _clock.Real)));
+        Rig.AgeFlows(milliseconds);
+        Rig.AgeNodes(milliseconds, World.FirstSix + Nodes);
         _clock = (nowMs, real);
         return this;
     }

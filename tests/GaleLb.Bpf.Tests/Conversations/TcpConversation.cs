@@ -5,7 +5,8 @@ using GaleLb.DataPlane.Layout;
 namespace GaleLb.Bpf.Tests.Conversations;
 
 /// <summary>
-/// A TCP connection, which may begin with a SYN cookie. Its handshake has no faults, but the service address may move before its last step.
+/// A TCP connection, which may begin with a SYN cookie. Its first node may refuse it, and the service address may move before the last step
+/// of its handshake.
 /// </summary>
 internal sealed class TcpConversation : Conversation
 {
@@ -38,10 +39,13 @@ internal sealed class TcpConversation : Conversation
     {
         _begunMs = Time.NowMs;
         uint[] first = [AnyNumber(), AnyNumber()];
-        bool hasCookie = random.Next(3) == 0;
+        bool hasCookie = random.Next(3) == 0, isRefused = random.Next(4) == 0;
+        Segment syn = new(PacketBuilder.Syn, first[0] - 1);
         Route? route = hasCookie
-            ? cluster.OpenWithCookie(client, first[0], first[1])
-            : cluster.FromClient(client, PacketBuilder.Tcp, new Segment(PacketBuilder.Syn, first[0] - 1));
+            ? cluster.OpenWithCookie(client, first[0], first[1], isRefused)
+            : cluster.FromClient(client, PacketBuilder.Tcp, syn);
+        if (isRefused && !hasCookie && route is not null)
+            route = cluster.Refuse(route, syn, byError: false).Moved ?? cluster.FromClient(client, PacketBuilder.Tcp, syn);
         Check(route is not null, KeepsItsNode, () => "the SYN reaches no node");
         _route = route!;
         _ends = [new(Time, first[0], first[1], s => Send(Side.Client, s)), new(Time, first[1], first[0], s => Send(Side.Node, s))];

@@ -128,26 +128,38 @@ public abstract class CookieFlowTests(PacketRig rig)
         client.Flow.Should().BeNull();
     }
 
-    [RootTheory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Probe_WhileTheNodeIsSilentOrRefuses_TakesTheSynToAnotherNode(bool refuses)
+    [RootFact]
+    public void Probe_WhileTheNodeIsSilent_TakesTheSynToAnotherNode()
     {
         CookieRig client = Begin();
         client.GetCookie();
         ParsedFrame first = client.Acknowledge()!;
         client.Probe()!.Destination.Should().Be(first.Destination);
         client.FromClient(Syn, First - 1, 0).Should().BeNull("a late duplicate must not begin an ordinary handshake");
-        if (refuses)
-            client.FromNode(Rst | Ack, 0, First).Should().BeNull();
-        else
-            rig.Age(600);
+        rig.Age(600);
 
         ParsedFrame second = client.Probe()!;
 
         (second.TcpFlags, second.Sequence).Should().Be((Syn, First - 1));
         second.Destination.Should().NotBe(first.Destination);
         client.Accept()!.Sequence.Should().Be(client.Cookie + 1);
+    }
+
+    [RootFact]
+    public void Refusal_WithAnotherNode_GivesItTheSynAndKeepsTheCookie()
+    {
+        CookieRig client = Begin();
+        client.GetCookie();
+        ParsedFrame first = client.Acknowledge()!;
+
+        ParsedFrame second = client.FromNode(Rst | Ack, 0, First)!;
+
+        (second.TcpFlags, second.Sequence, second.Window, second.Options).Should().Be((Syn, First - 1, first.Window, first.Options));
+        second.Destination.Address.Should().NotBe(first.Destination.Address);
+        ParsedFrame opened = client.Accept()!;
+        (opened.Destination, opened.TcpFlags, opened.Sequence).Should().Be((client.Client, Ack, client.Cookie + 1));
+        ParsedFrame data = client.FromClient(Ack, First, client.Cookie + 1, length: 10)!;
+        (data.Destination, data.Acknowledged).Should().Be((second.Destination, NodeFirst));
     }
 
     /// <summary>With Fast Open, Linux has sent data that the cookie does not acknowledge. Its empty segments follow that data.</summary>

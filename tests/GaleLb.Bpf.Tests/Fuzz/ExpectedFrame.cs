@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
 using static System.Buffers.Binary.BinaryPrimitives;
@@ -68,6 +69,19 @@ internal static class ExpectedFrame
         tcp[18..20].Clear(); // the urgent pointer
         FrameSums.MakeRight(frame);
         return frame;
+    }
+
+    /// <summary>Returns a SYN for a next hop, with the header of one that another node has got before.</summary>
+    public static byte[] MovedSyn(in GaleNextHop hop, in FiveTuple tuple, ReadOnlySpan<byte> header)
+    {
+        // Only the addresses and the link header of this frame count.
+        byte[] answer = PacketBuilder.Build(
+            new IPEndPoint(FiveTuple.Address(tuple.Destination), 0), new IPEndPoint(FiveTuple.Address(tuple.Source), 0), PacketBuilder.Tcp);
+        FrameView view = FrameView.Parse(answer);
+        byte[] moved = header.ToArray();
+        WriteUInt16BigEndian(moved, tuple.SourcePort);
+        WriteUInt16BigEndian(moved.AsSpan(2), tuple.DestinationPort);
+        return Via(hop, RepeatedSyn(answer, view, moved).AsSpan(view.L3), view.IsIpv4);
     }
 
     /// <summary>

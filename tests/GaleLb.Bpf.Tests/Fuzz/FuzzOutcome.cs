@@ -14,6 +14,7 @@ internal enum FuzzOutcome
     AnsweredEcho,
     AnsweredTooBig,
     AnsweredTimeWait,
+    AnsweredRefusal,
     ResetSent,
     UnreachableSent,
 

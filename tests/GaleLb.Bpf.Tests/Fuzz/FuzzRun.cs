@@ -102,6 +102,7 @@ internal sealed class FuzzRun
         Same(FuzzOutcome.AnsweredEcho, r => r == GaleReason.AnsweredEcho);
         Same(FuzzOutcome.AnsweredTooBig, r => r == GaleReason.AnsweredTooBig);
         Same(FuzzOutcome.AnsweredTimeWait, r => r == GaleReason.AnsweredTimeWait);
+        Same(FuzzOutcome.AnsweredRefusal, r => r == GaleReason.AnsweredRefusal);
         Same(FuzzOutcome.ResetSent, r => r == GaleReason.ResetSent);
         Same(FuzzOutcome.UnreachableSent, r => r == GaleReason.UnreachableSent);
 

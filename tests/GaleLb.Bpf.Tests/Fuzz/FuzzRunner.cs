@@ -76,6 +76,7 @@ internal sealed class FuzzRunner(PacketRig rig, FuzzOptions options)
         FuzzOutcome.AnsweredEcho => "pings answered",
         FuzzOutcome.AnsweredTooBig => "too big",
         FuzzOutcome.AnsweredTimeWait => "SYNs repeated",
+        FuzzOutcome.AnsweredRefusal => "refused SYNs moved",
         FuzzOutcome.LeftToTc => "left to TC",
         FuzzOutcome.ResetSent => "reset",
         _ => "unreachable",

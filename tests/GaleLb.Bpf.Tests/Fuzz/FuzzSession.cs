@@ -112,11 +112,20 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         FiveTuple client = make.NewTuple(ipv4, PacketBuilder.Tcp, _run.World.PortOf((ForwardingMode)_random.Next(3), vip));
         for (int n = 0; n < 3; n++)
         {
-            Feed(GaleObject.XdpPublic, make.Opening(client, PacketBuilder.Syn));
+            uint start = (uint)_random.NextInt64();
+            Feed(GaleObject.XdpPublic, make.Segment(client, PacketBuilder.Syn, start, 0, hasData: _random.Next(4) == 0));
             if (_random.Next(2) == 0)
+            {
                 Happen(new FuzzInput("", [], LaterMs: LaterMs));
-            else if (_run.Checker.Find(client) is not null)
-                Feed(GaleObject.TcPrivate, make.Transport(Answer(client), PacketBuilder.Ack | 0x04));
+                continue;
+            }
+
+            for (int refusals = _random.Next(1, 5); refusals > 0 && _run.Checker.Find(client) is not null; refusals--)
+            {
+                uint acknowledged = start + (_random.Next(8) == 0 ? 2u : 1);
+                byte[] reset = make.Segment(Answer(client), PacketBuilder.Rst | PacketBuilder.Ack, 0, acknowledged, hasData: false);
+                Feed(GaleObject.TcPrivate, _random.Next(4) == 0 ? _mutator!.Mutate(reset) : reset);
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 using GaleLb.Bpf.Tests.Support;
+using static System.Buffers.Binary.BinaryPrimitives;
 using static GaleLb.Bpf.Tests.Fuzz.InvariantException;
 
 namespace GaleLb.Bpf.Tests.Fuzz;
@@ -59,6 +60,12 @@ internal sealed partial class PacketChecker
         if (outcome is FuzzOutcome.Passed or FuzzOutcome.Dropped)
             return outcome;
         Check(!IsMalformed(view, before.Length), "malformed is dropped", "lengths contradict each other or the frame");
+        if (answers && IsSynForNode(before, after) && (view.TcpFlags & RstFlag) != 0)
+        {
+            Check((view.TcpFlags & PacketBuilder.Ack) != 0, "only its own refusal moves a SYN", "the reset acknowledges nothing");
+            return CheckMovedSyn(client, answer, ReadUInt32BigEndian(before[(view.L4 + 8)..]) - 1, after);
+        }
+
         if (!answers)
             answers = TryLearn(view.Tuple, after, out client);
         Check(answers, "only a flow's packets return", $"{view.Tuple}");
@@ -155,6 +162,13 @@ internal sealed partial class PacketChecker
             NoteRefusal(client);
         if (outcome is FuzzOutcome.Passed or FuzzOutcome.Dropped)
             return outcome;
+        if (IsSynForNode(before, after))
+        {
+            bool isUnreachable = view.IsIpv4 ? type == 3 && before[view.L4 + 1] != 4 : type == 1;
+            Check(isUnreachable, "only its own refusal moves a SYN", $"an error of type {type}");
+            return CheckMovedSyn(client, quoted, ReadUInt32BigEndian(before[(quoteL4 + 4)..]), after);
+        }
+
         Check(view.Ttl > 1, "TTL", "returned on its last hop");
         FiveTuple back = client.Turned;
         CheckTranslatedError(before, view, ExpectedFrame.Untagged(before, view), after, LinkHeader, back, client, quoteL4,

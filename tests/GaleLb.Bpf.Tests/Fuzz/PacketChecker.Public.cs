@@ -137,8 +137,8 @@ internal sealed partial class PacketChecker
 
         if (view.Fragment != FragmentKind.None)
             CheckFragmentId(view, FragmentIdOf(after[now.L3..], view));
-        if (opens && view.Fragment != FragmentKind.Later && _keptSyns.ContainsKey(view.Tuple))
-            _keptSyns[view.Tuple] = after.Slice(now.L4, now.TcpHeader).ToArray();
+        if (opens && view.Fragment != FragmentKind.Later && view.Protocol == PacketBuilder.Tcp)
+            NoteSyn(view.Tuple, after, now, moves: 0);
         return FuzzOutcome.ForwardedL4;
     }
 

@@ -82,14 +82,9 @@ internal sealed class CookieRig(PacketRig rig, IPEndPoint client)
     }
 
     /// <summary>Returns what leaves the replica; null if the segment is dropped or passed.</summary>
-    public ParsedFrame? FromClient(byte flags, uint sequence, uint acknowledged, int length = 0, ushort window = 500, string options = "")
-    {
-        ParsedFrame? left = Run(
-            GaleObject.XdpPublic, Build(client, Vip, Tcp, flags, new byte[length], 64, sequence, acknowledged, Bytes(options), window));
-        if (left is { TcpFlags: Syn })
-            AtNode = left;
-        return left;
-    }
+    public ParsedFrame? FromClient(
+        byte flags, uint sequence, uint acknowledged, int length = 0, ushort window = 500, string options = "") =>
+        Run(GaleObject.XdpPublic, Build(client, Vip, Tcp, flags, new byte[length], 64, sequence, acknowledged, Bytes(options), window));
 
     /// <inheritdoc cref="FromClient"/>
     public ParsedFrame? FromNode(byte flags, uint sequence, uint acknowledged, int length = 0, ushort window = 500, string options = "") =>
@@ -106,6 +101,8 @@ internal sealed class CookieRig(PacketRig rig, IPEndPoint client)
             return null;
         ParsedFrame left = ParsedFrame.From(after);
         left.ChecksumsRight.Should().BeTrue();
+        if (left.TcpFlags == Syn && !left.Destination.Equals(client))
+            AtNode = left;
         return left;
     }
 }

@@ -31,7 +31,8 @@ public sealed class HeaderlessPacketRig() : PacketRig(PublicHook.Tc, new GaleOpt
         // An answer to the node keeps its headers. A packet to a client has an empty Ethernet header, which the kernel fills in.
         if (left[0] >> 4 is 4 or 6)
             return (verdict, [.. source, .. destination, .. type, .. left]);
-        left[..TypeAt].Should().OnlyContain(b => b == 0, "the kernel fills the addresses in");
-        return (verdict, [.. destination, .. source, .. left[TypeAt..]]);
+        // A SYN for another node has the addresses of its next hop.
+        bool hasAddresses = left.AsSpan(0, TypeAt).ContainsAnyExcept((byte)0);
+        return (verdict, hasAddresses ? left : [.. destination, .. source, .. left[TypeAt..]]);
     }
 }

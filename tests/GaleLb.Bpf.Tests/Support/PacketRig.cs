@@ -19,6 +19,7 @@ public partial class PacketRig : IDisposable
     private const int MacsAt = 8;
     private const int TagsAt = 22;
     private const long ClockGrainMs = 10;
+    private const int DebtTickShift = 10, DebtTicks = 120;
 
     private static readonly string[] Hashes =
     [
@@ -44,7 +45,8 @@ public partial class PacketRig : IDisposable
     private readonly FloodTable? _floods;
     private readonly BpfMappedArray? _floodMemory;
     private long _ranAt = long.MaxValue - ClockGrainMs;
-    private bool _ignoresWaits;
+    private uint _agedMs;
+    private bool _ignoresWaits, _avoidsNodes;
 
     /// <summary>Creates the rig as a class fixture. Without root, it remains empty, because the tests are skipped.</summary>
     public PacketRig()
@@ -131,6 +133,10 @@ public partial class PacketRig : IDisposable
 
     public BpfProgram Program(string name) => _programs[name];
 
+    /// <summary>
+    /// Clears the maps. Most tests leave SYNs unanswered, and their nodes must not depend on the speed of the machine. So all nodes get a
+    /// debt, with which first SYNs avoid none of them.
+    /// </summary>
     public void Reset()
     {
         foreach (string name in Hashes)
@@ -144,7 +150,8 @@ public partial class PacketRig : IDisposable
             memory.Bytes.Clear();
         _flowNodeMemory!.Bytes.Clear();
         _datagramMemory!.Bytes.Clear();
-        _silenceMemory!.Bytes.Clear();
+        MemoryMarshal.Cast<byte, GaleSilence>(_silenceMemory!.Bytes)
+            .Fill(new GaleSilence { DebtUntil = (ushort)((Environment.TickCount64 >> DebtTickShift) + DebtTicks) });
         _nodePorts!.Bytes.Clear();
         _storedSyns!.Bytes.Clear();
         _closings!.Bytes.Clear();
@@ -154,7 +161,14 @@ public partial class PacketRig : IDisposable
         foreach ((string name, string key) in _touched)
             _maps[name].UpdateBytes(Convert.FromHexString(key), new byte[_maps[name].UserValueSize]);
         _touched.Clear();
-        _ignoresWaits = false;
+        (_ignoresWaits, _avoidsNodes) = (false, false);
+    }
+
+    /// <summary>Until the next <see cref="Reset"/>, first SYNs avoid nodes as in a replica that has just started.</summary>
+    public void AvoidNodes()
+    {
+        _silenceMemory!.Bytes.Clear();
+        _avoidsNodes = true;
     }
 
     /// <summary>Applies the map entries and the elapsed time of a step.</summary>
@@ -198,16 +212,25 @@ public partial class PacketRig : IDisposable
             ports.OverrunMs -= milliseconds;
         }
 
-        for (int node = 0; node < _silenceMemory!.Count; node++)
+        AgeNodes(milliseconds, _silenceMemory!.Count);
+    }
+
+    /// <summary>The same only for the answers of the nodes below an index.</summary>
+    public void AgeNodes(uint milliseconds, int nodes)
+    {
+        uint ticks = ((_agedMs + milliseconds) >> DebtTickShift) - (_agedMs >> DebtTickShift);
+        _agedMs += milliseconds;
+        foreach (ref GaleSilence silence in MemoryMarshal.Cast<byte, GaleSilence>(_silenceMemory!.Bytes)[..nodes])
         {
-            ref GaleSilence silence = ref Silence(node);
-            if (silence == default)
+            if (silence is { Clients: 0, AnsweredMs: 0, RefusedMs: 0 })
                 continue;
             if (silence.AnsweredMs != 0)
                 silence.AnsweredMs -= milliseconds; // 0: never
             silence.SinceMs -= milliseconds;
             silence.AskedMs -= milliseconds;
             silence.RefusedMs -= milliseconds;
+            if (_avoidsNodes && silence.DebtUntil != 0)
+                silence.DebtUntil -= (ushort)ticks;
         }
     }
 
@@ -283,6 +306,8 @@ public partial class PacketRig : IDisposable
         TestRunResult result = _programs[inTc ? GaleObject.TcPublic : program].TestRun(frame, after, context, flags: flags);
         _ranAt = Environment.TickCount64;
         after = after[..result.DataLength];
+        if (program == GaleObject.TcPrivate && IsForThirdParty(frame, after))
+            return (result.ReturnValue, WithOuterTag(after));
         if (!inTc)
             return (result.ReturnValue, after);
         uint verdict = Verdict.AsXdp(result.ReturnValue);
@@ -427,15 +452,27 @@ public partial class PacketRig : IDisposable
             _touched.Add((content.Map!, content.Key!));
     }
 
+    /// <summary>Whether a node's frame has got the MAC address of neither its sender nor its receiver.</summary>
+    private static bool IsForThirdParty(ReadOnlySpan<byte> came, ReadOnlySpan<byte> left) =>
+        !left[..6].SequenceEqual(came[..6]) && !left[..6].SequenceEqual(came[6..12]);
+
     /// <summary>
-    /// Converts the result of TC to the frame that XDP would return. It adds the outermost VLAN tag, which TC keeps outside the frame and
-    /// BPF_PROG_TEST_RUN does not return, according to the next hop with the destination MAC address. It also adds the padding of a reset,
-    /// which the driver adds in TC.
+    /// Converts the result of TC to the frame that XDP would return. It adds the outermost VLAN tag, and the padding of a reset, which the
+    /// driver adds in TC.
     /// </summary>
     private byte[] AsXdp(ReadOnlySpan<byte> came, byte[] left)
     {
         if (left.AsSpan(0, 6).SequenceEqual(came[6..12]))
             return left.Length < EthernetMin ? [.. left, .. new byte[Math.Max(0, Math.Min(EthernetMin, came.Length) - left.Length)]] : left;
+        return WithOuterTag(left);
+    }
+
+    /// <summary>
+    /// Adds the outermost VLAN tag of the next hop with the frame's MAC addresses. TC keeps it outside the frame, and BPF_PROG_TEST_RUN
+    /// does not return it.
+    /// </summary>
+    private byte[] WithOuterTag(byte[] left)
+    {
         foreach (uint node in HopPlaces)
         {
             _maps["next_hops"].TryLookUp(node, out GaleNextHop hop);
