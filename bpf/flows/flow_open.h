@@ -434,7 +434,7 @@ static __always_inline bool syn_may_avoid_node(const struct flow_opening *openin
  * The body of flow_open.
  * Reads opening->packet, service, half_open, flow, node_index and moves, and args->key, slot, version, port_index and has_cookie as
  * flow_find has left them. Writes the result to opening->flow, and its position to args->slot, version and port_index. Overwrites
- * opening->node_index, moves and is_kept, args->search, and what source_choose writes.
+ * opening->node_index, moves, half_open and is_kept, args->search, and what source_choose writes.
  */
 __attribute__((noinline)) int flow_open_global(void)
 {
@@ -469,6 +469,7 @@ __attribute__((noinline)) int flow_open_global(void)
 			break;
 		open_at(opening, other_node(other), 1);
 	}
+	opening->half_open = 0; /* the flow is a new one, also if it replaces another */
 	/* A dead machine does not answer ARP either. Without this, only the checks would remove it. */
 	if (unlikely(result == GALE_DROP_UNRESOLVED) && opening->packet.key.protocol == IPPROTO_TCP)
 		silence_note_syn_global(opening->flow.node_index);

@@ -43,23 +43,25 @@ static __always_inline __u16 inherited_port_mark(const struct flow_opening *open
 
 /*
  * Keeps the SYN that has arrived. Its flow was found last.
- * Reads the parsed packet, opening->packet and flow, and args->key, slot, version, port_index and search.was_closed.
+ * Reads the parsed packet, opening->packet, flow and half_open, and args->key, slot, version, port_index and search.was_closed.
  */
 __attribute__((noinline)) int syn_keep_global(struct public_md *ctx)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct flow_opening *opening = flow_opening();
+	bool is_first;
 	__u16 marks;
 
 	if (!packet || !args || !opening)
 		return 0;
 	marks = inherited_port_mark(opening, args);
+	is_first = !opening->half_open || !marks;
 	if (packet->ip_length == length_before_data(packet) && segment_can_replace(packet))
 		marks |= KEPT_WHOLE;
 	if (!public_pull(ctx, packet->l4_offset + packet->tcp_data_offset))
-		kept_syn_store(args, (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK), (void *)(long)ctx->data_end,
-			       marks);
+		kept_syn_store(args, (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK), (void *)(long)ctx->data_end, marks,
+			       is_first);
 	return 0;
 }
 

@@ -79,34 +79,38 @@ static __always_inline bool syn_owner_equal(const struct syn_owner *a, const str
 }
 
 /*
- * Keeps the header of a client's SYN, whose flow was found last. It must be readable up to end. If it replaces an earlier SYN of the same
- * flow that could be taken, this one can be taken too.
+ * Keeps the header of a client's SYN, whose flow was found last. It must be readable up to end. Unless is_first, this only replaces an
+ * earlier SYN of the same flow. If that one could be taken, this one can be taken too.
  */
-static __always_inline void kept_syn_store(const struct flow_args *args, const __be32 *words, const void *end, __u16 marks)
+static __always_inline void kept_syn_store(const struct flow_args *args, const __be32 *words, const void *end, __u16 marks, bool is_first)
 {
 	struct syn_owner owner = { args->slot, args->version, args->key.source.word[3], args->key.source_port, marks };
 	__u32 index = kept_syn_index(args);
 	struct kept_syn *kept = bpf_map_lookup_elem(&stored_syns, &index);
 	struct flow_lock *lock = flow_lock(index);
+	bool is_own;
 
 	barrier_var(words);
 	if (!kept || !lock || (const void *)(words + TCP_WORDS) > end)
 		return;
 	bpf_spin_lock(&lock->lock);
-	if (syn_owner_equal(&kept->owner, &owner))
+	is_own = syn_owner_equal(&kept->owner, &owner);
+	if (is_own)
 		owner.marks &= kept->owner.marks | KEPT_WHOLE;
-	kept->owner = owner;
-	kept->sequence = ((const struct tcphdr *)words)->seq;
-	kept->control = words[TCP_CONTROL_WORD];
-	/* Words behind the header are never sent. */
+	if (is_first || is_own) {
+		kept->owner = owner;
+		kept->sequence = ((const struct tcphdr *)words)->seq;
+		kept->control = words[TCP_CONTROL_WORD];
+		/* Words behind the header are never sent. */
 #pragma clang loop unroll(disable)
-	for (int n = 0; n < KEPT_OPTION_WORDS; n++) {
-		const __be32 *word = words + TCP_WORDS + n;
+		for (int n = 0; n < KEPT_OPTION_WORDS; n++) {
+			const __be32 *word = words + TCP_WORDS + n;
 
-		barrier_var(word);
-		if ((const void *)(word + 1) > end)
-			break;
-		kept->options[n] = *word;
+			barrier_var(word);
+			if ((const void *)(word + 1) > end)
+				break;
+			kept->options[n] = *word;
+		}
 	}
 	bpf_spin_unlock(&lock->lock);
 }

@@ -158,7 +158,7 @@ __attribute__((noinline)) int refused_syn_write(struct __sk_buff *skb)
 		return 0;
 	if (!args || !opening)
 		return 0;
-	kept_syn_store(args, segment->words, segment->words + SEGMENT_WORDS, inherited_port_mark(opening, args) | KEPT_WHOLE);
+	kept_syn_store(args, segment->words, segment->words + SEGMENT_WORDS, inherited_port_mark(opening, args) | KEPT_WHOLE, true);
 	flow = &opening->flow;
 	segment->key.source = flow->source;
 	segment->key.destination = flow->destination;

@@ -96,6 +96,16 @@ public abstract class RefusedSynTests(PacketRig rig, PublicHook hook)
     }).Should().Be((0, true));
 
     [RootFact]
+    public void Refusal_OfASynThatHasLeftASilentNode_GoesToTheThird() => Observe(rig, syns =>
+    {
+        IPEndPoint client = syns.ClientOf(0);
+        ParsedFrame? first = syns.FromClient(client, Syn);
+        syns.Pass(1_000);
+        ParsedFrame? second = syns.FromClient(client, Syn);
+        return new[] { NodeOf(first), NodeOf(second), NodeOf(syns.Refuse(second)) };
+    }).Should().BeEquivalentTo([0, 1, 2]);
+
+    [RootFact]
     public void Refusal_WithFullNodes_GoesToOneWithRoomOrWaits()
     {
         (int?[] nodes, ParsedFrame? last, long[] open) = Observe(
