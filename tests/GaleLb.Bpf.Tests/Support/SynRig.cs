@@ -93,7 +93,12 @@ internal sealed class SynRig
 
     public ParsedFrame? Accept(ParsedFrame? atNode) => Answer(atNode, Syn | Ack);
 
-    public ParsedFrame? Refuse(ParsedFrame? atNode) => Answer(atNode, Rst | Ack);
+    /// <summary>Takes more than a tick, so that the error of the clock cannot put a refusal before its SYN.</summary>
+    public ParsedFrame? Refuse(ParsedFrame? atNode)
+    {
+        Pass(12);
+        return Answer(atNode, Rst | Ack);
+    }
 
     /// <summary>Lets all nodes refuse a SYN. Returns these, and the frame that the last refusal has become.</summary>
     public (int[] Nodes, ParsedFrame? Last) RefuseAll(ParsedFrame? atNode)
