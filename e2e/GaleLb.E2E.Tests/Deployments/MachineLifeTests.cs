@@ -105,7 +105,7 @@ public sealed class MachineLifeTests
 
     private static string[] Names(IEnumerable<NodeMachine> machines) => [.. machines.Select(machine => machine.Name)];
 
-    /// <summary>The first crash lasts until the node's own check has failed. The second ends before that.</summary>
+    /// <summary>Each crash counts as one failure, whether further checks fail after the node has left or not.</summary>
     private static async Task CrashAsync(ReadmeCluster cluster, NodeMachine crashing, NodeMachine[] others)
     {
         foreach (var (fails, outage) in new[] { (1, SlowCheck), (2, TimeSpan.Zero) })

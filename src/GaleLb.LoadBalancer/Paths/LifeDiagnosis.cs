@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Runtime.InteropServices;
+using GaleLb.DataPlane.Probes;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.State;
@@ -24,7 +25,7 @@ internal sealed class LifeDiagnosis(ITableSource tables, IStateSource store, Tim
 
     private const int NeighboursMax = 3;
 
-    /// <summary>Returns the nodes that answer, and those of which this replica cannot tell.</summary>
+    /// <summary>Returns the nodes that answer, those whose refusals cost no client, and those of which this replica cannot tell.</summary>
     public async Task<IReadOnlySet<string>> FindAnsweringAsync(IEnumerable<string> nodes, CancellationToken stop)
     {
         ForwardingTable current = tables.View.Table;
@@ -52,31 +53,61 @@ internal sealed class LifeDiagnosis(ITableSource tables, IStateSource store, Tim
         // A change of the writer ends all connections. So only the service's check decides about a server that restarts.
         if (services.Any(service => service.Definition.Scheduler == Scheduler.First))
             targets = [.. targets.Select(target => target with { AliveIfRefused = true, RepeatsAfterError = true })];
-        IEnumerable<Target> others = NeighboursOf(current, rings, node).Concat(StandbysOf(current, cluster, services)).Take(EndpointsMax);
-        Task<bool> own = AnyAnswersAsync(targets, stop), neighbours = AnyAnswersAsync(others, stop);
+        Server[] others = [.. NeighboursOf(current, rings, node), .. StandbysOf(current, cluster, services)];
+        Task<ProbeAnswer[]> connecting = Task.WhenAll(targets.Select(target => ConnectAsync(target, stop)));
+        Task<bool> isCompared = AnyAnswersAsync(others.SelectMany(other => TargetsOf(other.Services, other.Node)).Take(EndpointsMax), stop);
+        ProbeAnswer[] own = await connecting;
+        if (own.Any(targets[0].Passes))
+            return true;
+        bool isLeftToChecks = own.All(answer => answer == ProbeAnswer.Refused)
+            && services.All(service => ProbedServices.ChecksClientPort(service, node.Port));
+        if (isLeftToChecks && await AreClientsTakenOverAsync(current, rings, node, stop))
+            return true;
         // If no other node answers either, the cause may be a firewall, the network or a general overload. This replica cannot tell then.
-        return await own || !await neighbours;
+        return !await isCompared;
     }
 
-    private async Task<bool> AnyAnswersAsync(IEnumerable<Target> targets, CancellationToken stop) =>
-        (await Task.WhenAll(targets.Select(target => AnswersAsync(target, stop)))).Contains(true);
+    /// <summary>Whether each service of a node has another one in its ring that accepts the SYNs which the node refuses with L4.</summary>
+    private async Task<bool> AreClientsTakenOverAsync(ForwardingTable current, RingRow[] rings, NodeRow node, CancellationToken stop)
+    {
+        IEnumerable<Task<bool>> services =
+            from ring in rings
+            let alike = NeighboursOf(current, [ring], node).Where(other => other.Node.Address.AddressFamily == node.Address.AddressFamily)
+            from service in ServicesOf(current, [ring]).DistinctBy(row => row.Name, StringComparer.Ordinal)
+            select AnyAnswersAsync(alike.SelectMany(other => TargetsOf([service], other.Node)), stop);
+        return !(await Task.WhenAll(services)).Contains(false);
+    }
 
-    /// <summary>The endpoints of other nodes for the services that they share with this one.</summary>
-    private static IEnumerable<Target> NeighboursOf(ForwardingTable current, RingRow[] rings, NodeRow node)
+    private Task<bool> AnyAnswersAsync(IEnumerable<Target> targets, CancellationToken stop) =>
+        AnyAsync(targets.Select(async target => target.Passes(await ConnectAsync(target, stop))));
+
+    /// <summary>Does not wait for a silent node once another one has answered.</summary>
+    private static async Task<bool> AnyAsync(IEnumerable<Task<bool>> probes)
+    {
+        await foreach (Task<bool> probe in Task.WhenEach(probes))
+        {
+            if (await probe)
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Some other nodes, with the services that they share with this one.</summary>
+    private static IEnumerable<Server> NeighboursOf(ForwardingTable current, RingRow[] rings, NodeRow node)
     {
         IEnumerable<NodeIndex> NeighboursIn(RingRow ring) => ring.Slots.Where(i => i != node.Index).Distinct().Take(NeighboursMax);
         HashSet<NodeIndex> others = [.. rings.SelectMany(NeighboursIn).Take(NeighboursMax)];
-        return current.Nodes.Where(n => others.Contains(n.Index)).SelectMany(n => TargetsOf(ServicesOf(current, RingsOf(rings, n)), n));
+        return current.Nodes.Where(n => others.Contains(n.Index)).Select(n => new Server(n, ServicesOf(current, RingsOf(rings, n))));
     }
 
-    /// <summary>The endpoints of the nodes that are in no ring of these services, but would take over, such as backup nodes.</summary>
-    private static IEnumerable<Target> StandbysOf(ForwardingTable current, ClusterState cluster, ServiceRecord[] services) =>
+    /// <summary>The nodes that are in no ring of these services, but would take over, such as backup nodes.</summary>
+    private static IEnumerable<Server> StandbysOf(ForwardingTable current, ClusterState cluster, ServiceRecord[] services) =>
         from service in services
         let rows = current.Services.Where(row => row.Name == service.Name).ToArray()
         from standby in NodesOutsideRing(cluster, service)
         from node in current.Nodes.Where(row => row.Name == standby.Name).Present()
-        from target in TargetsOf(rows, node)
-        select target;
+        select new Server(node, rows);
 
     private static IEnumerable<NodeRecord> NodesOutsideRing(ClusterState cluster, ServiceRecord service) =>
         cluster.Nodes.Values.Where(other => service.CanServe(other) && !service.HasInRing(other)).Take(NeighboursMax);
@@ -103,24 +134,25 @@ internal sealed class LifeDiagnosis(ITableSource tables, IStateSource store, Tim
         return [.. targets.Distinct().Take(EndpointsMax)];
     }
 
-    private async Task<bool> AnswersAsync(Target target, CancellationToken stop)
+    private async Task<ProbeAnswer> ConnectAsync(Target target, CancellationToken stop)
     {
         Task timeout = Task.Delay(Timeout, time, stop);
         if (!target.RepeatsAfterError)
-            return await AcceptsAsync(target, timeout, stop);
+            return await PathProber.ConnectAsync(target.Endpoint, timeout, stop);
         Task repetition = Task.Delay(Repetition, time, stop);
-        if (await AcceptsAsync(target, timeout, stop))
-            return true;
-        if (timeout.IsCompleted)
-            return false;
+        ProbeAnswer first = await PathProber.ConnectAsync(target.Endpoint, timeout, stop);
+        if (target.Passes(first) || timeout.IsCompleted)
+            return first;
         await repetition;
         // The attempt has its own time, because this process may have been delayed.
-        return await AcceptsAsync(target, Task.Delay(Timeout - Repetition, time, stop), stop);
+        return await PathProber.ConnectAsync(target.Endpoint, Task.Delay(Timeout - Repetition, time, stop), stop);
     }
 
-    private static async Task<bool> AcceptsAsync(Target target, Task timeout, CancellationToken stop) =>
-        PathPolicy.Passes(await PathProber.ConnectAsync(target.Endpoint, timeout, stop), target.AliveIfRefused);
+    private readonly record struct Server(NodeRow Node, ServiceRow[] Services);
 
     /// <param name="RepeatsAfterError">Whether a second SYN also follows an error, which a router sends while a link is down.</param>
-    private readonly record struct Target(IPEndPoint Endpoint, bool AliveIfRefused, bool RepeatsAfterError = false);
+    private readonly record struct Target(IPEndPoint Endpoint, bool AliveIfRefused, bool RepeatsAfterError = false)
+    {
+        public bool Passes(ProbeAnswer answer) => PathPolicy.Passes(answer, AliveIfRefused);
+    }
 }

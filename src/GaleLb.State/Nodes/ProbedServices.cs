@@ -35,6 +35,11 @@ public static class ProbedServices
     internal static NodeRecord AsReturned(NodeRecord node) =>
         node with { Phase = NodePhase.Routable, Draining = false, WeightOverride = NodeDescription.WeightDefault };
 
+    /// <summary>Whether the check of a service goes to the port of its clients, so that it notices when a node refuses them.</summary>
+    /// <param name="nodePort">As in <see cref="ServiceDefinition.PortOn"/>.</param>
+    public static bool ChecksClientPort(ServiceRecord service, ushort nodePort) =>
+        service.Definition.EffectiveCheck is { } check && (check.Port == 0 || check.Port == service.Forwarded.PortOn(nodePort));
+
     /// <summary>Whether a replica may connect to the nodes of a service.</summary>
     public static bool AllowsConnections(ServiceRecord service) => service.Definition is { Protocol: Protocol.Tcp, Probes: true };
 }

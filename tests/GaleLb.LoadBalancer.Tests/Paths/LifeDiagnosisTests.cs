@@ -7,12 +7,15 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Paths;
 
 /// <summary>Connects to sockets of this process, on addresses of the loopback interface.</summary>
 public sealed class LifeDiagnosisTests : IDisposable
 {
+    private static readonly IPAddress Address = IPAddress.Parse("192.0.2.1");
+
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
 
     public LifeDiagnosisTests() => _listener.Start();
@@ -22,16 +25,48 @@ public sealed class LifeDiagnosisTests : IDisposable
     public void Dispose() => _listener.Dispose();
 
     [Theory]
-    [InlineData(ForwardingMode.L4, "listening")]
-    [InlineData(ForwardingMode.L3, "listening, refusing")]
-    [InlineData(ForwardingMode.L2, "listening, refusing")]
-    public async Task FindAnswering_ByMode_TakesARefusalForAnAnswerWhereTheServiceMayListenElsewhere(ForwardingMode mode, string expected)
+    [InlineData(ForwardingMode.L3)]
+    [InlineData(ForwardingMode.L2)]
+    public async Task FindAnswering_ServiceMayListenElsewhere_TakesARefusalForAnAnswer(ForwardingMode mode)
     {
-        LifeDiagnosis probe = ProbeOf(Table(mode, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2")));
+        await using NodeSide side = WithStandby(Scheduler.Maglev, "127.0.0.1", service => service with { Forwarding = mode });
 
-        IReadOnlySet<string> answering = await probe.FindAnsweringAsync(["listening", "refusing"], CancellationToken.None);
+        (await ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None)).Should().Equal("active");
+    }
 
-        string.Join(", ", answering.Order(StringComparer.Ordinal)).Should().Be(expected);
+    [Theory]
+    [InlineData("nothing", true)]
+    [InlineData("hash", true)]
+    [InlineData("persistence", true)]
+    [InlineData("check at the port", true)]
+    [InlineData("check elsewhere", false)]
+    [InlineData("backup", false)]
+    public async Task FindAnswering_NodeRefusesWithL4_StaysIfItsRingTakesTheClientsAndACheckNotices(string special, bool answers)
+    {
+        await using NodeSide side = WithStandby(Scheduler.Maglev, "127.0.0.1", service => special switch
+        {
+            "hash" => service with { BackupNodes = [], Hash = HashPolicy.Source },
+            "persistence" => service with { BackupNodes = [], Persistence = Persistence.None with { TimeMs = 60_000 } },
+            "check at the port" => service with { BackupNodes = [], HealthCheck = new() { Port = Port } },
+            "check elsewhere" => service with { BackupNodes = [], HealthCheck = new() { Port = 9 } },
+            "backup" => service,
+            _ => service with { BackupNodes = [] },
+        });
+
+        (await ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None)).Contains("active").Should().Be(answers);
+    }
+
+    [Fact]
+    public async Task FindAnswering_AllNodesOfTheRingRefuse_TheyMakeWayForABackup()
+    {
+        await using NodeSide side = WithStandby(Scheduler.Maglev, "127.0.0.1");
+        Route(side, "second", "127.0.0.3");
+
+        (await ProbeOf(side).FindAnsweringAsync(["active", "second"], CancellationToken.None)).Should().BeEmpty();
+
+        using TcpListener restarted = new(IPAddress.Parse("127.0.0.3"), Port);
+        restarted.Start();
+        (await ProbeOf(side).FindAnsweringAsync(["active", "second"], CancellationToken.None)).Should().HaveCount(2);
     }
 
     [Fact]
@@ -55,8 +90,8 @@ public sealed class LifeDiagnosisTests : IDisposable
     [Fact]
     public async Task FindAnswering_NodeAlsoServesUdp_TakesARefusalForAnAnswer()
     {
-        ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
-        ServiceRow dns = table.Services[0].With(d => d with { Name = "dns", Protocol = Protocol.Udp }) with { Id = new ServiceId(2) };
+        ForwardingTable table = TableWithLoneNode(Port);
+        ServiceRow dns = table.Services[0].With(d => d with { Name = "dns", Protocol = Protocol.Udp }) with { Id = new ServiceId(3) };
         LifeDiagnosis probe = ProbeOf(table with { Services = table.Services.Add(dns) });
 
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Should().BeEquivalentTo("refusing");
@@ -88,14 +123,14 @@ public sealed class LifeDiagnosisTests : IDisposable
     [InlineData(8, 0, true, false)]
     [InlineData(9, 0, true, true)]
     [InlineData(9, 0, false, false)]
-    [InlineData(2, 1, true, true)]
+    [InlineData(3, 1, true, true)]
     public async Task FindAnswering_NotAllPortsOfTheNodeAreTried_TakesARefusalForAnAnswer(
         int services, int furtherPorts, bool areOfTheNode, bool answers)
     {
-        ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
-        ServiceRow other = (table.Services[0] with { Ring = new RingId(areOfTheNode ? 1u : 2u) })
+        ForwardingTable table = TableWithLoneNode(Port);
+        ServiceRow other = (table.Services[0] with { Ring = new RingId(areOfTheNode ? 1u : 3u) })
             .With(d => d with { LastPort = (ushort)(Port + furtherPorts) });
-        LifeDiagnosis probe = ProbeOf(table with { Services = [table.Services[0], .. Enumerable.Repeat(other, services - 1)] });
+        LifeDiagnosis probe = ProbeOf(table with { Services = [.. table.Services, .. Enumerable.Repeat(other, services - 2)] });
 
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Contains("refusing").Should().Be(answers);
     }
@@ -140,28 +175,42 @@ public sealed class LifeDiagnosisTests : IDisposable
         new(Given.Table(() => ForwardingTableBuilder.Derive(side.State)), Given.State(() => side.State), side.Time);
 
     /// <summary>Returns a cluster whose service uses the node "active" at 127.0.0.2, and has a backup node.</summary>
-    private NodeSide WithStandby(Scheduler scheduler, string standby)
+    private NodeSide WithStandby(Scheduler scheduler, string standby, Func<ServiceDefinition, ServiceDefinition>? change = null)
     {
         NodeSide side = new();
         side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        side.Apply(new ReplaceService(new("default", [], Port, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, Port)
+        ServiceDefinition service = new("default", [Address], Port, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, Port)
         {
             Scheduler = scheduler,
             BackupNodes = ["standby"],
-        }));
-        foreach ((string name, string address) in new[] { ("active", "127.0.0.2"), ("standby", standby) })
-        {
-            side.Apply(new NodeRegister(name, LogIndex.Zero, NodeSide.Heartbeat(name, address).Description, Serving: true));
-            side.Route(name);
-        }
-
+        };
+        side.Apply(new ReplaceService(change?.Invoke(service) ?? service));
+        Route(side, "active", "127.0.0.2");
+        Route(side, "standby", standby);
         return side;
+    }
+
+    private static void Route(NodeSide side, string name, string address)
+    {
+        side.Apply(new NodeRegister(name, LogIndex.Zero, NodeSide.Heartbeat(name, address).Description, Serving: true));
+        side.Route(name);
+    }
+
+    /// <summary>A table in which the node "refusing" shares one service with the node "listening", and is alone in another.</summary>
+    internal static ForwardingTable TableWithLoneNode(ushort port)
+    {
+        ForwardingTable table = TableOf(port, ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
+        return table with
+        {
+            Services = table.Services.Add(ServiceRows.Tcp(2, "lone", null, port, port, ring: 2)),
+            Rings = table.Rings.Add(new RingRow(new RingId(2), [new NodeIndex(1)])),
+        };
     }
 
     private ForwardingTable Table(ForwardingMode mode, params (string Name, string Address)[] nodes) => TableOf(Port, mode, nodes);
 
     /// <summary>A table with one TCP service and these nodes.</summary>
-    internal static ForwardingTable TableOf(ushort port, ForwardingMode mode, params (string Name, string Address)[] nodes) => new(
+    private static ForwardingTable TableOf(ushort port, ForwardingMode mode, params (string Name, string Address)[] nodes) => new(
         new LogIndex(1),
         [ServiceRows.Tcp(1, "web", null, port, port, ring: 1).With(d => d with { Forwarding = mode })],
         [new RingRow(new RingId(1), [.. nodes.Select((_, index) => new NodeIndex((ushort)index))])],

@@ -25,7 +25,7 @@ public sealed class UnansweredNodeMonitorTests
     {
         using TcpListener service = new(IPAddress.Loopback, 0);
         service.Start();
-        ForwardingTable table = LifeDiagnosisTests.TableOf((ushort)((IPEndPoint)service.LocalEndpoint).Port, ForwardingMode.L4, Nodes);
+        ForwardingTable table = LifeDiagnosisTests.TableWithLoneNode((ushort)((IPEndPoint)service.LocalEndpoint).Port);
         await using NodeSide side = new();
         await side.RunAsync(4, Nodes);
         side.Replica.Membership = new Membership(
@@ -49,7 +49,7 @@ public sealed class UnansweredNodeMonitorTests
     {
         using TcpListener service = new(IPAddress.Loopback, 0);
         service.Start();
-        ForwardingTable table = LifeDiagnosisTests.TableOf((ushort)((IPEndPoint)service.LocalEndpoint).Port, ForwardingMode.L4, Nodes);
+        ForwardingTable table = LifeDiagnosisTests.TableWithLoneNode((ushort)((IPEndPoint)service.LocalEndpoint).Port);
         await using PeerDouble peer = await PeerDouble.StartAsync(new MemberId(0x22));
         await using NodeSide side = await NodeSide.LinkedToAsync(peer);
         await using UnansweredNodeMonitor monitor = Reporting(side, table);
