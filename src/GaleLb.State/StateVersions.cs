@@ -229,6 +229,9 @@ public static class StateVersions
     /// <summary>All replicas vote early after a leader has fallen silent. Those of earlier releases would refuse.</summary>
     public const uint EarlyElections = 12;
 
+    /// <summary>A node that refuses connections can leave the rings without a failure.</summary>
+    public const uint RefusingNodes = 12;
+
     /// <summary>What operators get with each version above the floor, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [

@@ -49,6 +49,37 @@ public sealed class BypassTests(BypassFixture fixture, ITestOutputHelper output)
             (await site.AnswersAsync()).Should().OnlyContain(answer => answer == null);
         });
 
+    /// <summary>The check of gale-node always passes here, so only the probes on the clients' path can tell.</summary>
+    [RootTheory]
+    [InlineData("l2")]
+    [InlineData("l3")]
+    public Task Servers_AtTheServiceAddressEndInTurn_EachLeavesUntilItIsBack(string mode) =>
+        Fixture.WithSiteAsync($"restarts-{mode}", $"mode={mode} agent={mode} other=1", async site =>
+        {
+            await site.RunAsync("serve node $vip; serve other $vip");
+            await site.WaitForSuccessAsync();
+            await site.WaitForAllNodesAsync();
+            await using var clients = site.StartClients();
+            await site.ShouldStayAsync();
+            var before = await Cluster.Api(1).CatchUpAsync();
+
+            foreach (var (machine, name, remaining) in new[] { ("node", site.Node, site.Other), ("other", site.Other, site.Node) })
+            {
+                var fails = (await Cluster.Api(1).NodeAsync(name))!.Fails;
+                await site.RunAsync($"stop {machine} http");
+                await site.WaitForRingAsync(remaining);
+                await site.WaitForSuccessAsync();
+                await clients.ContinueAsync(20);
+                await site.RunAsync($"serve {machine} $vip");
+                await site.WaitForAllNodesAsync();
+
+                (await Cluster.Api(1).EventsAsync(before)).Where(e => e.Subject == name).Select(e => e.Kind)
+                    .Should().ContainInOrder("node_down", "node_returned", "node_routable")
+                    .And.ContainSingle(kind => kind == "node_down", "it returns only when its server accepts");
+                (await Cluster.Api(1).NodeAsync(name))!.Fails.Should().Be(fails, "a restart is no failure");
+            }
+        });
+
     [RootFact]
     public Task Standby_WhoseSourceAddressIsBlocked_IsNamedWithoutAnyClient() => Fixture.WithSiteAsync("standby", "other=1", async site =>
     {

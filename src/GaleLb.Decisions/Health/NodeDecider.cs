@@ -132,6 +132,8 @@ internal sealed class NodeDecider(LeaderView view, PendingChecks checks, SparedN
         {
             FailureEvidence.Answer => new NodeFailureConfirmed(record.Name, record.LastChange),
             FailureEvidence.Unreachable => new NodeUnreachable(record.Name, record.LastChange, reason),
+            _ when reason == DownReason.Unanswered && probes.MayBeRestarting(record, logTimeNow) =>
+                new NodeRefusing(record.Name, record.LastChange),
             _ => new NodeDown(record.Name, record.LastChange, reason),
         };
     }

@@ -183,7 +183,10 @@ public sealed class NodeHealthEvaluator
     }
 
     /// <inheritdoc cref="NodeProbes.Unanswered"/>
-    public ImmutableArray<string> Unanswered(IEnumerable<string> nodes) => _probes.Unanswered(nodes);
+    public ImmutableArray<string> Unanswered(IEnumerable<string> nodes, bool haveRefused = false) => _probes.Unanswered(nodes, haveRefused);
+
+    /// <inheritdoc cref="NodeProbes.HasRefused"/>
+    public bool HasRefused(NodeRecord record) => _probes.HasRefused(record);
 
     /// <inheritdoc cref="NodeProbes.FindNodesToProbe"/>
     public ImmutableArray<NodeRecord> FindNodesToProbe(LogTime logTimeNow, TimeSpan now) => _probes.FindNodesToProbe(logTimeNow, now);

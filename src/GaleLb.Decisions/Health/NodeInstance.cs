@@ -55,6 +55,9 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     /// </summary>
     public bool IsUnanswered { get; private set; }
 
+    /// <summary>Whether its machine refused the connections when it last became unanswered.</summary>
+    public bool HasRefused { get; private set; }
+
     /// <summary>
     /// Whether clients could not connect, and its status has been SERVING ever since. A pass of the replicas' checks then counts once per
     /// interval, as a heartbeat does.
@@ -96,9 +99,10 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     }
 
     /// <summary>Records that no replica can connect to its services.</summary>
-    public void NoteUnanswered()
+    public void NoteUnanswered(bool hasRefused = false)
     {
         IsUnanswered = true;
+        HasRefused = hasRefused;
         IsDoubted = true;
         HasReportedFailure = false;
         RestartPasses();

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.State;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
@@ -16,8 +17,9 @@ internal sealed class NodeProbes(LeaderView view)
     /// checks_timeout, with the same guards. A node stays if one of its services would have no other node left, or if it has left all rings
     /// meanwhile.
     /// </summary>
+    /// <param name="haveRefused">Whether their machines refuse the connections, and are not silent.</param>
     /// <returns>The nodes that are to leave.</returns>
-    public ImmutableArray<string> Unanswered(IEnumerable<string> nodes)
+    public ImmutableArray<string> Unanswered(IEnumerable<string> nodes, bool haveRefused)
     {
         ImmutableArray<string>.Builder leaving = ImmutableArray.CreateBuilder<string>();
         foreach (string name in nodes)
@@ -30,7 +32,7 @@ internal sealed class NodeProbes(LeaderView view)
             if (!getsConnections || IsIndispensable(record))
                 continue;
 
-            process.NoteUnanswered();
+            process.NoteUnanswered(haveRefused);
             view.Enqueue(tracker);
             leaving.Add(name);
         }
@@ -56,9 +58,12 @@ internal sealed class NodeProbes(LeaderView view)
         view.Enqueue(tracker);
     }
 
+    /// <summary>Whether a node has left because it refused connections. A further refusal then does not show that it is back.</summary>
+    public bool HasRefused(NodeRecord record) => view.ProcessOf(record) is { HasRefused: true };
+
     private bool CouldReturn(NodeRecord record, TimeSpan now)
     {
-        if (record.IsStatic || record is { IsSuspect: false, DownReason: not DownReason.Unanswered })
+        if (record is { IsSuspect: false, DownReason: not DownReason.Unanswered } || (record.IsStatic && !AwaitsClientPath(record)))
             return false;
         NodeInstance process = view[record.Name].Registered(record.Instance, now);
         // A node that is down stops being unanswered with its next heartbeat, and waits for a connection from then on.
@@ -110,7 +115,31 @@ internal sealed class NodeProbes(LeaderView view)
     {
         if (record.DownReason != DownReason.Unanswered)
             return false;
-        return record.IsStatic ? process.Passes < 2 : !tracker.IsReached && AwaitsConnection(record, process, process.Last!);
+        if (record.IsStatic)
+            return process.Passes < 2 || (!tracker.IsReached && AwaitsClientPath(record));
+        return !tracker.IsReached && AwaitsConnection(record, process, process.Last!);
+    }
+
+    /// <summary>
+    /// Whether a static node needs a connection of a replica, because it has refused clients of L2 or L3 at a port that no check uses.
+    /// </summary>
+    private bool AwaitsClientPath(NodeRecord record)
+    {
+        if (record.IsSuspect || !HasRefused(record))
+            return false;
+        ServiceRecord[] services = ProbedServices.OfUnanswered(view.State, record);
+        return services.All(service => view.HasOtherNode(service, record)) && services.Where(ProbedServices.AllowsConnections).Any(
+            service => service.Forwarded.Forwarding != ForwardingMode.L4 && !ProbedServices.ChecksClientPort(service, nodePort: 0));
+    }
+
+    /// <summary>
+    /// Whether the server of an unanswered node may only be restarting. One that ends again so soon after its return keeps failing.
+    /// </summary>
+    public bool MayBeRestarting(NodeRecord record, LogTime logTimeNow)
+    {
+        if (view.State.StateVersion < StateVersions.RefusingNodes || record.Phase != NodePhase.Routable)
+            return false;
+        return HasRefused(record) && logTimeNow.Since(record.PhaseSince) >= view.Settings.ChecksTimeoutMs;
     }
 
     /// <summary>Whether a service has only this node and others to which no replica can connect.</summary>

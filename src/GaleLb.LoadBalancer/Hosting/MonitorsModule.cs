@@ -18,7 +18,8 @@ internal sealed class MonitorsModule : IAsyncDisposable
     public MonitorsModule(ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, NodesModule nodes, PathWatcher? paths)
     {
         (IReplica replica, StateStore store, TimeProvider time) = (context.Replica, context.Store, context.Time);
-        LifeDiagnosis inUse = new(plane.Tables, store, time);
+        PathProber prober = new(plane.DataPlane.Paths, time);
+        LifeDiagnosis inUse = new(plane.Tables, store, prober, time);
         FailedNodeDiagnosis failed = new(plane.Tables, store, new PortProber(plane.DataPlane, time), paths?.Suspects);
         ConnectSurvey connects = new(context.Network, inUse, failed, time, context.Log<ConnectSurvey>());
         Unanswered = new UnansweredNodeMonitor(

@@ -17,7 +17,8 @@ internal sealed class FailedNodeDiagnosis(ITableSource tables, IStateSource stor
     private const int ComparedMax = 3;
 
     /// <summary>A suspect is unreachable if none of its services seems to work, and the same probe reaches a healthy node.</summary>
-    public async Task<ILookup<NodeReach, string>> RunAsync(string[] names, CancellationToken stop)
+    /// <param name="haveRefused">The nodes that have left because they refused connections.</param>
+    public async Task<ILookup<NodeReach, string>> RunAsync(string[] names, ICollection<string> haveRefused, CancellationToken stop)
     {
         ClusterState cluster = store.State;
         ILookup<string, ServiceRow> rows = tables.View.Table.Services.ToLookup(row => row.Name, StringComparer.Ordinal);
@@ -31,7 +32,7 @@ internal sealed class FailedNodeDiagnosis(ITableSource tables, IStateSource stor
 
         async Task<NodeReach> ConcludeAsync(ProbedNode node, PortState[] first)
         {
-            if (node.IsReached(first))
+            if (node.IsReached(first, haveRefused.Contains(node.Record.Name)))
                 return NodeReach.Reached;
             if (!node.Record.IsSuspect || node.MayWork(first))
                 return NodeReach.Unknown;

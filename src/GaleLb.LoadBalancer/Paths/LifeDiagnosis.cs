@@ -12,8 +12,20 @@ using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Paths;
 
+/// <summary>What one replica finds about a node that has not answered clients.</summary>
+internal enum Life
+{
+    /// <summary>The node answers, or its refusals cost no client, or this replica cannot rule out a fault elsewhere.</summary>
+    Stays,
+
+    /// <summary>Only a probe on the clients' path could tell, and this replica cannot send one.</summary>
+    Undecided,
+    Refuses,
+    Silent,
+}
+
 /// <summary>Finds out whether nodes that have not answered clients are alive. The leader asks all replicas for that at once.</summary>
-internal sealed class LifeDiagnosis(ITableSource tables, IStateSource store, TimeProvider time)
+internal sealed class LifeDiagnosis(ITableSource tables, IStateSource store, PathProber prober, TimeProvider time)
 {
     private static readonly TimeSpan Timeout = PathProber.ConnectTimeout;
 
@@ -25,47 +37,74 @@ internal sealed class LifeDiagnosis(ITableSource tables, IStateSource store, Tim
 
     private const int NeighboursMax = 3;
 
-    /// <summary>Returns the nodes that answer, those whose refusals cost no client, and those of which this replica cannot tell.</summary>
-    public async Task<IReadOnlySet<string>> FindAnsweringAsync(IEnumerable<string> nodes, CancellationToken stop)
+    public async Task<ILookup<Life, string>> RunAsync(IEnumerable<string> nodes, CancellationToken stop)
     {
         ForwardingTable current = tables.View.Table;
         string[] names = [.. nodes.Distinct(StringComparer.Ordinal)];
-        bool[] answers = await Task.WhenAll(names.Select(name => AnswersAsync(current, name, stop)));
-        return names.Where((_, index) => answers[index]).ToHashSet(StringComparer.Ordinal);
+        Life[] found = await Task.WhenAll(names.Select(name => ExamineAsync(current, name, stop)));
+        return names.Zip(found).ToLookup(pair => pair.Second, pair => pair.First);
     }
 
-    private async Task<bool> AnswersAsync(ForwardingTable current, string name, CancellationToken stop)
+    private async Task<Life> ExamineAsync(ForwardingTable current, string name, CancellationToken stop)
     {
         NodeRow? node = current.Nodes.Where(n => n.Name == name).Present().FirstOrDefault();
         if (node is null)
-            return true;
+            return Life.Stays;
         RingRow[] rings = [.. RingsOf(current.Rings, node)];
         ServiceRow[] served = ServicesOf(current, rings);
         ImmutableArray<Target> targets = TargetsOf(served, node);
         if (targets.IsEmpty)
-            return true;
+            return Life.Stays;
         ClusterState cluster = store.State;
         IEnumerable<string> serviceNames = served.Select(row => row.Name).Distinct();
         ServiceRecord[] services = [.. serviceNames.Select(cluster.FindService).OfType<ServiceRecord>()];
         // The node may still work for a service that allows no probes.
         if (services.Any(service => !service.Definition.Probes))
-            return true;
+            return Life.Stays;
         // A change of the writer ends all connections. So only the service's check decides about a server that restarts.
-        if (services.Any(service => service.Definition.Scheduler == Scheduler.First))
+        bool isWriter = services.Any(service => service.Definition.Scheduler == Scheduler.First);
+        if (isWriter)
             targets = [.. targets.Select(target => target with { AliveIfRefused = true, RepeatsAfterError = true })];
         Server[] others = [.. NeighboursOf(current, rings, node), .. StandbysOf(current, cluster, services)];
         Task<ProbeAnswer[]> connecting = Task.WhenAll(targets.Select(target => ConnectAsync(target, stop)));
+        // If no other node answers either, the cause may be a firewall, the network or a general overload. This replica cannot tell then.
         Task<bool> isCompared = AnyAnswersAsync(others.SelectMany(other => TargetsOf(other.Services, other.Node)).Take(EndpointsMax), stop);
         ProbeAnswer[] own = await connecting;
-        if (own.Any(targets[0].Passes))
-            return true;
-        bool isLeftToChecks = own.All(answer => answer == ProbeAnswer.Refused)
-            && services.All(service => ProbedServices.ChecksClientPort(service, node.Port));
-        if (isLeftToChecks && await AreClientsTakenOverAsync(current, rings, node, stop))
-            return true;
-        // If no other node answers either, the cause may be a firewall, the network or a general overload. This replica cannot tell then.
-        return !await isCompared;
+        if (isWriter || HasUntriedPorts(served) || own.Any(answer => answer != ProbeAnswer.Refused))
+            return own.Any(targets[0].Passes) || !await isCompared ? Life.Stays : Life.Silent;
+        if (served.Any(IsDirect))
+            return await ExamineClientPathAsync(new Server(node, served), others);
+        bool isLeftToChecks = services.All(service => ProbedServices.ChecksClientPort(service, node.Port))
+            && await AreClientsTakenOverAsync(current, rings, node, stop);
+        return isLeftToChecks || !await isCompared ? Life.Stays : Life.Refuses;
     }
+
+    /// <summary>Decides about a node of L2 or L3 that refuses at its own address. Its servers may listen only at those of services.</summary>
+    private async Task<Life> ExamineClientPathAsync(Server server, Server[] others)
+    {
+        ServiceRow[] direct = Array.FindAll(server.Services, IsDirect);
+        ProbeAnswer[] own = await Task.WhenAll(direct.Select(service => ProbeLikeAClientAsync(service, server.Node)));
+        if (own.Any(answer => answer is ProbeAnswer.Accepted or ProbeAnswer.Silent))
+            return Life.Stays;
+        IEnumerable<string> refused = direct.Where((_, index) => own[index] == ProbeAnswer.Refused).Select(service => service.Name);
+        if (direct.Select(service => service.Name).Except(refused, StringComparer.Ordinal).Any())
+            return Life.Undecided;
+        // The firewalls of the nodes may refuse the replicas, and admit the clients.
+        var compared = others.SelectMany(other => other.Services.Where(IsDirect).Select(service => (service, other.Node)));
+        IEnumerable<Task<bool>> accepted =
+            compared.Take(EndpointsMax).Select(async one => await ProbeLikeAClientAsync(one.service, one.Node) == ProbeAnswer.Accepted);
+        return await AnyAsync(accepted) ? Life.Refuses : Life.Stays;
+    }
+
+    private async Task<ProbeAnswer> ProbeLikeAClientAsync(ServiceRow service, NodeRow node) =>
+        prober.ClientProbesOf(service, PathProber.DirectProbeOf(service, node)) is [var probe]
+            ? (await prober.SendAsync(probe)).Answer
+            : ProbeAnswer.Unknown;
+
+    private static bool IsDirect(ServiceRow service) => service.Forwarding != ForwardingMode.L4;
+
+    /// <summary>Whether a node may work at a port that gets no connection: one of UDP, of a range, or of a further service.</summary>
+    private static bool HasUntriedPorts(ServiceRow[] served) => served.Length > EndpointsMax || served.Any(PathPolicy.MayRefuse);
 
     /// <summary>Whether each service of a node has another one in its ring that accepts the SYNs which the node refuses with L4.</summary>
     private async Task<bool> AreClientsTakenOverAsync(ForwardingTable current, RingRow[] rings, NodeRow node, CancellationToken stop)
@@ -122,13 +161,11 @@ internal sealed class LifeDiagnosis(ITableSource tables, IStateSource store, Tim
         rings.Where(r => MemoryMarshal.Cast<NodeIndex, ushort>(r.Slots.AsSpan()).Contains(node.Index.Value));
 
     /// <summary>
-    /// The endpoints to connect to. In L2 and L3, the service may listen on its own address only, and in a range on some of the ports only.
-    /// Services that are not checked, such as those of UDP, may work as well. In these cases, a refused connection shows that the machine
-    /// is alive.
+    /// The endpoints to connect to. With L2 and L3 or untried ports, a refusal there shows only that the machine is alive.
     /// </summary>
     private static ImmutableArray<Target> TargetsOf(ServiceRow[] served, NodeRow node)
     {
-        bool aliveIfRefused = served.Length > EndpointsMax || served.Any(PathPolicy.MayRefuseAtNode);
+        bool aliveIfRefused = HasUntriedPorts(served) || served.Any(IsDirect);
         IEnumerable<Target> targets = served.Where(s => s.Protocol == Protocol.Tcp)
             .Select(s => new Target(new IPEndPoint(node.Address, s.PortAt(node, s.Port)), aliveIfRefused));
         return [.. targets.Distinct().Take(EndpointsMax)];

@@ -22,8 +22,11 @@ internal sealed class PathProber(IPathObserver? observer, TimeProvider time)
     {
         NodePlace place = node.Place!;
         NodeRow row = new(place.Index, place.Generation, node.Name, place.Address, node.ForwardedPort, NodeFlows.Keep);
-        return new NodeProbe(row.Index, row.Address, service.PortAt(row, service.Port));
+        return DirectProbeOf(service, row);
     }
+
+    public static NodeProbe DirectProbeOf(ServiceRow service, NodeRow node) =>
+        new(node.Index, node.Address, service.PortAt(node, service.Port));
 
     /// <summary>Returns the probes that take the clients' path instead.</summary>
     public ImmutableArray<NodeProbe> ClientProbesOf(ServiceRow service, NodeProbe direct)

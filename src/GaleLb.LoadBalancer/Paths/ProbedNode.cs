@@ -27,11 +27,13 @@ internal sealed record ProbedNode(NodeRecord Record, ServiceRow[] Services, bool
     }
 
     /// <summary>Whether the node works. A refusal brings an unanswered node back only where no server need listen.</summary>
-    public bool IsReached(PortState[] found)
+    /// <param name="hasRefused">Whether it has left for refusals on the clients' path. Its server must then accept a probe.</param>
+    public bool IsReached(PortState[] found, bool hasRefused = false)
     {
         if (found.Contains(PortState.Open))
             return true;
-        return !Record.IsSuspect && Services.Where((_, index) => found[index] == PortState.Closed).Any(PathPolicy.MayRefuseAtNode);
+        Func<ServiceRow, bool> mayRefuse = hasRefused ? PathPolicy.MayRefuse : PathPolicy.MayRefuseAtNode;
+        return !Record.IsSuspect && Services.Where((_, index) => found[index] == PortState.Closed).Any(mayRefuse);
     }
 
     /// <summary>Whether a suspect without an open port may serve clients all the same.</summary>

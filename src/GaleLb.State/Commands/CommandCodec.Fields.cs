@@ -41,6 +41,7 @@ public static partial class CommandCodec
             when codec.StateVersion >= StateVersions.UnreachableSuspects => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeClosedPorts when codec.StateVersion >= StateVersions.ClosedPorts => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeSpared when codec.StateVersion >= StateVersions.SafeDefaults => Decision(ref codec, kind, (NodeDecision?)value),
+        CommandKind.NodeRefusing when codec.StateVersion >= StateVersions.RefusingNodes => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
         CommandKind.PlaceEmptied when codec.StateVersion >= StateVersions.GracefulChanges =>
             PlaceEmptied.Fields(ref codec, (PlaceEmptied?)value),
@@ -137,6 +138,7 @@ public static partial class CommandCodec
             CommandKind.NodeClosedPorts => new NodeClosedPorts(
                 node, seen, codec.Texts(((NodeClosedPorts?)value)?.Services, NodeDescription.ServicesMax)),
             CommandKind.NodeSpared => new NodeSpared(node, seen, codec.Texts(((NodeSpared?)value)?.Services, NodeDescription.ServicesMax)),
+            CommandKind.NodeRefusing => new NodeRefusing(node, seen),
             CommandKind.NodeFlowsRefused => new NodeFlowsRefused(node, seen),
             CommandKind.NodeFailsReset => new NodeFailsReset(node, seen),
             CommandKind.NodeForget => new NodeForget(node, seen),

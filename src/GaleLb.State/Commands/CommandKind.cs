@@ -174,6 +174,9 @@ public enum CommandKind : byte
     /// <summary>Requires state version 12.</summary>
     NodeSpared = 111,
 
+    /// <summary>Requires state version 12.</summary>
+    NodeRefusing = 112,
+
     /// <summary>Requires members that support state version 12.</summary>
     FoundCluster = 120,
 }

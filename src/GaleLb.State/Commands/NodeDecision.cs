@@ -44,6 +44,12 @@ public sealed record NodeFailureConfirmed(string Node, LogIndex Seen) : NodeDeci
 public sealed record NodeUnreachable(string Node, LogIndex Seen, DownReason Reason) : NodeDecision(CommandKind.NodeUnreachable, Node, Seen);
 
 /// <summary>
+/// Like <see cref="NodeDown"/> with <see cref="DownReason.Unanswered"/>, for a node whose machine refuses connections. Its server may only
+/// be restarting, so this counts as no failure.
+/// </summary>
+public sealed record NodeRefusing(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeRefusing, Node, Seen);
+
+/// <summary>
 /// Like <see cref="NodeDown"/> with <see cref="DownReason.Timeout"/>, for a node that some services need. If the guards let it go, it
 /// leaves only its other services, and becomes <see cref="NodeRecord.IsSpared"/>.
 /// </summary>

@@ -24,6 +24,7 @@ internal static class HealthRules
             NodeSuspectCleared => Clear(t, node),
             NodeDown down => TakeDown(t, node, down.Reason, FailureEvidence.Silence),
             NodeUnreachable unreachable => TakeDown(t, node, unreachable.Reason, FailureEvidence.Unreachable),
+            NodeRefusing => TakeDownRefusing(t, node),
             NodeSpared spared => Spare(t, node, spared.Services),
             NodeFailureConfirmed when node.Phase == NodePhase.Down && t.State.StateVersion >= StateVersions.CurrentReasons =>
                 StayDown(t, node),
@@ -106,6 +107,17 @@ internal static class HealthRules
         return reason is DownReason.Timeout or DownReason.NotServing or DownReason.Unanswered
             ? Fail(t, node, reason, evidence)
             : Leave(t, node, reason);
+    }
+
+    private static CommandAnswer TakeDownRefusing(Transition t, NodeRecord node)
+    {
+        if (node.Phase != NodePhase.Routable)
+            return WrongPhase(t, node);
+        if (EjectionGuard.Hold(t.State, node, t.Now, FailureEvidence.Silence) is not null)
+            return Fail(t, node, DownReason.Unanswered, FailureEvidence.Silence);
+        if (node.InRing && !node.IsSuspect)
+            RememberEjection(t, node.Name);
+        return Leave(t, node, DownReason.Unanswered);
     }
 
     /// <summary>Takes a silent node out of all services but those that need it. The guards decide first, as if it left.</summary>

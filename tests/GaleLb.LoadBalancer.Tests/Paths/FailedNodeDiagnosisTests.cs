@@ -68,6 +68,18 @@ public sealed class FailedNodeDiagnosisTests
     }
 
     [Theory]
+    [InlineData("l2", "Closed", NodeReach.Unknown)]
+    [InlineData("l2", "Open", NodeReach.Reached)]
+    [InlineData("range", "Closed", NodeReach.Reached)]
+    public async Task Run_NodeHasLeftForRefusals_MustAcceptAProbe(string service, string found, NodeReach expected)
+    {
+        await using NodeSide side = Start(service);
+        _ports.Finds = (_, _) => Enum.Parse<PortState>(found);
+
+        (await _ports.DiagnosisOf(side).RunAsync(["down"], ["down"], CancellationToken.None)).Single().Key.Should().Be(expected);
+    }
+
+    [Theory]
     [InlineData("Open Quiet", "Reached")]
     [InlineData("Closed Quiet", "Unknown")]
     public async Task Run_OutageOfAllNodesEndsAfterTheFirstProbes_KeepsTheSuspect(string later, string expected)
@@ -115,7 +127,7 @@ public sealed class FailedNodeDiagnosisTests
     {
         await using NodeSide side = Start("udp");
 
-        await _ports.DiagnosisOf(side).RunAsync(["suspect", "healthy", "removed"], CancellationToken.None);
+        await _ports.DiagnosisOf(side).RunAsync(["suspect", "healthy", "removed"], [], CancellationToken.None);
 
         _ports.Probed.Should().Equal("suspect");
     }
@@ -165,7 +177,7 @@ public sealed class FailedNodeDiagnosisTests
         await using NodeSide side = Start(service);
         _ports.Finds = (_, _) => Enum.Parse<PortState>(found);
 
-        var ports = await _ports.DiagnosisOf(side).TryPortsAsync(["suspect", "healthy", "down", "removed"], CancellationToken.None);
+        var ports = await _ports.DiagnosisOf(side).TryPortsAsync(["suspect", "healthy", "down", "removed"], [], CancellationToken.None);
 
         ports.Select(port => (port.Node, port.Service, port.IsOpen))
             .Should().Equal(isOpen is { } known ? [("suspect", service, known)] : []);
@@ -194,7 +206,7 @@ public sealed class FailedNodeDiagnosisTests
         Enum.Parse<PortState>(states.Split(' ')[Array.IndexOf(services.Split(' '), service)]);
 
     private async Task<NodeReach> RunAsync(NodeSide side, string node, SuspectTraffic? clients = null) =>
-        (await _ports.DiagnosisOf(side, clients).RunAsync([node], CancellationToken.None)).Single().Key;
+        (await _ports.DiagnosisOf(side, clients).RunAsync([node], [], CancellationToken.None)).Single().Key;
 
     private static NodeSide Start(string services, string healthy = "10.0.0.3", DownReason suspicion = DownReason.Timeout)
     {

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using GaleLb.DataPlane.Probes;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
@@ -25,13 +26,39 @@ public sealed class LifeDiagnosisTests : IDisposable
     public void Dispose() => _listener.Dispose();
 
     [Theory]
-    [InlineData(ForwardingMode.L3)]
-    [InlineData(ForwardingMode.L2)]
-    public async Task FindAnswering_ServiceMayListenElsewhere_TakesARefusalForAnAnswer(ForwardingMode mode)
+    [InlineData(ForwardingMode.L2, ProbeAnswer.Refused, ProbeAnswer.Accepted, "Refuses")]
+    [InlineData(ForwardingMode.L3, ProbeAnswer.Refused, ProbeAnswer.Accepted, "Refuses")]
+    [InlineData(ForwardingMode.L2, ProbeAnswer.Accepted, ProbeAnswer.Accepted, "Stays")]
+    [InlineData(ForwardingMode.L2, ProbeAnswer.Silent, ProbeAnswer.Accepted, "Stays")]
+    [InlineData(ForwardingMode.L2, ProbeAnswer.Refused, ProbeAnswer.Refused, "Stays")]
+    [InlineData(ForwardingMode.L2, ProbeAnswer.Unknown, ProbeAnswer.Accepted, "Undecided")]
+    public async Task Run_DirectNodeRefusesAtItsOwnAddress_TheClientsPathDecides(
+        ForwardingMode mode, ProbeAnswer own, ProbeAnswer other, string expected)
     {
-        await using NodeSide side = WithStandby(Scheduler.Maglev, "127.0.0.1", service => service with { Forwarding = mode });
+        await using NodeSide side = WithStandby(Scheduler.Maglev, "127.0.0.3", service => service with { Forwarding = mode });
+        await using WatchedPaths paths = new();
+        paths.Answers = probe => probe.Node == side.Node("active").Place!.Index ? own : other;
 
-        (await ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None)).Should().Equal("active");
+        (await ProbeOf(side, paths).RunAsync(["active"], CancellationToken.None)).Single().Key.Should().Be(Enum.Parse<Life>(expected));
+        paths.Sent.Should().OnlyContain(probe => Address.Equals(probe.ServiceAddress) && probe.IsTunneled == (mode == ForwardingMode.L3));
+    }
+
+    [Theory]
+    [InlineData("writer")]
+    [InlineData("range")]
+    [InlineData("listening")]
+    public async Task Run_DirectNodeMayStillWork_GetsNoProbeOnTheClientsPath(string why)
+    {
+        await using NodeSide side = WithStandby(
+            why == "writer" ? Scheduler.First : Scheduler.Maglev, "127.0.0.1",
+            service => service with { Forwarding = ForwardingMode.L2, LastPort = (ushort)(Port + (why == "range" ? 1 : 0)) });
+        await using WatchedPaths paths = new();
+        using TcpListener server = new(IPAddress.Parse("127.0.0.2"), Port);
+        if (why == "listening")
+            server.Start();
+
+        (await FindStayingAsync(ProbeOf(side, paths), ["active"])).Should().Equal("active");
+        paths.Sent.Should().BeEmpty();
     }
 
     [Theory]
@@ -41,7 +68,7 @@ public sealed class LifeDiagnosisTests : IDisposable
     [InlineData("check at the port", true)]
     [InlineData("check elsewhere", false)]
     [InlineData("backup", false)]
-    public async Task FindAnswering_NodeRefusesWithL4_StaysIfItsRingTakesTheClientsAndACheckNotices(string special, bool answers)
+    public async Task Run_NodeRefusesWithL4_StaysIfItsRingTakesTheClientsAndACheckNotices(string special, bool answers)
     {
         await using NodeSide side = WithStandby(Scheduler.Maglev, "127.0.0.1", service => special switch
         {
@@ -53,55 +80,55 @@ public sealed class LifeDiagnosisTests : IDisposable
             _ => service with { BackupNodes = [] },
         });
 
-        (await ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None)).Contains("active").Should().Be(answers);
+        (await FindStayingAsync(ProbeOf(side), ["active"])).Contains("active").Should().Be(answers);
     }
 
     [Fact]
-    public async Task FindAnswering_AllNodesOfTheRingRefuse_TheyMakeWayForABackup()
+    public async Task Run_AllNodesOfTheRingRefuse_TheyMakeWayForABackup()
     {
         await using NodeSide side = WithStandby(Scheduler.Maglev, "127.0.0.1");
         Route(side, "second", "127.0.0.3");
 
-        (await ProbeOf(side).FindAnsweringAsync(["active", "second"], CancellationToken.None)).Should().BeEmpty();
+        (await FindStayingAsync(ProbeOf(side), ["active", "second"])).Should().BeEmpty();
 
         using TcpListener restarted = new(IPAddress.Parse("127.0.0.3"), Port);
         restarted.Start();
-        (await ProbeOf(side).FindAnsweringAsync(["active", "second"], CancellationToken.None)).Should().HaveCount(2);
+        (await FindStayingAsync(ProbeOf(side), ["active", "second"])).Should().HaveCount(2);
     }
 
     [Fact]
-    public async Task FindAnswering_NodeUnknownOrWithoutTcp_IsGivenTheBenefitOfTheDoubt()
+    public async Task Run_NodeUnknownOrWithoutTcp_IsGivenTheBenefitOfTheDoubt()
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("node", "127.0.0.2"));
         LifeDiagnosis probe = ProbeOf(table.With(d => d with { Protocol = Protocol.Udp }));
 
-        (await probe.FindAnsweringAsync(["node", "unknown"], CancellationToken.None)).Should().BeEquivalentTo("node", "unknown");
+        (await FindStayingAsync(probe, ["node", "unknown"])).Should().BeEquivalentTo("node", "unknown");
     }
 
     /// <summary>A firewall on the replica, or on all nodes, may admit clients' packets only.</summary>
     [Fact]
-    public async Task FindAnswering_NoOtherNodeAnswersEither_IsUndecided()
+    public async Task Run_NoOtherNodeAnswersEither_IsUndecided()
     {
         LifeDiagnosis probe = ProbeOf(Table(ForwardingMode.L4, ("one", "127.0.0.2"), ("two", "127.0.0.3")));
 
-        (await probe.FindAnsweringAsync(["one", "two"], CancellationToken.None)).Should().BeEquivalentTo("one", "two");
+        (await FindStayingAsync(probe, ["one", "two"])).Should().BeEquivalentTo("one", "two");
     }
 
     [Fact]
-    public async Task FindAnswering_NodeAlsoServesUdp_TakesARefusalForAnAnswer()
+    public async Task Run_NodeAlsoServesUdp_TakesARefusalForAnAnswer()
     {
         ForwardingTable table = TableWithLoneNode(Port);
         ServiceRow dns = table.Services[0].With(d => d with { Name = "dns", Protocol = Protocol.Udp }) with { Id = new ServiceId(3) };
         LifeDiagnosis probe = ProbeOf(table with { Services = table.Services.Add(dns) });
 
-        (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Should().BeEquivalentTo("refusing");
+        (await FindStayingAsync(probe, ["refusing"])).Should().BeEquivalentTo("refusing");
     }
 
     /// <summary>MariaDB blocks an address after many connections without a login.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task FindAnswering_ListeningServer_DoesNotSeeTheConnection(bool proxyProtocol)
+    public async Task Run_ListeningServer_DoesNotSeeTheConnection(bool proxyProtocol)
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"));
         LifeDiagnosis probe = ProbeOf(table with { Services = [table.Services[0].With(d => d with { ProxyProtocol = proxyProtocol })] });
@@ -109,7 +136,7 @@ public sealed class LifeDiagnosisTests : IDisposable
 
         for (int n = 0; n < 20; n++)
         {
-            (await probe.FindAnsweringAsync(["listening"], CancellationToken.None)).Should().BeEquivalentTo("listening");
+            (await FindStayingAsync(probe, ["listening"])).Should().BeEquivalentTo("listening");
             if (_listener.Pending())
                 (await _listener.AcceptSocketAsync()).Dispose();
             else
@@ -124,7 +151,7 @@ public sealed class LifeDiagnosisTests : IDisposable
     [InlineData(9, 0, true, true)]
     [InlineData(9, 0, false, false)]
     [InlineData(3, 1, true, true)]
-    public async Task FindAnswering_NotAllPortsOfTheNodeAreTried_TakesARefusalForAnAnswer(
+    public async Task Run_NotAllPortsOfTheNodeAreTried_TakesARefusalForAnAnswer(
         int services, int furtherPorts, bool areOfTheNode, bool answers)
     {
         ForwardingTable table = TableWithLoneNode(Port);
@@ -132,7 +159,7 @@ public sealed class LifeDiagnosisTests : IDisposable
             .With(d => d with { LastPort = (ushort)(Port + furtherPorts) });
         LifeDiagnosis probe = ProbeOf(table with { Services = [.. table.Services, .. Enumerable.Repeat(other, services - 2)] });
 
-        (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Contains("refusing").Should().Be(answers);
+        (await FindStayingAsync(probe, ["refusing"])).Contains("refusing").Should().Be(answers);
     }
 
     [Theory]
@@ -140,7 +167,7 @@ public sealed class LifeDiagnosisTests : IDisposable
     [InlineData(Scheduler.First, false, true)]
     [InlineData(Scheduler.Maglev, true, false)]
     [Trait("Category", "Extended")]
-    public async Task FindAnswering_OnlyNodeInTheRingIsSilent_IsComparedWithAStandby(Scheduler scheduler, bool standbyWorks, bool answers)
+    public async Task Run_OnlyNodeInTheRingIsSilent_IsComparedWithAStandby(Scheduler scheduler, bool standbyWorks, bool answers)
     {
         // A full queue makes the kernel drop further SYNs.
         using TcpListener silent = new(IPAddress.Parse("127.0.0.2"), Port);
@@ -150,7 +177,7 @@ public sealed class LifeDiagnosisTests : IDisposable
         silent.Server.Poll(-1, SelectMode.SelectRead);
         await using NodeSide side = WithStandby(scheduler, standbyWorks ? "127.0.0.1" : "127.0.0.3");
 
-        Task<IReadOnlySet<string>> finding = ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None);
+        Task<IReadOnlySet<string>> finding = FindStayingAsync(ProbeOf(side), ["active"]);
         side.Time.Advance(TimeSpan.FromMilliseconds(1199));
         finding.IsCompleted.Should().BeFalse("the node may only pause");
         side.Time.Advance(TimeSpan.FromMilliseconds(1));
@@ -161,18 +188,22 @@ public sealed class LifeDiagnosisTests : IDisposable
     [Theory]
     [InlineData(Scheduler.First, true)]
     [InlineData(Scheduler.Maglev, false)]
-    public async Task FindAnswering_ServerRestarts_LeavesAWriterToItsCheck(Scheduler scheduler, bool answers)
+    public async Task Run_ServerRestarts_LeavesAWriterToItsCheck(Scheduler scheduler, bool answers)
     {
         await using NodeSide side = WithStandby(scheduler, "127.0.0.1");
 
-        (await ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None)).Contains("active").Should().Be(answers);
+        (await FindStayingAsync(ProbeOf(side), ["active"])).Contains("active").Should().Be(answers);
     }
 
     internal static LifeDiagnosis ProbeOf(ForwardingTable table) => new(
-        Given.Table(() => table), Given.State(() => ClusterState.Empty), new ManualTime());
+        Given.Table(() => table), Given.State(() => ClusterState.Empty), new PathProber(null, new ManualTime()), new ManualTime());
 
-    private static LifeDiagnosis ProbeOf(NodeSide side) =>
-        new(Given.Table(() => ForwardingTableBuilder.Derive(side.State)), Given.State(() => side.State), side.Time);
+    private static LifeDiagnosis ProbeOf(NodeSide side, IPathObserver? paths = null) => new(
+        Given.Table(() => ForwardingTableBuilder.Derive(side.State)), Given.State(() => side.State), new PathProber(paths, side.Time),
+        side.Time);
+
+    private static async Task<IReadOnlySet<string>> FindStayingAsync(LifeDiagnosis probe, string[] nodes) =>
+        (await probe.RunAsync(nodes, CancellationToken.None))[Life.Stays].ToHashSet(StringComparer.Ordinal);
 
     /// <summary>Returns a cluster whose service uses the node "active" at 127.0.0.2, and has a backup node.</summary>
     private NodeSide WithStandby(Scheduler scheduler, string standby, Func<ServiceDefinition, ServiceDefinition>? change = null)

@@ -68,6 +68,7 @@ internal static class CommandSamples
         new NodeUnreachable("node-1", Seen, DownReason.Timeout),
         new NodeClosedPorts("node-1", Seen, ["a"]),
         new NodeSpared("node-1", Seen, ["a"]),
+        new NodeRefusing("node-1", Seen),
         new NodeServiceHealth("node-1", Seen, ["a"]),
         new NodeDrainRequests("node-1", Seen, ["a", "b"], ["b"]),
         new NodeSecondAddress("node-1", Seen, IPAddress.Parse("fd00::1"), ["a"]),

@@ -1,5 +1,6 @@
 using GaleLb.Decisions.Health;
 using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Settings;
 
@@ -339,6 +340,70 @@ public sealed class UnansweredNodeTests
         simulation.Check.ProbedPorts(probed, ["web"], NodeReach.Unreachable, simulation.Now);
 
         simulation.Run(1).Proposed.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(StateVersions.RefusingNodes, 6, true, 0)]
+    [InlineData(StateVersions.RefusingNodes, 6, false, 1)]
+    [InlineData(StateVersions.RefusingNodes, 0.5, true, 1)]
+    [InlineData(StateVersions.RefusingNodes - 1, 6, true, 1)]
+    public void Unanswered_RefusesAfterItHasWorkedForAWhile_IsNoFailure(uint version, double seconds, bool hasRefused, int fails)
+    {
+        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(3).Run(seconds);
+
+        simulation.Check.Unanswered(["n1"], hasRefused);
+        simulation.Run(0.1);
+
+        simulation.Record("n1").Should().Match<NodeRecord>(n => n.DownReason == DownReason.Unanswered && n.Fails == fails);
+    }
+
+    [Fact]
+    public void Unanswered_AllServersRestartInTurnManyTimes_NoneIsBlacklisted()
+    {
+        HealthSimulation simulation = new HealthSimulation(StateVersions.RefusingNodes).AddRoutable(3).Run(6);
+
+        foreach (string node in Enumerable.Range(0, 18).Select(turn => $"n{(turn % 3) + 1}"))
+        {
+            simulation.Check.Unanswered([node], haveRefused: true).Should().Equal(node);
+            simulation.Run(0.1).State.Tally.InRing.Should().Be(2);
+            simulation.Run(1).Probe(isReached: true);
+            simulation.Run(3).State.Tally.InRing.Should().Be(3);
+        }
+
+        simulation.State.Nodes.Values.Should().OnlyContain(node => node.Fails == 0);
+    }
+
+    [Fact]
+    public void Unanswered_NextServerRefusesBeforeTheFirstIsBack_TheGuardsKeepIt()
+    {
+        HealthSimulation simulation = new HealthSimulation(StateVersions.RefusingNodes).AddRoutable(3).Run(6);
+
+        simulation.Check.Unanswered(["n1", "n2"], haveRefused: true);
+        simulation.Run(0.1);
+
+        simulation.State.Nodes.Values.Select(node => (node.InRing, node.IsSuspect, node.Fails))
+            .Should().BeEquivalentTo([(false, false, 0), (true, true, 0), (true, false, 0)]);
+    }
+
+    [Theory]
+    [InlineData(ForwardingMode.L2, 9000, true, NodePhase.Down)]
+    [InlineData(ForwardingMode.L2, 9000, false, NodePhase.Routable)]
+    [InlineData(ForwardingMode.L2, 0, true, NodePhase.Routable)]
+    [InlineData(ForwardingMode.L4, 9000, true, NodePhase.Routable)]
+    public void Unanswered_StaticNodeRefusesWhereNoCheckSeesIt_ReturnsOnlyWhenAReplicaReachesIt(
+        ForwardingMode mode, ushort checkPort, bool hasRefused, NodePhase expected)
+    {
+        CheckedNodes nodes = new(
+            ClusterState.StateVersionMax, nodes: 3,
+            Cluster.Service("web", 80, "192.0.2.1") with { Forwarding = mode, HealthCheck = new() { Port = checkPort } });
+        nodes.Simulation.Check.Unanswered(["n1"], hasRefused).Should().Equal("n1");
+
+        nodes.Run(10);
+        nodes.Simulation.Record("n1").Phase.Should().Be(expected);
+
+        nodes.Simulation.Probe(isReached: true);
+        nodes.Run(4);
+        nodes.Simulation.Record("n1").Phase.Should().Be(NodePhase.Routable);
     }
 
     private static HealthSimulation GoneDown(NodeHealthSettings health)

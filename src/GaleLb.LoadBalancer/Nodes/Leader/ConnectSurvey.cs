@@ -30,13 +30,15 @@ internal sealed class ConnectSurvey(
 
     public async Task<ConnectResponse> ConnectHereAsync(ConnectRequest request, CancellationToken stop)
     {
-        IReadOnlySet<string> answering = await inUse.FindAnsweringAsync(request.Nodes.Take(NodesMax), stop);
-        ILookup<NodeReach, string> byReach = await failed.RunAsync([.. request.Failed.Take(NodesMax)], stop);
+        ILookup<Life, string> byLife = await inUse.RunAsync(request.Nodes.Take(NodesMax), stop);
+        ILookup<NodeReach, string> byReach = await failed.RunAsync([.. request.Failed.Take(NodesMax)], request.HaveRefused, stop);
         ProbedPort[] ports = await failed.TryPortsAsync([.. request.InUse.Take(NodesMax)], stop);
         return new ConnectResponse
         {
             Ports = { ports },
-            Answering = { answering },
+            Answering = { byLife[Life.Stays].Concat(byLife[Life.Undecided]) },
+            Undecided = { byLife[Life.Undecided] },
+            Refusing = { byLife[Life.Refuses] },
             Reached = { byReach[NodeReach.Reached] },
             Unreachable = { byReach[NodeReach.Unreachable] },
         };

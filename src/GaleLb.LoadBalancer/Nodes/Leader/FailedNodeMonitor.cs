@@ -34,7 +34,11 @@ internal sealed class FailedNodeMonitor(
             return;
         NodeRecord[] nodes = [.. waiting.OrderBy(node => string.CompareOrdinal(node.Name, _lastProbed) <= 0).Take(ConnectSurvey.NodesMax)];
         _lastProbed = nodes[^1].Name;
-        ConnectRequest request = new() { Failed = { nodes.Select(node => node.Name) } };
+        ConnectRequest request = new()
+        {
+            Failed = { nodes.Select(node => node.Name) },
+            HaveRefused = { nodes.Where(health.HasRefused).Select(node => node.Name) },
+        };
         List<ConnectResponse> answers = [];
         await foreach (ConnectResponse answer in survey.AskAllAsync(request, ofSuspects ? 2 * ProbeTimeout : ProbeTimeout, stop))
         {

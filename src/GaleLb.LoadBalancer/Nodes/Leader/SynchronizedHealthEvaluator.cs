@@ -86,10 +86,17 @@ internal sealed class SynchronizedHealthEvaluator(
     /// <summary>
     /// Records that no replica can connect to these nodes. Returns those that leave the rings; none while this replica does not lead.
     /// </summary>
-    public ImmutableArray<string> Unanswered(IEnumerable<string> nodes)
+    public ImmutableArray<string> Unanswered(IEnumerable<string> nodes, bool haveRefused = false)
     {
         lock (_gate)
-            return _leads ? _evaluator.Unanswered(nodes) : [];
+            return _leads ? _evaluator.Unanswered(nodes, haveRefused) : [];
+    }
+
+    /// <inheritdoc cref="NodeHealthEvaluator.HasRefused"/>
+    public bool HasRefused(NodeRecord node)
+    {
+        lock (_gate)
+            return _evaluator.HasRefused(node);
     }
 
     /// <summary>Returns the failed nodes that the replicas should try to reach; none while this replica does not lead.</summary>

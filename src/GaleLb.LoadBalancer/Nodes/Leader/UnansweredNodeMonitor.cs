@@ -37,9 +37,10 @@ internal sealed class UnansweredNodeMonitor(
         ConnectRequest request = new() { Nodes = { reported.Take(ConnectSurvey.NodesMax) } };
         ConnectResponse[] answers = await survey.AskAllAsync(request, ConnectTimeout, stop).ToArrayAsync(stop);
         int quorum = replica.Status.Membership.Quorum;
-        IEnumerable<string> dead = request.Nodes.Distinct()
-            .Where(node => ProbeTally.Of(answers.Select(answer => answer.Answering.Contains(node)), quorum) == NodeReach.Unreachable);
-        foreach (string node in health.Unanswered(dead))
+        ILookup<bool, string> refuses = request.Nodes.Distinct()
+            .Where(node => ProbeTally.Of(answers.Select(answer => VoteOf(answer, node)), quorum) == NodeReach.Unreachable)
+            .ToLookup(node => answers.Any(answer => answer.Refusing.Contains(node)));
+        foreach (string node in refuses.SelectMany(dead => health.Unanswered(dead, haveRefused: dead.Key)))
             Log.LogDebug("Node {Node} does not answer clients, and none of {Replicas} replicas can connect to it", node, answers.Length);
     }
 
@@ -72,6 +73,13 @@ internal sealed class UnansweredNodeMonitor(
         }
         foreach (string node in due)
             _checkedAt[node] = Time.GetTimestamp();
+    }
+
+    private static NodeReach VoteOf(ConnectResponse answer, string node)
+    {
+        if (answer.Undecided.Contains(node))
+            return NodeReach.Unknown;
+        return answer.Answering.Contains(node) ? NodeReach.Reached : NodeReach.Unreachable;
     }
 
     private Task<UnansweredResponse> ReportAsync(PeerLink link, string[] nodes, CancellationToken stop)

@@ -53,6 +53,29 @@ public sealed class FailedNodeMonitorTests
         side.Node("n2").Phase.Should().Be(expected);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Round_UnansweredNode_TellsTheReplicasWhetherItHasRefused(bool hasRefused)
+    {
+        await using PeerDouble peer = await PeerDouble.StartAsync(new MemberId(0x22));
+        await using NodeSide side = await NodeSide.LinkedToAsync(peer);
+        await using FailedNodeMonitor monitor = MonitorOf(side, ofSuspects: false);
+        ConnectRequest? asked = null;
+        peer.Called = request =>
+        {
+            asked = (ConnectRequest)request;
+            return new ConnectResponse();
+        };
+        await side.RunAsync(4, Nodes(2));
+        side.Health.Unanswered(["n2"], hasRefused);
+        await side.RunAsync(10, Nodes(2));
+
+        await monitor.RunOnceAsync(CancellationToken.None);
+
+        asked!.HaveRefused.Contains("n2").Should().Be(hasRefused);
+    }
+
     [Fact]
     public async Task Round_MoreSuspectsThanFitInAMessage_EachGetsItsTurn()
     {

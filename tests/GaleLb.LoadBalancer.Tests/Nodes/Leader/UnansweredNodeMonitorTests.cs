@@ -63,6 +63,28 @@ public sealed class UnansweredNodeMonitorTests
     }
 
     [Theory]
+    [InlineData(MemberRole.Learner, NodePhase.Down)]
+    [InlineData(MemberRole.Voter, NodePhase.Routable)]
+    public async Task Round_AnotherReplicaCannotTakeTheClientsPath_ItNeitherKeepsNorRemovesTheNode(MemberRole role, NodePhase expected)
+    {
+        using TcpListener service = new(IPAddress.Loopback, 0);
+        service.Start();
+        ForwardingTable table = LifeDiagnosisTests.TableWithLoneNode((ushort)((IPEndPoint)service.LocalEndpoint).Port);
+        await using PeerDouble peer = await PeerDouble.StartAsync(new MemberId(0x22));
+        await using NodeSide side = await NodeSide.LinkedToAsync(peer);
+        await using UnansweredNodeMonitor monitor = Reporting(side, table);
+        peer.Called = _ => new ConnectResponse { Answering = { "refusing" }, Undecided = { "refusing" } };
+        await side.RunAsync(4, Nodes);
+        side.AddMember(peer.Id, peer.Address, role);
+
+        await monitor.RunOnceAsync(CancellationToken.None);
+        await side.RoundAsync();
+
+        side.Node("refusing").Phase.Should().Be(expected);
+        side.Health.HasRefused(side.Node("refusing")).Should().Be(expected == NodePhase.Down);
+    }
+
+    [Theory]
     [InlineData(StatusCode.OK, 2)]
     [InlineData(StatusCode.FailedPrecondition, 4)]
     public async Task Round_OnAFollower_ReportsOncePerSecondUnlessTheLeaderHasChanged(StatusCode answer, int expected)
