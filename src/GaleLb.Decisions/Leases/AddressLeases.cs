@@ -29,6 +29,7 @@ public sealed partial class AddressLeases
 
     private readonly SortedDictionary<MemberId, (TimeSpan At, bool Takes, bool OnlySources)> _asked = [];
     private readonly Dictionary<IpKey, Grant> _granted = [];
+    private readonly NodeLosses _losses = new();
 
     /// <summary>
     /// Epochs in which nothing is granted any more, because their holder returned the address or another one is to get it.
@@ -86,6 +87,7 @@ public sealed partial class AddressLeases
         _earlierLeaderAt.Clear();
         _seen.Clear();
         _inTransit.Clear();
+        _losses.Clear();
         _addressesOf = null;
         _term = term;
         _leadsSince = now;
@@ -192,6 +194,9 @@ public sealed partial class AddressLeases
         return decided.ToImmutable();
     }
 
+    /// <summary>Records what a replica has found when its clients got no answers. Returns whether it has lost its nodes.</summary>
+    public bool Compared(MemberId holder, ReachComparison comparison, TimeSpan now) => _losses.Add(holder, comparison, now);
+
     /// <summary>
     /// The moves to propose now, of service addresses that another replica serves better than their holder. A holder gives an address up
     /// only when such a move is committed. An address would then be down until its next assignment is committed too, so nothing moves
@@ -199,11 +204,11 @@ public sealed partial class AddressLeases
     /// </summary>
     public ImmutableArray<MoveAddress> FindBetterHolders(ClusterState state, Func<Membership> members, TimeSpan now)
     {
-        bool isAnyImpaired = _asked.Keys.Any(m => FitnessOf(m).IsImpaired);
+        bool isAnyImpaired = _asked.Keys.Any(m => Fitness(m).IsImpaired);
         if (!isAnyImpaired && state.Floating.IsEmpty)
             return [];
         Membership membership = members();
-        _canWrite = membership.Voters.Count(v => FitnessOf(v).IsCurrent) >= membership.Quorum;
+        _canWrite = membership.Voters.Count(v => Fitness(v).IsCurrent) >= membership.Quorum;
         if (!_canWrite || !isAnyImpaired)
             return [];
         Follow(state, now);
@@ -346,6 +351,7 @@ public sealed partial class AddressLeases
     private void Follow(ClusterState state, TimeSpan now)
     {
         _drained = state.DrainedMembers;
+        _losses.Expire(now);
         FollowTimes(state);
         FollowFloating(state);
         if (ReferenceEquals(state.Services, _servicesOf) && ReferenceEquals(state.Addresses, _addressesOf))
@@ -371,20 +377,22 @@ public sealed partial class AddressLeases
             : CanTake(assigned.Next, assigned.IsSource, now, assigned.Address);
         if (!isNextReady)
             return false;
-        (ReplicaFitness holder, ReplicaFitness next) = (FitnessOf(assigned.Holder), FitnessOf(assigned.Next));
+        (ReplicaFitness holder, ReplicaFitness next) = (Fitness(assigned.Holder), Fitness(assigned.Next));
         return !CanTake(assigned.Holder, assigned.IsSource, now, assigned.Address) || !(assigned.IsSource
             ? holder.ReplacesSourceOf(next, hasReplaced: true)
             : holder.Replaces(next, _servicesAt[IpKey.Of(assigned.Address)], assigned.Address));
     }
 
+    private ReplicaFitness Fitness(MemberId member) => _losses.AddTo(member, FitnessOf(member));
+
     /// <summary>Whether a replica can continue no connection, and another one can.</summary>
     private bool IsUselessForSources(MemberId holder, TimeSpan now) =>
-        FitnessOf(holder) is { ReachesNothing: true } fitness
-        && Takers(holder, isSource: true, now).Any(m => FitnessOf(m).ReplacesSourceOf(fitness));
+        Fitness(holder) is { ReachesNothing: true } fitness
+        && Takers(holder, isSource: true, now).Any(m => Fitness(m).ReplacesSourceOf(fitness));
 
     private bool IsBetter(MemberId member, MemberId than, IpKey key, bool isSource) => isSource
-        ? FitnessOf(member).ReplacesSourceOf(FitnessOf(than)) || FitnessOf(member).Replaces(FitnessOf(than), FitnessOf(than).Services.Keys)
-        : FitnessOf(member).Replaces(FitnessOf(than), _servicesAt[key], _addresses.GetValueOrDefault(key));
+        ? Fitness(member).ReplacesSourceOf(Fitness(than)) || Fitness(member).Replaces(Fitness(than), Fitness(than).Services.Keys)
+        : Fitness(member).Replaces(Fitness(than), _servicesAt[key], _addresses.GetValueOrDefault(key));
 
     /// <param name="address">The address in question; null if its network does not matter.</param>
     private bool CanTake(MemberId member, bool isSource, TimeSpan now, IPAddress? address = null) =>
@@ -425,7 +433,7 @@ public sealed partial class AddressLeases
     private MemberId? Fittest(MemberId[] candidates, IpKey key, AddressAssignment? present, Dictionary<MemberId, int> load) =>
         candidates.Length == 0 ? null : candidates.MinBy(
             m => (candidates.Any(other => IsBetter(other, m, key, present is { IsSource: true })), CountUnserved(m, present),
-                load.GetValueOrDefault(m)));
+                !_losses.HasReached(m), load.GetValueOrDefault(m)));
 
     /// <summary>The number of addresses of each replica.</summary>
     private static Dictionary<MemberId, int> Load(ClusterState state) =>

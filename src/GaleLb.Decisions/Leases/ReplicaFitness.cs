@@ -18,13 +18,18 @@ public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnr
     /// <summary>When probes have shown this.</summary>
     public ProbeSpan Span { get; init; } = ProbeSpan.ThreeRounds;
 
+    /// <summary>Whether a recent <see cref="ReachComparison"/> has shown this. Only the leader knows that.</summary>
+    internal bool IsCompared { get; init; }
+
     public bool IsLost => IsUnreached || IsBlocked;
 
     /// <summary>Whether a node has answered a probe. Nodes also count as answering before their first one.</summary>
     public bool HasPassed => Answering > 0 && Span != ProbeSpan.Empty;
 
     /// <summary>Whether probes of this replica have passed while those of another one were failing.</summary>
-    public bool Outdoes(ServiceReach other) => other.IsLost && Answering > 0 && Span.Overlaps(other.Span);
+    public bool Outdoes(ServiceReach other) => other.IsLost && Answering > 0 && IsSimultaneous(other);
+
+    private bool IsSimultaneous(ServiceReach other) => (IsCompared && other.IsCompared) || Span.Overlaps(other.Span);
 }
 
 /// <summary>How long ago the first and the last of some probes with the same result were sent.</summary>
@@ -40,8 +45,8 @@ public readonly record struct ProbeSpan(TimeSpan Since, TimeSpan Last)
 
 /// <summary>How well a replica serves clients. An address leaves its holder only for a replica that serves its services better.</summary>
 /// <remarks>
-/// A fault counts against a holder only once it has lasted for several reports, but against a candidate at once. So nothing moves when all
-/// replicas get the same fault or recover from it, whichever of them notices that first.
+/// A fault counts against a holder only once it has lasted for several reports or a <see cref="ReachComparison"/>, but against a candidate
+/// at once. So nothing moves when all replicas get the same fault or recover from it, whichever of them notices that first.
 /// </remarks>
 /// <param name="TakesAddresses">It is ready to hold service addresses, or announces them.</param>
 /// <param name="IsCurrent">Its disk takes writes, and it follows a leader.</param>

@@ -93,6 +93,19 @@ internal sealed class AddressLeader(
         return answer with { ConfirmedBefore = before > TimeSpan.Zero ? before : TimeSpan.Zero };
     }
 
+    /// <summary>Takes a replica's report that it has lost its nodes. The next request then looks for better holders.</summary>
+    public void Compared(MemberId holder, ReachComparison comparison)
+    {
+        lock (_gate)
+        {
+            if (LeadingTerm() is not { } term || _leases.Term != term || !_leases.Compared(holder, comparison, Now))
+                return;
+            _comparedAt = Now - ComparisonInterval;
+        }
+
+        log.LogInformation("No node answers replica {Holder} or its clients, and another replica reaches them", holder);
+    }
+
     private LeaseAnswer? Answer(Term term, LeaseRequest request, TimeSpan? receivedAt)
     {
         LeaseAnswer? answer;

@@ -9,7 +9,7 @@ using ServiceReach = GaleLb.Decisions.Leases.ServiceReach;
 
 namespace GaleLb.LoadBalancer.Addresses;
 
-/// <summary>The fitness of a replica as a part of its introduction.</summary>
+/// <summary>The fitness of a replica as a part of its introduction, and its report that it has lost its nodes.</summary>
 internal static class FitnessCodec
 {
     public static Fitness Write(ReplicaFitness fitness)
@@ -48,6 +48,19 @@ internal static class FitnessCodec
             Addresses = message.Addresses.Where(a => Read(a.Address) is not null).DistinctBy(a => a.Address)
                 .ToImmutableSortedDictionary(a => Read(a.Address)!, Read, IpKey.Order),
         };
+
+    public static LostNodes Write(ReachComparison comparison) => new()
+    {
+        SilentNodes = (uint)comparison.SilentNodes,
+        HearsNoNode = comparison.HearsNoNode,
+        Services = { comparison.Services },
+        Others = { comparison.Reached.Select(other => new ServedServices { MemberId = other.Key.Value, Services = { other.Value } }) },
+    };
+
+    public static ReachComparison Read(LostNodes message) => new(
+        (int)message.SilentNodes, message.HearsNoNode, [.. message.Services],
+        message.Others.DistinctBy(other => other.MemberId)
+            .ToImmutableDictionary(other => new MemberId(other.MemberId), other => other.Services.ToImmutableArray()));
 
     private static LeaderRank? ReadRank(Fitness message) => message.HasLeaderRank ? (LeaderRank)message.LeaderRank : null;
 

@@ -15,13 +15,20 @@ internal sealed class MonitorsModule : IAsyncDisposable
     private readonly WorkList _work;
 
     /// <param name="paths">Null if this replica watches no paths.</param>
-    public MonitorsModule(ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, NodesModule nodes, PathWatcher? paths)
+    public MonitorsModule(
+        ReplicaContext context, DataPlaneModule plane, ClusterModule cluster, NodesModule nodes, AddressModule addresses,
+        PathWatcher? paths)
     {
         (IReplica replica, StateStore store, TimeProvider time) = (context.Replica, context.Store, context.Time);
         PathProber prober = new(plane.DataPlane.Paths, time);
         LifeDiagnosis inUse = new(plane.Tables, store, prober, time);
         FailedNodeDiagnosis failed = new(plane.Tables, store, new PortProber(plane.DataPlane, time), paths?.Suspects);
-        ConnectSurvey connects = new(context.Network, inUse, failed, time, context.Log<ConnectSurvey>());
+        ReachProber reach = new(plane.Tables, store, prober, PathProber.ConnectAsync, time);
+        ConnectSurvey connects =
+            new(context.Network, inUse, failed, paths is { Compares: true } ? reach : null, time, context.Log<ConnectSurvey>());
+        LostNodesMonitor? lost = paths is not { Compares: true } ? null : new(
+            replica, context.Network, addresses.Leader, plane.DataPlane.ReadUnansweredNodes, paths, reach, connects, time,
+            context.Log<LostNodesMonitor>());
         Unanswered = new UnansweredNodeMonitor(
             replica, context.Network, nodes.Health, plane.DataPlane.ReadUnansweredNodes, connects, time,
             context.Log<UnansweredNodeMonitor>());
@@ -36,6 +43,7 @@ internal sealed class MonitorsModule : IAsyncDisposable
             new FailedNodeMonitor(ofSuspects: false, replica, nodes.Health, connects, time, context.Log<FailedNodeMonitor>()),
             new FailedNodeMonitor(ofSuspects: true, replica, nodes.Health, connects, time, context.Log<FailedNodeMonitor>()),
             new ClosedPortMonitor(replica, nodes.Health, connects, time, context.Log<ClosedPortMonitor>()),
+            lost,
             new ReplicaStatusMonitor(context, plane, cluster, nodes),
             new NodeChangeLog(store, context.Facts.CatchUp, time, context.Log<NodeChangeLog>()),
             new LeadershipHandover(replica, store, context.Facts.Fitness, time, context.Log<LeadershipHandover>()));

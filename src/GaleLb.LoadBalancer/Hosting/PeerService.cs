@@ -214,8 +214,11 @@ internal sealed class PeerService(
 
     public override async Task<UnansweredResponse> ReportUnanswered(UnansweredReport request, ServerCallContext context)
     {
-        Caller(context);
-        await unanswered.ConsiderAsync(request.Nodes, context.CancellationToken);
+        MemberId caller = Caller(context);
+        if (request.Lost is { } lost)
+            addresses.Compared(caller, FitnessCodec.Read(lost));
+        else
+            await unanswered.ConsiderAsync(request.Nodes, context.CancellationToken);
         return new UnansweredResponse();
     }
 

@@ -34,7 +34,7 @@ internal sealed class ReplicaModules : IAsyncDisposable
         Nodes = new NodesModule(context, Plane, Cluster, security.Nodes);
         Findings = new FindingsModule(context, Plane, Cluster, Nodes);
         Addresses = new AddressModule(context, Plane, Cluster, Findings.Paths);
-        _monitors = new MonitorsModule(context, Plane, Cluster, Nodes, Findings.Paths);
+        _monitors = new MonitorsModule(context, Plane, Cluster, Nodes, Addresses, Findings.Paths);
         Rest = new RestModule(context, Plane, Cluster, Nodes, Findings, rest, security.Monitor);
         _rpc = new RpcModule(context, security, Plane, Cluster, Nodes, Addresses, _monitors);
         Reloads = new ReloadModule(context, security, Cluster, Rest, Addresses.Floating);

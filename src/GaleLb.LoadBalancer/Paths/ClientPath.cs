@@ -55,6 +55,13 @@ internal readonly record struct ClientPath(string Service, IPAddress? Address, s
     public bool IsToSecond(ClusterState state) => state.FindService(Service)?.Forwarded.Forwarding == ForwardingMode.L4
         && Address is not null && Address.AddressFamily == state.FindNode(Node)?.SecondPlace?.Address.AddressFamily;
 
+    /// <summary>Returns its node, with the place to which the path leads as the first one.</summary>
+    public NodeRecord NodeIn(ClusterState state)
+    {
+        NodeRecord node = state.Nodes[Node];
+        return IsToSecond(state) ? node with { Place = node.SecondPlace } : node;
+    }
+
     public Finding Describe(string code, string message) =>
         new(code, message) { Service = Service, Node = Node, Subject = Address?.ToString() ?? "" };
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Probes;
@@ -8,7 +9,6 @@ using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Paths;
 
@@ -40,6 +40,9 @@ internal sealed class PathWatcher(
     private readonly TrafficRecord _traffic = new();
     private readonly TrafficDiagnosis? _diagnosis = observer is null ? null : new(observer, hasSourceNat);
     private readonly ProbeDiagnosis _probes = new(new PathProber(observer, time), hasSourceNat);
+
+    /// <summary>When this replica lost the nodes of a service, until each sampled one has had a probe since.</summary>
+    private readonly ConcurrentDictionary<string, TimeSpan> _lostAt = new(StringComparer.Ordinal);
     private volatile Dictionary<string, PathRecord[]>? _sampled;
 
     /// <summary>Whether addresses move, so that replicas compare which nodes they reach.</summary>
@@ -56,6 +59,8 @@ internal sealed class PathWatcher(
 
     public SuspectTraffic Suspects { get; } = new(time);
 
+    public SharedHandshakes Handshakes { get; } = new(observer);
+
     public ImmutableArray<Finding> Findings { get; private set; } = [];
 
     public ImmutableSortedDictionary<IPAddress, AddressAccess>? Access => PublicSide?.Access;
@@ -68,15 +73,22 @@ internal sealed class PathWatcher(
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
     public ImmutableSortedDictionary<string, ServiceReach>? ReadReach() => Compares
-        ? _sampled?.ToImmutableSortedDictionary(s => s.Key, s => PathPolicy.ReachOf(s.Value, Now), StringComparer.Ordinal)
+        ? _sampled?.ToImmutableSortedDictionary(s => s.Key, s => ReachOf(s.Key, s.Value), StringComparer.Ordinal)
         : ReplicaFitness.Unknown.Services;
+
+    /// <summary>Voids the passed probes of these services, so that no address returns for them. The next round sends new ones.</summary>
+    public void NoteLost(IEnumerable<string> services)
+    {
+        foreach (string service in services)
+            _lostAt[service] = Now;
+    }
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
         (ClusterState state, TableView view, TimeSpan now) = (store.State, tables.View, Now);
         if (!view.InKernel)
             return;
-        ImmutableArray<PathHandshakes> handshakes = observer?.TakeHandshakes() ?? [];
+        ImmutableArray<PathHandshakes> handshakes = Handshakes.Take();
         _table.Follow(state);
         if (Compares)
             _arrivals.Follow(HeldAddresses(), now);
@@ -89,7 +101,8 @@ internal sealed class PathWatcher(
         {
             Faults = [.. readFaults().Where(fault => ClientPath.Probed(state, fault.Service, fault.Node).Any())],
         };
-        ClientPath[] needed = [.. PathDoubts.FindNeeded(round), .. _arrivals.FindUnprobed(round), .. _answers.FindOutdated(_table)];
+        ClientPath[] needed =
+            [.. PathDoubts.FindNeeded(round), .. _arrivals.FindUnprobed(round), .. _answers.FindOutdated(_table), .. FindVoided(round)];
         List<ClientPath> due = _schedule.Next(round, needed, _doubts.Find(round, OtherVerdicts()));
         Task asking = PublicSide?.FollowAsync(round, view.Table, handshakes) ?? Task.CompletedTask;
         Task both = Task.WhenAll(ProbeAsync(due, round, view.Table), asking);
@@ -97,6 +110,28 @@ internal sealed class PathWatcher(
         await Task.WhenAny(both).WaitAsync(stop);
         Publish(round);
         await both;
+    }
+
+    private ServiceReach ReachOf(string service, PathRecord[] sample)
+    {
+        ServiceReach reach = PathPolicy.ReachOf(sample, Now);
+        return _lostAt.TryGetValue(service, out TimeSpan at)
+            ? reach with { Answering = sample.Count(path => path.Answers && path.ProbedAt >= at) }
+            : reach;
+    }
+
+    private List<ClientPath> FindVoided(PathRound round)
+    {
+        List<ClientPath> voided = [];
+        foreach (KeyValuePair<string, TimeSpan> lost in _lostAt)
+        {
+            ClientPath[] unprobed = Array.FindAll(round.SampleOf(lost.Key), path => !(_table[path].ProbedAt >= lost.Value));
+            if (unprobed.Length == 0)
+                _lostAt.TryRemove(lost);
+            voided.AddRange(unprobed);
+        }
+
+        return voided;
     }
 
     private async Task ProbeAsync(List<ClientPath> due, PathRound round, ForwardingTable table)
@@ -116,9 +151,9 @@ internal sealed class PathWatcher(
         {
             if (rows[path.Service].FirstOrDefault(row => path.Address?.Equals(row.Address) != false) is not { } service)
                 return ProbeOutcome.Unknown;
-            (NodeRecord node, PathRecord known) = (state.Nodes[path.Node], _table[path]);
+            PathRecord known = _table[path];
             ProbeOutcome outcome = await _probes.RunAsync(
-                service, path.IsToSecond(state) ? node with { Place = node.SecondPlace } : node,
+                service, path.NodeIn(state),
                 isOfGroup: state.Services[path.Service].Definition.Group.Length > 0,
                 isSample: Compares && round.SampleOf(path.Service).Contains(path),
                 PaddingFor(known), wasDown: known.Run is { Fails: true });

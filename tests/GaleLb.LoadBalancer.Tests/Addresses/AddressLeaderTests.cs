@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Leases;
 using GaleLb.Decisions.Serving;
@@ -54,6 +55,24 @@ public sealed class AddressLeaderTests : IAsyncDisposable
         await committed.Task.WaitAsync(TimeSpan.FromMinutes(2));
         _side.State.Addresses.Values.Should().ContainSingle().Which.Next.Should().Be(Second);
         _log.Lines.Should().Equal($"Service address 192.0.2.1 moves to replica {Second}, which serves it better");
+    }
+
+    [Fact]
+    public async Task Compared_HolderHasLostItsNodes_TheNextRequestMovesTheAddress()
+    {
+        await AskForASecondAsync(SoleReplica.Id);
+        _fitness.Publish(new FitnessView(SoleReplica.Id, Reaching(2), FitnessView.Empty.Others.Add(Second, Reaching(2))));
+        await AskForASecondAsync(Second, SoleReplica.Id);
+        TaskCompletionSource committed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _side.Store.WhenChanged(() => committed.TrySetResult());
+
+        _leader.Compared(
+            SoleReplica.Id,
+            new(2, HearsNoNode: true, ["web"], ImmutableDictionary<MemberId, ImmutableArray<string>>.Empty.Add(Second, ["web"])));
+        await _leader.AnswerAsync(new(Second, 1, TakesAddresses: true, [], new Term(1), null), CancellationToken.None);
+
+        await committed.Task.WaitAsync(TimeSpan.FromMinutes(2));
+        _side.State.Addresses.Values.Should().ContainSingle().Which.Next.Should().Be(Second);
     }
 
     [Fact]

@@ -79,6 +79,11 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
 
     public LatestPaths Latest { get; } = new();
 
+    /// <summary>Returns a prober of the same nodes, whose connections through the kernel the test answers.</summary>
+    public ReachProber ProberOf(Func<IPEndPoint, ProbeAnswer> connect, TimeProvider time) => new(
+        Given.Table(() => _table), Given.State(() => _state), new PathProber(this, time),
+        (endpoint, _, _) => Task.FromResult(connect(endpoint)), time);
+
     /// <summary>Stores what another replica has reported.</summary>
     public void Hear(ReplicaFitness other, params PathVerdict[] verdicts)
     {

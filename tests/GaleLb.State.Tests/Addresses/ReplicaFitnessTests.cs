@@ -246,6 +246,107 @@ public sealed class ReplicaFitnessTests
         };
     }
 
+    /// <summary>The earlier probes of the second replica have passed, but it may have lost the nodes too, or run 0.5.0.</summary>
+    [Fact]
+    public void Compared_HolderHasLostItsNodes_BothAddressesGoToTheReplicaThatHasReachedThem()
+    {
+        _cluster.Apply(new SetSourceAddresses(One, [Source])).IsOk.Should().BeTrue();
+        Run(One, Two, Three);
+
+        _leases.Compared(One, Loss(Three), _now).Should().BeTrue();
+        Run(One, Two, Three);
+
+        (HolderOf(Vip), HolderOf(Source)).Should().Be((Three, Three));
+    }
+
+    [Theory]
+    [InlineData("one silent node")]
+    [InlineData("an answer")]
+    [InlineData("no other replica")]
+    [InlineData("only itself")]
+    [InlineData("other services")]
+    [InlineData("the other reports a fault")]
+    [InlineData("the other takes nothing")]
+    [InlineData("a further service is worse there")]
+    [InlineData("no quorum can write")]
+    [InlineData("a new leader")]
+    public void Compared_EvidenceIsMissing_TheAddressStays(string cause)
+    {
+        ReachComparison comparison = cause switch
+        {
+            "one silent node" => Loss(Three) with { SilentNodes = 1 },
+            "an answer" => Loss(Three) with { HearsNoNode = false },
+            "no other replica" => Loss(),
+            "only itself" => Loss(One),
+            "other services" => Loss(Three) with { Services = ["mail"] },
+            "a further service is worse there" => Loss(Three) with { Services = ["web"] },
+            _ => Loss(Three),
+        };
+        (_fitness[Two], _fitness[Three]) = cause switch
+        {
+            "the other reports a fault" => (Good, With(Doubt, Doubt)),
+            "the other takes nothing" => (Good, Good with { TakesAddresses = false }),
+            "a further service is worse there" => (Good, With(All, Some)),
+            "no quorum can write" => (Good with { IsCurrent = false }, Good with { IsCurrent = false }),
+            _ => (Good, Good),
+        };
+
+        _leases.Compared(One, comparison, _now);
+        if (cause == "a new leader")
+            _leases.BecomeLeader(Term, _now);
+        Run(One, Two, Three);
+
+        HolderOf(Vip).Should().Be(One);
+    }
+
+    [Fact]
+    public void Compared_OneServiceWasNotProbed_TheSourceStays()
+    {
+        _cluster.Apply(new SetSourceAddresses(One, [Source])).IsOk.Should().BeTrue();
+        Run(One, Two, Three);
+
+        _leases.Compared(One, Loss(Three) with { Services = ["web"] }, _now);
+        Run(One, Two, Three);
+
+        (HolderOf(Vip), HolderOf(Source)).Should().Be((Three, One));
+    }
+
+    [Fact]
+    public void Compared_ItsOwnReportsFollow_OnlyTheSourceReturnsWhenANodeAnswers()
+    {
+        _cluster.Apply(new SetSourceAddresses(One, [Source])).IsOk.Should().BeTrue();
+        Run(One, Two, Three);
+        _leases.Compared(One, Loss(Three), _now);
+        Run(One, Two, Three);
+        _cluster.Apply(new MoveAddress(Source, One)).IsOk.Should().BeTrue();
+        Run(One, Two, Three);
+        HolderOf(Source).Should().Be(Three, "its report is from before the loss");
+
+        _fitness[One] = With(Doubt, Doubt);
+        Run(One, Two, Three);
+        Run(One, Two, Three);
+        HolderOf(Source).Should().Be(Three);
+
+        _fitness[One] = Good;
+        Run(One, Two, Three);
+        (HolderOf(Vip), HolderOf(Source)).Should().Be((Three, One));
+    }
+
+    [Theory]
+    [InlineData(14, false)]
+    [InlineData(15, true)]
+    public void Compared_ReplicaHasLostItsNodesBefore_CountsOnlyAfterAPause(int seconds, bool counts)
+    {
+        TimeSpan later = _now + TimeSpan.FromSeconds(seconds);
+        _leases.Compared(One, Loss(Three), _now).Should().BeTrue();
+
+        _leases.Compared(Three, Loss(One), later).Should().Be(counts, "the address would go back");
+        _leases.Compared(One, Loss(Two), later).Should().Be(counts, "its source address would leave again");
+    }
+
+    private static ReachComparison Loss(params MemberId[] better) => new(
+        SilentNodes: 2, HearsNoNode: true, ["web", "db"], better.ToImmutableDictionary(m => m, _ => ImmutableArray.Create("web", "db")));
+
     private static ReplicaFitness With(ServiceReach web, ServiceReach db) => new(
         TakesAddresses: true, IsCurrent: true, IsOutdated: false,
         ImmutableSortedDictionary<string, ServiceReach>.Empty.Add("web", web).Add("db", db), new LogIndex(7));

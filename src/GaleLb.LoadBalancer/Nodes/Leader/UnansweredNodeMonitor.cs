@@ -18,7 +18,7 @@ internal sealed class UnansweredNodeMonitor(
     ConnectSurvey survey, TimeProvider time, ILogger<UnansweredNodeMonitor> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
-    private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(150);
+    public static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(150);
 
     /// <summary>A replica does not report a node again for this time, however many clients it does not answer.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);

@@ -28,7 +28,7 @@ public sealed class ClosedPortMonitorTests
         (one.Called, other.Called) = (_ => Finds(service, isOpenForOne), _ => Finds(service, isOpenForOther));
         ScriptedPorts ports = new() { Finds = (_, _) => PortState.Absent };
         LifeDiagnosis inUse = LifeDiagnosisTests.ProbeOf(side.Tables.View.Table);
-        ConnectSurvey survey = new(side.Network, inUse, ports.DiagnosisOf(side), side.Time, NullLogger<ConnectSurvey>.Instance);
+        ConnectSurvey survey = new(side.Network, inUse, ports.DiagnosisOf(side), null, side.Time, NullLogger<ConnectSurvey>.Instance);
         await using ClosedPortMonitor monitor = new(side.Replica, side.Health, survey, side.Time, NullLogger<ClosedPortMonitor>.Instance);
 
         await monitor.RunOnceAsync(CancellationToken.None);

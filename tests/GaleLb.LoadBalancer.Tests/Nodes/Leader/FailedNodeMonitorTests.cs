@@ -111,7 +111,7 @@ public sealed class FailedNodeMonitorTests
     private FailedNodeMonitor MonitorOf(NodeSide side, bool ofSuspects)
     {
         LifeDiagnosis inUse = LifeDiagnosisTests.ProbeOf(side.Tables.View.Table);
-        ConnectSurvey survey = new(side.Network, inUse, _ports.DiagnosisOf(side), side.Time, NullLogger<ConnectSurvey>.Instance);
+        ConnectSurvey survey = new(side.Network, inUse, _ports.DiagnosisOf(side), null, side.Time, NullLogger<ConnectSurvey>.Instance);
         return new FailedNodeMonitor(ofSuspects, side.Replica, side.Health, survey, side.Time, NullLogger<FailedNodeMonitor>.Instance);
     }
 }

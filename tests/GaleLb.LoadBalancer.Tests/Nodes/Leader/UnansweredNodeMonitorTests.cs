@@ -111,7 +111,7 @@ public sealed class UnansweredNodeMonitorTests
     }
 
     private static ConnectSurvey SurveyOf(NodeSide side, ForwardingTable table) => new(
-        side.Network, LifeDiagnosisTests.ProbeOf(table), new ScriptedPorts().DiagnosisOf(side), side.Time,
+        side.Network, LifeDiagnosisTests.ProbeOf(table), new ScriptedPorts().DiagnosisOf(side), null, side.Time,
         NullLogger<ConnectSurvey>.Instance);
 
     private static UnansweredNodeMonitor Reporting(NodeSide side, ForwardingTable table) => new(
