@@ -79,7 +79,7 @@ internal sealed class LifeDiagnosis(ITableSource tables, IStateSource store, Pat
         return isLeftToChecks || !await isCompared ? Life.Stays : Life.Refuses;
     }
 
-    /// <summary>Decides about a node of L2 or L3 that refuses at its own address. Its servers may listen only at those of services.</summary>
+    /// <summary>Decides about a node of L2 or L3 that refuses at its own address. It may listen only at those of services.</summary>
     private async Task<Life> ExamineClientPathAsync(Server server, Server[] others)
     {
         ServiceRow[] direct = Array.FindAll(server.Services, IsDirect);
