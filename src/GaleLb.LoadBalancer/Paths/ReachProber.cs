@@ -21,12 +21,16 @@ internal sealed class ReachProber(
     private readonly Lock _gate = new();
     private readonly PathSamples _samples = new();
 
-    /// <summary>Returns the services that allow probes. Those with a silent node come first.</summary>
-    public string[] ChooseServices(IReadOnlySet<string> silent) =>
-    [
-        .. Sample(store.State, tables.View.Table).OrderByDescending(service => service.Value.Any(path => silent.Contains(path.Node)))
-            .Select(service => service.Key).Take(ServicesMax),
-    ];
+    /// <summary>
+    /// Returns the services that allow probes, and first those with a silent node. None if the silent nodes would get no probe, as when
+    /// they are known to have failed.
+    /// </summary>
+    public string[] ChooseServices(IReadOnlySet<string> silent)
+    {
+        ILookup<bool, string> hasSilent = Sample(store.State, tables.View.Table)
+            .ToLookup(service => service.Value.Any(path => silent.Contains(path.Node)), service => service.Key);
+        return hasSilent.Contains(true) ? [.. hasSilent[true].Concat(hasSilent[false]).Take(ServicesMax)] : [];
+    }
 
     /// <summary>Returns the services of which every probed node answers its first SYN. Overloaded nodes answer only some.</summary>
     public async Task<string[]> FindServedAsync(IEnumerable<string> services, CancellationToken stop)

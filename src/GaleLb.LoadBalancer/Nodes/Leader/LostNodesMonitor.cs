@@ -25,8 +25,12 @@ internal sealed class LostNodesMonitor(
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>The pauses after a comparison. Forged SYNs can make nodes look silent all the time, and must cause few probes.</summary>
+    /// <summary>
+    /// The first pauses after a comparison. They double while nodes look silent, as for forged SYNs, because a firewall may limit the new
+    /// connections of an address.
+    /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1), PauseIfAnswered = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PauseWithoutProbes = TimeSpan.FromMilliseconds(100), PauseMax = TimeSpan.FromSeconds(32);
 
     private (long Since, TimeSpan Length) _pause;
 
@@ -35,15 +39,17 @@ internal sealed class LostNodesMonitor(
         if (Time.GetElapsedTime(_pause.Since) < _pause.Length)
             return;
         ImmutableArray<string> silent = readUnanswered(UnansweredNodeMonitor.Silence);
+        TimeSpan doubled = 2 * _pause.Length;
+        _pause = default;
         if (silent.Length < ReachComparison.SilentNodesMin)
             return;
-        _pause = (Time.GetTimestamp(), PauseIfAnswered);
         string[] services = prober.ChooseServices(silent.ToHashSet(StringComparer.Ordinal));
+        _pause = (Time.GetTimestamp(), services.Length == 0 ? PauseWithoutProbes : AtLeast(PauseIfAnswered));
         Dictionary<MemberId, ConnectResponse> others = [];
         long answers = 0;
         if (services.Length == 0 || await prober.IsAnsweredAsync(services, AskOthersAsync, stop))
             return;
-        _pause = (Time.GetTimestamp(), Pause);
+        _pause = (Time.GetTimestamp(), AtLeast(Pause));
         ReachComparison comparison = new(
             silent.Length, HearsNoNode: paths.Handshakes.CountAnswers() == answers, [.. services],
             others.ToImmutableDictionary(other => other.Key, other => other.Value.Served.ToImmutableArray()));
@@ -51,6 +57,8 @@ internal sealed class LostNodesMonitor(
             return;
         paths.NoteLost(services);
         await ReportAsync(comparison, stop);
+
+        TimeSpan AtLeast(TimeSpan first) => TimeSpan.FromTicks(Math.Clamp(doubled.Ticks, first.Ticks, PauseMax.Ticks));
 
         async Task AskOthersAsync()
         {

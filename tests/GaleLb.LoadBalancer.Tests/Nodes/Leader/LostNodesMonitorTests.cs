@@ -19,7 +19,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace GaleLb.LoadBalancer.Tests.Nodes.Leader;
 
 /// <summary>A follower has lost the nodes of the services "web" and "web2", unless a test says otherwise. Its leader has not.</summary>
-public sealed class LostNodesMonitorTests : IAsyncLifetime, IAsyncDisposable
+public sealed class LostNodesMonitorTests : IAsyncLifetime
 {
     private readonly WatchedPaths _paths = new(failover: AddressFailover.Arp, services: 2);
     private readonly ManualTime _probeTime = new();
@@ -62,9 +62,7 @@ public sealed class LostNodesMonitorTests : IAsyncLifetime, IAsyncDisposable
         }
     }
 
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
-
-    public async ValueTask DisposeAsync()
+    public async Task DisposeAsync()
     {
         await _monitor.DisposeAsync();
         await _side.DisposeAsync();
@@ -111,6 +109,7 @@ public sealed class LostNodesMonitorTests : IAsyncLifetime, IAsyncDisposable
 
     [Theory]
     [InlineData("one node is silent", "")]
+    [InlineData("the silent nodes are not in use", "")]
     [InlineData("forged SYNs", "own")]
     [InlineData("the servers refuse", "own")]
     [InlineData("a firewall admits only clients", "own")]
@@ -125,6 +124,7 @@ public sealed class LostNodesMonitorTests : IAsyncLifetime, IAsyncDisposable
         Action arrange = cause switch
         {
             "one node is silent" => () => _silent = ["n1"],
+            "the silent nodes are not in use" => () => _silent = ["n8", "n9"],
             "forged SYNs" => () => _connect = _ => ProbeAnswer.Accepted,
             "the servers refuse" => () => _connect = _ => ProbeAnswer.Refused,
             "a firewall admits only clients" => () => _paths.Answers = _ => ProbeAnswer.Accepted,
@@ -144,21 +144,32 @@ public sealed class LostNodesMonitorTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(ProbeAnswer.Silent, 1000)]
-    [InlineData(ProbeAnswer.Accepted, 5000)]
-    public async Task Round_NodesStillLookSilent_ComparesAgainAfterAPause(ProbeAnswer answer, int pauseMs)
+    [InlineData(ProbeAnswer.Silent, "0 1 3 7 15 31 63 95")]
+    [InlineData(ProbeAnswer.Accepted, "0 5 15 35 67 99")]
+    public async Task Round_NodesStillLookSilent_ComparesLessOftenUntilThatEnds(ProbeAnswer answer, string seconds)
     {
         _connect = _ => answer;
-        await RoundAsync();
-        _steps.Clear();
 
-        _side.Time.Advance(TimeSpan.FromMilliseconds(pauseMs - 1));
-        await RoundAsync();
-        _steps.Should().BeEmpty();
+        (await RunAsync(100)).Should().Be(seconds);
+        _silent = [];
+        (await RunAsync(32)).Should().BeEmpty();
+        _silent = ["n1", "n2"];
+        (await RunAsync(100)).Should().Be(seconds);
 
-        _side.Time.Advance(TimeSpan.FromMilliseconds(1));
-        await RoundAsync();
-        _steps.Should().NotBeEmpty();
+        async Task<string> RunAsync(int length)
+        {
+            List<int> compared = [];
+            for (int second = 0; second < length; second++)
+            {
+                _steps.Clear();
+                await RoundAsync();
+                if (!_steps.IsEmpty)
+                    compared.Add(second);
+                _side.Time.Advance(TimeSpan.FromSeconds(1));
+            }
+
+            return string.Join(' ', compared);
+        }
     }
 
     [Theory]
