@@ -116,7 +116,7 @@ internal sealed class PathWatcher(
     {
         ServiceReach reach = PathPolicy.ReachOf(sample, Now);
         return _lostAt.TryGetValue(service, out TimeSpan at)
-            ? reach with { Answering = sample.Count(path => path.Answers && path.ProbedAt >= at) }
+            ? reach with { Answering = sample.Count(path => path.Answers && path.ProbedAt > at) }
             : reach;
     }
 
@@ -125,7 +125,7 @@ internal sealed class PathWatcher(
         List<ClientPath> voided = [];
         foreach (KeyValuePair<string, TimeSpan> lost in _lostAt)
         {
-            ClientPath[] unprobed = Array.FindAll(round.SampleOf(lost.Key), path => !(_table[path].ProbedAt >= lost.Value));
+            ClientPath[] unprobed = Array.FindAll(round.SampleOf(lost.Key), path => !(_table[path].ProbedAt > lost.Value));
             if (unprobed.Length == 0)
                 _lostAt.TryRemove(lost);
             voided.AddRange(unprobed);
