@@ -177,7 +177,7 @@ public sealed class FailedNodeDiagnosisTests
         await using NodeSide side = Start(service);
         _ports.Finds = (_, _) => Enum.Parse<PortState>(found);
 
-        var ports = await _ports.DiagnosisOf(side).TryPortsAsync(["suspect", "healthy", "down", "removed"], [], CancellationToken.None);
+        var ports = await _ports.DiagnosisOf(side).TryPortsAsync(["suspect", "healthy", "down", "removed"], CancellationToken.None);
 
         ports.Select(port => (port.Node, port.Service, port.IsOpen))
             .Should().Equal(isOpen is { } known ? [("suspect", service, known)] : []);
