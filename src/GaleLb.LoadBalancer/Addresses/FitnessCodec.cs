@@ -49,7 +49,7 @@ internal static class FitnessCodec
                 .ToImmutableSortedDictionary(a => Read(a.Address)!, Read, IpKey.Order),
         };
 
-    public static LostNodes Write(ReachComparison comparison) => new()
+    public static LostNodes WriteLost(ReachComparison comparison) => new()
     {
         SilentNodes = (uint)comparison.SilentNodes,
         HearsNoNode = comparison.HearsNoNode,
@@ -57,7 +57,7 @@ internal static class FitnessCodec
         Others = { comparison.Reached.Select(other => new ServedServices { MemberId = other.Key.Value, Services = { other.Value } }) },
     };
 
-    public static ReachComparison Read(LostNodes message) => new(
+    public static ReachComparison ReadLost(LostNodes message) => new(
         (int)message.SilentNodes, message.HearsNoNode, [.. message.Services],
         message.Others.DistinctBy(other => other.MemberId)
             .ToImmutableDictionary(other => new MemberId(other.MemberId), other => other.Services.ToImmutableArray()));

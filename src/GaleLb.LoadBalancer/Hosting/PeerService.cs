@@ -216,7 +216,7 @@ internal sealed class PeerService(
     {
         MemberId caller = Caller(context);
         if (request.Lost is { } lost)
-            addresses.Compared(caller, FitnessCodec.Read(lost));
+            addresses.Compared(caller, FitnessCodec.ReadLost(lost));
         else
             await unanswered.ConsiderAsync(request.Nodes, context.CancellationToken);
         return new UnansweredResponse();

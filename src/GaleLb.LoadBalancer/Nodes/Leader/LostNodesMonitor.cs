@@ -70,7 +70,7 @@ internal sealed class LostNodesMonitor(
     private async Task ReportAsync(ReachComparison comparison, CancellationToken stop)
     {
         ReplicaStatus status = replica.Status;
-        UnansweredReport report = new() { Lost = FitnessCodec.Write(comparison) };
+        UnansweredReport report = new() { Lost = FitnessCodec.WriteLost(comparison) };
         try
         {
             if (status.Role == RaftRole.Leader)

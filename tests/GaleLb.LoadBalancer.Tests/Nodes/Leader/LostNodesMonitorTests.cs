@@ -44,7 +44,7 @@ public sealed class LostNodesMonitorTests : IAsyncLifetime
             _steps.Enqueue(request is ConnectRequest ? "others" : "report");
             if (request is ConnectRequest connect)
                 return _answer(connect);
-            _reports.Enqueue(FitnessCodec.Read(((UnansweredReport)request).Lost));
+            _reports.Enqueue(FitnessCodec.ReadLost(((UnansweredReport)request).Lost));
             return new UnansweredResponse();
         };
         _side = await NodeSide.LinkedToAsync(_leader);
