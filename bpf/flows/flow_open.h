@@ -384,8 +384,8 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
 }
 
 /*
- * Gives the SYN in opening to another node, if its own is avoided and nothing speaks against the other one. Clients that must keep their
- * node do not leave it on a suspicion. In a range, a refusal says nothing about the other ports.
+ * Gives the SYN in opening to another node, if its own is avoided and nothing speaks against the other one. In a range, a refusal says
+ * nothing about the other ports.
  * Reads opening->packet, service and node_index. Writes opening->node_index and moves, unless the SYN stays.
  */
 __attribute__((noinline)) int syn_avoid_node(void)
@@ -403,7 +403,7 @@ __attribute__((noinline)) int syn_avoid_node(void)
 	opening = &memory->opening;
 	service = &opening->service;
 	silence = silence_lookup(opening->node_index);
-	if (!silence || service->hash == GALE_HASH_SOURCE || service->extras & GALE_EXTRA_PERSISTENCE)
+	if (!silence || !service_avoids(service))
 		return 0;
 	search = (__u64)clock_ms() << 32 | service->service_id;
 	/* In a flood that no node answers, one search in a tick of the clock is enough. */

@@ -29,8 +29,9 @@ enum {
 	EXHAUSTED_MS = 1000,	   /* for so long, a node without a free port is not the first choice for the flows of others */
 	OTHER_TRIES_MAX = 32,
 	OTHER_DOUBT_SHIFT = 16,
-	FREE_TRIES_MAX = 128, /* with one node of 20 that is not full, one SYN in 700 does not find it */
-	FREE_TRIES_SAME = 32, /* then others in each second, so that the repeated SYN finds it */
+	OTHER_AVOIDS = 1 << 16, /* beside a service id, because a function has only five arguments: avoided nodes are the second choice */
+	FREE_TRIES_MAX = 128,	/* with one node of 20 that is not full, one SYN in 700 does not find it */
+	FREE_TRIES_SAME = 32,	/* then others in each second, so that the repeated SYN finds it */
 	NODE_UNKNOWN = 0xffff,
 };
 
@@ -211,7 +212,13 @@ __attribute__((noinline)) int silence_note_exhausted(__u32 node_index)
 	return 0;
 }
 
-/* Returns the enum node_doubt of a node for a service, apart from DOUBT_FULL. Only L4, which asks for one IP version, avoids nodes. */
+/* Whether the SYNs of a service with L4 avoid nodes. Clients that must keep their node do not leave it on a suspicion. */
+static __always_inline bool service_avoids(const struct gale_service *service)
+{
+	return service->hash != GALE_HASH_SOURCE && !(service->extras & GALE_EXTRA_PERSISTENCE);
+}
+
+/* Returns the enum node_doubt of a node for a service, apart from DOUBT_FULL. service_id may have OTHER_AVOIDS. */
 __attribute__((noinline)) int node_doubt(__u32 node_index, __u32 service_id, __u32 family)
 {
 	struct gale_silence *silence = silence_lookup(node_index);
@@ -225,11 +232,11 @@ __attribute__((noinline)) int node_doubt(__u32 node_index, __u32 service_id, __u
 	if (family < FAMILY_ANY && address_is_ipv4(&node->address) != (family == FAMILY_IPV4))
 		return DOUBT_UNFIT;
 	refused_ms = ms_since_event(silence->refused_ms, now_ms);
-	if (silence->refused_service == service_id + 1 && refused_ms < SILENCE_PAUSE_MS)
+	if (silence->refused_service == (__u16)service_id + 1 && refused_ms < SILENCE_PAUSE_MS)
 		return DOUBT_REFUSES_NOW - refused_ms;
 	if (is_silent(silence, now_ms, SYN_REPEAT_MS) || is_exhausted(silence, now_ms))
 		return DOUBT_SILENT;
-	return family < FAMILY_ANY && is_avoided(silence, now_ms, service_id) ? DOUBT_AVOIDED : DOUBT_NONE;
+	return service_id & OTHER_AVOIDS && is_avoided(silence, now_ms, (__u16)service_id) ? DOUBT_AVOIDED : DOUBT_NONE;
 }
 
 /*
@@ -283,7 +290,8 @@ static __always_inline bool other_is_doubtful(int other)
 static __always_inline int choose_other(const struct gale_flow_key *key, const struct gale_service *service,
 					const struct gale_config *settings, __u32 left)
 {
-	return ring_choose_other(service->ring, hash_choice(key, service, settings->hash_seed), left, service->service_id,
+	return ring_choose_other(service->ring, hash_choice(key, service, settings->hash_seed), left,
+				 service->service_id | (service_avoids(service) ? OTHER_AVOIDS : 0),
 				 address_is_ipv4(&key->source) ? FAMILY_IPV4 : FAMILY_IPV6);
 }
 
