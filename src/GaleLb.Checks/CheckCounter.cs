@@ -83,7 +83,9 @@ public readonly record struct CheckCounter(CheckOutcome? State)
         if (InRow > 1 && !hasTimedOut)
             return interval;
         TimeSpan earliest = RowBegunAt + ToleratedPause - ((Missing - 1) * interval);
-        return TimeSpan.FromTicks(Math.Clamp((earliest - BegunAt).Ticks, Soon.Ticks, interval.Ticks));
+        // A short timeout must not use up a long tolerance, so a silent server keeps half of its intervals.
+        long shortest = hasTimedOut ? Math.Max(Soon.Ticks, interval.Ticks / 2) : Soon.Ticks;
+        return TimeSpan.FromTicks(Math.Clamp((earliest - BegunAt).Ticks, shortest, interval.Ticks));
     }
 
     private CheckCounter BeginRow(CheckOutcome outcome, TimeSpan begun)

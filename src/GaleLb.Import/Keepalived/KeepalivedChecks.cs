@@ -142,6 +142,7 @@ internal sealed class KeepalivedChecks(Statement real, Statement inherited, Impo
         long fall = (long)Math.Ceiling(toleratedMs / check.IntervalMs) + 2;
         string remedy = fall <= ServiceCheck.CountMax ? $"set fall = {fall}" : "raise interval and fall";
         setup.Note(at, $"delay_before_retry: a server is removed within {KeepalivedTimes.Format((check.Fall - 1) * check.IntervalMs)} "
-            + $"of its first failed check instead of {KeepalivedTimes.Format(toleratedMs)}; {remedy} in check to wait as long");
+            + $"of its first failed check instead of {KeepalivedTimes.Format(toleratedMs)}; {remedy} in check to wait as long. "
+            + "A server that does not answer gets about half of that time");
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes.Checks;
@@ -35,6 +36,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     private static readonly TimeSpan StartingTime = TimeSpan.FromSeconds(2);
 
     private CheckCounter _counter = new(state);
+    private bool _choosesWriter;
 
     /// <summary>Until when the server may still be starting, because the service has just given the node weight.</summary>
     private TimeSpan _startsUntil;
@@ -115,7 +117,8 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public TimeSpan? OutdatedUntil { get; private set; }
 
     /// <summary>Takes the properties of its service that can change while the check goes on.</summary>
-    public void Use(ServiceDefinition defined, bool isTrial) => (IsTcp, IsTrial) = (defined.Protocol == Protocol.Tcp, isTrial);
+    public void Use(ServiceDefinition defined, bool isTrial) =>
+        (IsTcp, IsTrial, _choosesWriter) = (defined.Protocol == Protocol.Tcp, isTrial, defined.Scheduler == Scheduler.First);
 
     /// <summary>Takes the weight of the node. A server that gains weight may be about to start.</summary>
     /// <param name="isNewNode">Whether this is the first plan of the node, so that nothing has changed.</param>
@@ -167,6 +170,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <param name="mayHurry">Called if that is less than an interval after the last check. Returns false to wait for a whole one.</param>
     public void Pace(TimeSpan now, Func<bool> mayHurry)
     {
+        // A change of the writer ends all connections, so fall and rise keep their whole time.
+        if (_choosesWriter)
+            return;
         TimeSpan interval = TimeSpan.FromMilliseconds(Check.IntervalMs);
         if (now < _startsUntil || _counter.FindWait(interval, TimeSpan.FromMilliseconds(Check.TimeoutMs), now) is not { } wait)
             return;

@@ -1,6 +1,8 @@
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.Nodes.Checks;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes.Checks;
@@ -50,6 +52,21 @@ public sealed class CheckedServiceTests
         service.Pace(TimeSpan.Zero, mayHurry: () => true);
 
         service.Turn.NextAt.Should().Be(TimeSpan.FromMilliseconds(isEarly ? 200 : 2000));
+    }
+
+    [Theory]
+    [InlineData(Scheduler.First, 2000)]
+    [InlineData(Scheduler.RoundRobin, 200)]
+    public void Pace_FirstFailure_LeavesAWriterItsWholeInterval(Scheduler scheduler, int nextMs)
+    {
+        CheckedService service = new("db", new ServiceCheck(), new IPEndPoint(IPAddress.Loopback, 1), CheckOutcome.Passed);
+        service.Use(new("db", [], 1, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 1, scheduler), isTrial: false);
+        service.Turn.MoveTo(TimeSpan.FromSeconds(2));
+        service.Take(Failed);
+
+        service.Pace(TimeSpan.Zero, mayHurry: () => true);
+
+        service.Turn.NextAt.Should().Be(TimeSpan.FromMilliseconds(nextMs));
     }
 
     [Theory]
