@@ -39,6 +39,7 @@ def server_killed(scene: Scene) -> Iterator[None]:
 
 
 def servers_restart(scene: Scene) -> Iterator[None]:
+    time.sleep(10)  # GaleLB takes a server for flapping if it fails so soon after its return from the situation before.
     for step in range(GROUP_SIZE):
         scene.stop_servers(signal.SIGQUIT, step)
         time.sleep(1)
