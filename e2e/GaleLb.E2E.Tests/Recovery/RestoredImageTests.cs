@@ -27,9 +27,9 @@ public sealed class RestoredImageTests
         await cluster.WaitForReadyAsync();
         await cluster.WaitForSameTableAsync(1, 2, 3);
         (await cluster.Api(3).GetTextAsync("/api/v1/blocks")).Should().ContainAll("192.0.2.1", "192.0.2.3").And.NotContain("192.0.2.2");
-        var message = (await cluster.Api(3).GetAsync("/api/v1/status")).GetProperty("health").GetProperty("findings").EnumerateArray()
-            .Single(finding => finding.GetProperty("code").GetString() == "changes_lost").GetProperty("message").GetString()!;
-        var commands = message.Split(". To ")[1..3].Select(sentence => sentence.Split(": ", 2)[1]).ToList();
+        var commands = (await cluster.Api(3).GetAsync("/api/v1/status")).GetProperty("health").GetProperty("findings").EnumerateArray()
+            .Single(finding => finding.GetProperty("code").GetString() == "changes_lost")
+            .GetProperty("mentions").GetProperty("commands").EnumerateArray().Select(command => command.GetString()!).ToList();
 
         (await RunAsync(commands[0])).Should()
             .Match("*block of 192.0.2.3* would end*drain of node node-1 would return*block of 192.0.2.2* would return*");
