@@ -19,7 +19,7 @@
 #   holder_restarts    the holder's programs stop in order, and start again
 #   other_dies         both cables of a machine without the address are unplugged: of the leader, or of the pair's backup
 #   cable_pulled       the holder's private cable is unplugged
-# --rounds: by default 3. One round of the default situations takes about 3 minutes
+# --rounds: by default 3. One round of the default situations takes about 2 minutes
 # --hook: where GaleLB's packet programs run; by default tc, which xdp_mode = "auto" chooses on a veth
 # --ip: the IP version of clients and nodes; by default 4
 # --programs: gale-lb, gale-node and galectl of that directory; build.sh then builds nothing
