@@ -300,6 +300,17 @@ public sealed class ReplicaFitnessTests
     }
 
     [Fact]
+    public void Compared_HolderHasReportedTheLossBefore_ItsReportStillCounts()
+    {
+        (_fitness[One], _fitness[Three]) = (With(None, None), Good with { TakesAddresses = false });
+
+        _leases.Compared(One, Loss(Three), _now).Should().BeTrue();
+        Run(One, Two, Three);
+
+        HolderOf(Vip).Should().Be(Two);
+    }
+
+    [Fact]
     public void Compared_OneServiceWasNotProbed_TheSourceStays()
     {
         _cluster.Apply(new SetSourceAddresses(One, [Source])).IsOk.Should().BeTrue();

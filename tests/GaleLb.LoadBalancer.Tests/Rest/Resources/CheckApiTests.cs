@@ -43,6 +43,14 @@ public sealed class CheckApiTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task Check_DnsWithoutAQueryType_ShowsTheDefault()
+    {
+        (await _api.SendAsync("POST", "services", """{"name":"dns","port":53,"check":{"type":"dns","query":"example.com"}}""")).Being(200);
+
+        (await _api.GetAsync("services/dns")).Json.GetProperty("check").GetProperty("query_type").GetString().Should().Be("A");
+    }
+
     [Theory]
     [InlineData("""{"timeout":"3s"}""")]
     [InlineData("""{"interval":"500ms"}""")]
