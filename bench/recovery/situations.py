@@ -87,10 +87,13 @@ def unplug(network: Network, machines: list[int], sides: tuple[str, ...], second
         for side in sides:
             network.ip(f"switch-{side}", *(f"link set lb-{n} {state}" for n in machines))
 
+    # A machine that noticed the loss of one cable could hand its address over by the other one.
+    if len(sides) > 1:
+        set_cables("nomaster")
     set_cables("down")
     time.sleep(seconds)
     yield
-    set_cables("up")
+    set_cables("master br0 up")
 
 
 def holder_unplugged(scene: Scene, sides: tuple[str, ...] = ("pub", "priv")) -> Iterator[None]:
