@@ -18,7 +18,7 @@ internal sealed class NodeLosses
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<MemberId, TimeSpan> _lostAt = [];
-    private readonly Dictionary<MemberId, Result> _results = [];
+    private readonly SortedDictionary<MemberId, Result> _results = [];
 
     /// <summary>Returns whether the comparison counts.</summary>
     public bool Add(MemberId holder, ReachComparison comparison, TimeSpan now)
@@ -35,11 +35,10 @@ internal sealed class NodeLosses
 
     public void Expire(TimeSpan now)
     {
-        foreach ((MemberId member, Result result) in _results)
-        {
-            if (now > result.At + Lifetime)
-                _results.Remove(member);
-        }
+        if (_results.Count == 0)
+            return;
+        foreach (MemberId member in _results.Keys.Where(member => now > _results[member].At + Lifetime).ToArray())
+            _results.Remove(member);
     }
 
     public void Clear()
