@@ -33,7 +33,7 @@ public sealed class ArpSettingsTests : IDisposable
         Wait.Until(() => Check(settings) is not null, "a warning");
         string warning = Check(settings)!;
         warning.Should().Match(expected);
-        _lab.Balancer.Run("sysctl", ["-q", .. warning[warning.IndexOf("-w", StringComparison.Ordinal)..].Split(' ')]);
+        _lab.Balancer.Run("sysctl", ["-q", .. warning[warning.IndexOf("-w", StringComparison.Ordinal)..^1].Split(' ')]);
         Check(settings).Should().BeNull();
     }
 
