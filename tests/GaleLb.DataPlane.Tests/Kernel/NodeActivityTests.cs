@@ -56,6 +56,9 @@ public sealed class NodeActivityTests
         config.TryLookUp(0u, out GaleConfig settings).Should().BeTrue();
         using FlowTable table = FlowTable.OpenPinned(lab.PinDirectory, settings.FlowSeed);
         GaleAddress address = GaleAddress.From(Lab.NodeOne);
+        // The table's pass may still run, and ends the flows without a service that had begun by the time of that table.
+        uint appliedMs = MonotonicClock.Milliseconds(TimeProvider.System);
+        Wait.Until(() => MonotonicClock.Milliseconds(TimeProvider.System) != appliedMs, "the next millisecond");
 
         table.Put(
             new GaleFlowKey { Source = address, Destination = address, Protocol = 6 },
@@ -65,6 +68,7 @@ public sealed class NodeActivityTests
                 Destination = address,
                 NodeGeneration = 1,
                 State = GaleFlowState.Closed,
+                CreatedMs = MonotonicClock.Milliseconds(TimeProvider.System),
                 LastSeenMs = unchecked(MonotonicClock.Milliseconds(TimeProvider.System) - (uint)silentMs),
             });
 
