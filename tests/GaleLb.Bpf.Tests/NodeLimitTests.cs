@@ -295,10 +295,9 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
         steps = 0;
         _rig.Map("sweep").Update(0u, default(GaleSweep));
         _limits!.BeginPass();
-        byte[] frame = new byte[64];
         for (GaleSweep walked = default; walked.Next < (ulong)_rig.Table.Sets << 5; _rig.Map("sweep").TryLookUp(0u, out walked))
         {
-            _rig.Program(GaleObject.Sweep).TestRun(frame, frame, repeat: 100);
+            FlowSweeper.RunStep(_rig.Program(GaleObject.Sweep), slots: 100);
             meanwhile(steps++);
         }
 

@@ -217,8 +217,7 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
         GaleSweep walked;
         do
         {
-            byte[] frame = new byte[64];
-            rig.Program(GaleObject.Sweep).TestRun(frame, frame, repeat: 100);
+            FlowSweeper.RunStep(rig.Program(GaleObject.Sweep), slots: 100);
             rig.Map("sweep").TryLookUp(0u, out walked);
         }
         while (walked.Next < end);

@@ -110,14 +110,7 @@ internal sealed class FlowSweeper : IDisposable
     public static void RunStep(BpfProgram program, int slots = StepSize)
     {
         byte[] frame = new byte[64]; // a test-run needs one, whatever the program does
-        try
-        {
-            program.TestRun(frame, frame, repeat: slots);
-        }
-        catch (BpfException e) when (e.Errno == Errno.EINTR)
-        {
-            // A signal for this thread ends a step early. The next step continues there.
-        }
+        program.RunUpTo(slots, frame, frame); // after a signal, the next step continues where this one has ended
     }
 
     /// <summary>Runs one step. Returns true if it completed a pass.</summary>

@@ -76,6 +76,19 @@ public sealed class BpfProgram : IDisposable
         }
     }
 
+    /// <summary>Runs the program for its effects on maps: <paramref name="repeat"/> times, or at least once if a signal arrives.</summary>
+    public void RunUpTo(int repeat, ReadOnlySpan<byte> data, Span<byte> dataOut)
+    {
+        try
+        {
+            TestRun(data, dataOut, repeat: repeat);
+        }
+        catch (BpfException e) when (e.Errno == Errno.EINTR)
+        {
+            // The kernel looks for signals after each run, and 5.10 also after the last one.
+        }
+    }
+
     public void Dispose() => Fd.Dispose();
 
     private static unsafe BpfProgramInfo ReadInfo(BpfFd fd)

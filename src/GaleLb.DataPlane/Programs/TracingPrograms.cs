@@ -81,7 +81,7 @@ internal sealed class TracingPrograms(BpfObject obj, PublicHook hook) : IDisposa
         _publicMac.TryLookUp(0u, out ulong mac);
         MemoryMarshal.AsBytes(new ReadOnlySpan<ulong>(in mac))[..6].CopyTo(frame);
         _scratch.UpdateBytes(new byte[sizeof(uint)], new byte[_scratch.UserValueSize]);
-        Public.TestRun(frame, new byte[frame.Length + Growth]);
+        Public.RunUpTo(1, frame, new byte[frame.Length + Growth]);
         foreach (GaleTraceScratch cpu in ReadScratch())
         {
             if (cpu.Packet.AtNs != 0)

@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 
@@ -81,10 +82,9 @@ internal sealed class PolicyRig(PacketRig rig)
     {
         BpfMap sweep = rig.Map("sweep");
         sweep.Update(0u, default(GaleSweep));
-        byte[] frame = new byte[64];
         for (GaleSweep walked = default; walked.Next < (ulong)rig.Table.Sets << 5; sweep.TryLookUp(0u, out walked))
         {
-            rig.Program(GaleObject.Sweep).TestRun(frame, frame, repeat: 50);
+            FlowSweeper.RunStep(rig.Program(GaleObject.Sweep), slots: 50);
             if (goesOn?.Invoke() == false)
                 break;
         }
