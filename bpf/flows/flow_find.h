@@ -116,6 +116,21 @@ static __always_inline bool port_has_tag(__u64 word, __u64 tag)
 	return word && (word & 0xffffull << PORT_TAG_SHIFT) == tag;
 }
 
+/* Whether a candidate names the flow of the requested key, which is that of a node's packet. */
+static __always_inline int_bool flow_find_at_port(struct flow_args *args, const struct port_candidates *candidates, __u32 candidate)
+{
+	__u32 index = port_candidate(candidates, candidate), number;
+	__u64 *word = bpf_map_lookup_elem(&flow_ports, &index);
+	struct gale_flow_set *set;
+
+	if (!word || !port_has_tag(*word, candidates->tag))
+		return false;
+	index = *word;
+	number = index >> SLOT_BITS;
+	set = bpf_map_lookup_elem(&flow_table, &number);
+	return set && slot_read(slot_at(set, index), index, args, GALE_FLOW_REVERSE);
+}
+
 /*
  * Finds the flow of a node's packet, by the requested key. Returns its slot or -1, like flow_find_global.
  * Reads args->key. Writes args->found, slot, version, port_index, has_cookie and is_copy.
@@ -125,26 +140,14 @@ __attribute__((noinline)) int flow_find_reverse_global(__u32 args_index)
 	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
 	struct port_candidates candidates;
-	struct gale_flow_set *set;
-	__u32 index, number;
-	__u64 *word;
 
 	if (!settings || !args)
 		return -1;
 	port_candidates(settings, &args->key, &candidates);
 #pragma clang loop unroll(disable)
 	for (int n = 0; n < PORT_CANDIDATES; n++) {
-		index = port_candidate(&candidates, n);
-		word = bpf_map_lookup_elem(&flow_ports, &index);
-		if (!word)
-			return -1;
-		if (!port_has_tag(*word, candidates.tag))
-			continue;
-		index = *word;
-		number = index >> SLOT_BITS;
-		set = bpf_map_lookup_elem(&flow_table, &number);
-		if (set && slot_read(slot_at(set, index), index, args, GALE_FLOW_REVERSE))
-			return index;
+		if (flow_find_at_port(args, &candidates, n))
+			return args->slot;
 	}
 	return -1;
 }
@@ -153,6 +156,17 @@ static __always_inline int flow_find_reverse(struct flow_args *args, const struc
 {
 	args->key = *key;
 	return flow_find_reverse_global(FLOW_ARGS_PACKET);
+}
+
+/* The same, but without a call for most flows, which have their first candidate. */
+static __always_inline int flow_find_reverse_inline(struct flow_args *args, const struct gale_config *settings,
+						    const struct gale_flow_key *key)
+{
+	struct port_candidates candidates;
+
+	port_candidates(settings, key, &candidates);
+	args->key = *key;
+	return likely(flow_find_at_port(args, &candidates, 0)) ? args->slot : flow_find_reverse_global(FLOW_ARGS_PACKET);
 }
 
 /* Whether the flow that was found last still has its source port. Confirmed flows always do. */

@@ -123,9 +123,31 @@ static __always_inline int skb_rewrite_l3(struct __sk_buff *skb, const struct pa
 }
 
 /*
- * Ports and the transport checksum, which may be half done (CHECKSUM_PARTIAL), so that it changes by helpers alone,
- * addresses apart from ports. Later fragments have neither.
+ * Updates a TCP checksum. A partial one (CHECKSUM_PARTIAL) covers the addresses but not the ports, and only the helper knows the kind. It
+ * adds the difference to a partial one and subtracts it from others, so its result tells the kind, unless that difference is zero.
  */
+static __always_inline int skb_rewrite_tcp_check(struct __sk_buff *skb, __u32 l4_offset, const struct gale_flow *flow)
+{
+	struct tcphdr *tcp = (void *)(long)skb->data + l4_offset;
+	__u16 if_partial, before;
+
+	if ((void *)(tcp + 1) > (void *)(long)skb->data_end)
+		return -1;
+	before = tcp->check;
+	if_partial = csum_fold((__u64)before + flow->address_csum_diff);
+	if (bpf_l4_csum_replace(skb, l4_offset + offsetof(struct tcphdr, check), 0, flow->address_csum_diff, BPF_F_PSEUDO_HDR))
+		return -1;
+	if (unlikely(if_partial == before || if_partial == (__u16)~before))
+		return bpf_l4_csum_replace(skb, l4_offset + offsetof(struct tcphdr, check), 0, flow->port_csum_diff, 0);
+	tcp = (void *)(long)skb->data + l4_offset;
+	if ((void *)(tcp + 1) > (void *)(long)skb->data_end)
+		return -1;
+	if (tcp->check != if_partial)
+		tcp->check = csum_update(tcp->check, flow->port_csum_diff);
+	return 0;
+}
+
+/* Addresses, ports and checksums. Later fragments have no ports and no transport checksum. */
 static __always_inline int skb_rewrite(struct __sk_buff *skb, const struct packet *packet, const struct gale_flow *flow, void *l3, void *l4)
 {
 	void *data = (void *)(long)skb->data, *end = (void *)(long)skb->data_end;
@@ -133,9 +155,7 @@ static __always_inline int skb_rewrite(struct __sk_buff *skb, const struct packe
 	__u32 l4_offset = packet->l4_offset & HEADER_OFFSET_MASK;
 	int later = packet->traits & PACKET_FRAGMENT_LATER;
 	struct udphdr *ports = data + l4_offset;
-	__u64 pseudo = BPF_F_PSEUDO_HDR;
-	__u32 check_offset;
-	__u64 mangled = 0;
+	__u32 check_offset = l4_offset + offsetof(struct udphdr, check);
 	int unchecked;
 
 	if (unlikely(packet->traits & (PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER))) {
@@ -154,19 +174,16 @@ static __always_inline int skb_rewrite(struct __sk_buff *skb, const struct packe
 	ports->dest = flow->destination_port;
 	if (skb_rewrite_l3(skb, packet, flow))
 		return -1;
-	check_offset = l4_offset + offsetof(struct tcphdr, check);
-	if (packet->key.protocol == IPPROTO_UDP) {
-		/* A datagram without a checksum: only what the card summed changes, by the ports. */
-		if (unchecked) {
-			bpf_csum_update(skb, flow->port_csum_diff);
-			return 0;
-		}
-		check_offset = l4_offset + offsetof(struct udphdr, check);
-		mangled = BPF_F_MARK_MANGLED_0;
+	if (packet->key.protocol == IPPROTO_TCP)
+		return skb_rewrite_tcp_check(skb, l4_offset, flow);
+	/* A datagram without a checksum: only what the card summed changes, by the ports. */
+	if (unchecked) {
+		bpf_csum_update(skb, flow->port_csum_diff);
+		return 0;
 	}
-	if (bpf_l4_csum_replace(skb, check_offset, 0, flow->address_csum_diff, pseudo | mangled))
+	if (bpf_l4_csum_replace(skb, check_offset, 0, flow->address_csum_diff, BPF_F_PSEUDO_HDR | BPF_F_MARK_MANGLED_0))
 		return -1;
-	return bpf_l4_csum_replace(skb, check_offset, 0, flow->port_csum_diff, mangled);
+	return bpf_l4_csum_replace(skb, check_offset, 0, flow->port_csum_diff, BPF_F_MARK_MANGLED_0);
 }
 
 /* Both MACs in three words: they lie in the frame and in the hop in the same order. */

@@ -6,14 +6,18 @@
 #include <linux/types.h>
 #include <bpf/bpf_endian.h>
 
-/* A 32-bit ones-complement sum, folded to 16 bits. */
+/* Folds a ones-complement sum to 32 bits. Adding its halves in both orders at once brings the carry around. */
+static __always_inline __u32 csum_shorten(__u64 sum)
+{
+	return (sum + (sum << 32 | sum >> 32)) >> 32;
+}
+
+/* The same to 16 bits. */
 static __always_inline __u16 csum_fold(__u64 sum)
 {
-	sum = (sum & 0xffffffff) + (sum >> 32);
-	sum = (sum & 0xffff) + (sum >> 16);
-	sum = (sum & 0xffff) + (sum >> 16);
-	sum = (sum & 0xffff) + (sum >> 16);
-	return (__u16)sum;
+	__u32 half = csum_shorten(sum);
+
+	return (half + (half << 16 | half >> 16)) >> 16;
 }
 
 /* The checksum field after the words it covers grew by diff (ones complement, up to 34 bits). */

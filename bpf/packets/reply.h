@@ -7,7 +7,7 @@
 #include "packets/machine.h"
 #include "packets/packet.h"
 
-enum { REPLY_TTL = 64 };
+enum { REPLY_TTL = 64, IPV4_WITHOUT_OPTIONS = 0x45 };
 
 /*
  * Sums the pseudo header of a packet with these addresses and length bytes after the IP header. Turning source and destination around does
@@ -15,10 +15,12 @@ enum { REPLY_TTL = 64 };
  */
 static __always_inline __u32 pseudo_sum(const struct gale_flow_key *key, __u32 length, __u32 protocol, __u32 sum)
 {
-	__be32 pseudo[2] = { bpf_htonl(length), bpf_htonl(protocol) };
+	__u64 total = (__u64)sum + bpf_htonl(length) + bpf_htonl(protocol);
 
-	sum = bpf_csum_diff(NULL, 0, (__be32 *)&key->source, 32, sum);
-	return bpf_csum_diff(NULL, 0, pseudo, sizeof(pseudo), sum);
+#pragma clang loop unroll(full)
+	for (int n = 0; n < 4; n++)
+		total += (__u64)key->source.word[n] + key->destination.word[n];
+	return csum_shorten(total);
 }
 
 static __always_inline void mac_swap(struct ethhdr *eth)
@@ -40,15 +42,18 @@ static __always_inline void packet_turn_macs(const struct packet *packet, void *
 static __always_inline void write_ipv4(struct iphdr *ip, const struct gale_address *from, const struct gale_address *to, __u16 length,
 				       __u8 protocol)
 {
+	__u64 sum = (__u64)from->word[3] + to->word[3];
+
 	__builtin_memset(ip, 0, sizeof(*ip));
-	*(__u8 *)ip = 0x45;
+	*(__u8 *)ip = IPV4_WITHOUT_OPTIONS;
 	ip->tot_len = bpf_htons(length);
 	ip->frag_off = bpf_htons(IPV4_DONT_FRAGMENT);
 	ip->ttl = REPLY_TTL;
 	ip->protocol = protocol;
 	ip->saddr = from->word[3];
 	ip->daddr = to->word[3];
-	ip->check = ~csum_fold(bpf_csum_diff(NULL, 0, (__be32 *)ip, sizeof(*ip), 0));
+	sum += bpf_htonl((IPV4_WITHOUT_OPTIONS << 8) + length + IPV4_DONT_FRAGMENT + (REPLY_TTL << 8) + protocol);
+	ip->check = ~csum_fold(sum);
 }
 
 static __always_inline void write_ipv6(struct ipv6hdr *ip, const struct gale_address *from, const struct gale_address *to,
