@@ -26,7 +26,7 @@ static __always_inline bool is_from_service(const struct packet *packet)
 	return packet->key.protocol == IPPROTO_UDP && service_find(&packet->key.source, packet->key.source_port, IPPROTO_UDP);
 }
 
-/* Creates a flow for the client's first packet in opening. 0 with flow filled in, or the reason why not. */
+/* Creates a flow for the client's first packet in opening, at its time now_ms. 0 with flow filled in, or the reason why not. */
 static __always_inline int flow_create(struct flow_opening *opening, struct packet *packet, struct gale_service *service,
 				       struct gale_flow *flow)
 {
@@ -58,7 +58,7 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 	flow->node_generation = node->generation;
 	flow->node_index = node_index;
 	flow->service_id = service->service_id;
-	flow->last_seen_ms = clock_ms();
+	flow->last_seen_ms = opening->now_ms;
 	flow->created_ms = flow->last_seen_ms;
 	flow->state = packet->key.protocol == IPPROTO_TCP ? GALE_FLOW_SYN_SENT : GALE_FLOW_UDP_ONE_WAY;
 	flow->direction = service->flags & GALE_SERVICE_PROXY ? GALE_PROXY_HEADER : 0;
@@ -153,7 +153,7 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
 /*
  * Gives the SYN in opening to another node, if its own is avoided and nothing speaks against the other one. In a range, a refusal says
  * nothing about the other ports.
- * Reads opening->packet, service and node_index. Writes opening->node_index and moves, unless the SYN stays.
+ * Reads opening->packet, service, node_index and now_ms. Writes opening->node_index and moves, unless the SYN stays.
  */
 __attribute__((noinline)) int syn_avoid_node(void)
 {
@@ -172,7 +172,7 @@ __attribute__((noinline)) int syn_avoid_node(void)
 	silence = silence_lookup(opening->node_index);
 	if (!silence || !service_avoids(service))
 		return 0;
-	search = (__u64)clock_ms() << 32 | service->service_id;
+	search = (__u64)opening->now_ms << 32 | service->service_id;
 	/* In a flood that no node answers, one search in a tick of the clock is enough. */
 	if (search == memory->futile_search)
 		return 0;
@@ -186,7 +186,7 @@ __attribute__((noinline)) int syn_avoid_node(void)
 	return 0;
 }
 
-/* Whether the packet in opening is a SYN for its first node, and that node has a SYN to answer. */
+/* Whether the packet in opening is a SYN for its first node, and that node has refused a SYN or is late with one. */
 static __always_inline bool syn_may_avoid_node(const struct flow_opening *opening)
 {
 	struct gale_silence *silence;
@@ -194,14 +194,16 @@ static __always_inline bool syn_may_avoid_node(const struct flow_opening *openin
 	if (opening->packet.key.protocol != IPPROTO_TCP || opening->moves)
 		return false;
 	silence = silence_lookup(opening->node_index);
-	return silence && silence->clients;
+	if (!silence || !silence->clients)
+		return false;
+	return silence->refused_service || opening->now_ms - silence->since_ms >= AVOID_AFTER_MS;
 }
 
 /*
  * The body of flow_open.
  * Reads opening->packet, service, half_open, flow, node_index and moves, and args->key, slot, version, port_index and has_cookie as
  * flow_find has left them. Writes the result to opening->flow, and its position to args->slot, version and port_index. Overwrites
- * opening->node_index, moves, half_open and is_kept, args->search, and what source_choose writes.
+ * opening->node_index, moves, half_open, is_kept and now_ms, args->search, and what source_choose writes.
  */
 __attribute__((noinline)) int flow_open_global(void)
 {
@@ -224,6 +226,7 @@ __attribute__((noinline)) int flow_open_global(void)
 		if (result)
 			return result;
 	}
+	opening->now_ms = clock_ms();
 	if (unlikely(syn_may_avoid_node(opening)))
 		syn_avoid_node();
 #pragma clang loop unroll(disable)
@@ -281,12 +284,12 @@ static __always_inline void datagram_spread(struct packet *packet, const struct 
 }
 
 /*
- * Handles a client's packet without an established flow. If half_open is set, flow is its half-open one. 0 with flow filled in, or the
- * reason why not.
+ * Handles a client's packet without an established flow. If half_open is set, args->found is its half-open one. 0 with that filled in, or
+ * the reason why not.
  */
-static __always_inline int flow_open(const struct packet *packet, const struct gale_service *service, struct gale_flow *flow, int half_open)
+static __always_inline int flow_open(struct flow_args *args, const struct packet *packet, const struct gale_service *service, int half_open)
 {
-	struct flow_opening *opening = flow_opening();
+	struct flow_opening *opening = opening_beside(args);
 	int reason;
 
 	if (!opening)
@@ -296,11 +299,11 @@ static __always_inline int flow_open(const struct packet *packet, const struct g
 	opening->half_open = half_open;
 	opening->moves = 0;
 	if (half_open)
-		opening->flow = *flow;
+		opening->flow = args->found;
 	reason = flow_open_global();
 	if (unlikely(is_unattended(opening->flow.created_ms)))
 		sweep_unattended(); /* not from there: there is too little stack left */
-	*flow = opening->flow;
+	args->found = opening->flow;
 	return reason;
 }
 

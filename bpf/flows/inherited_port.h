@@ -47,21 +47,30 @@ static __always_inline __u16 inherited_port_mark(const struct flow_opening *open
  */
 __attribute__((noinline)) int syn_keep_global(struct public_md *ctx)
 {
-	struct packet *packet = parsed_packet(PARSED_ARRIVED);
-	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
-	struct flow_opening *opening = flow_opening();
+	struct cpu_memory *memory = cpu_memory();
+	struct flow_opening *opening;
+	struct flow_args *args;
+	struct packet *packet;
 	bool is_first;
-	__u16 marks;
+	__u32 marks;
+	void *tcp;
 
-	if (!packet || !args || !opening)
+	if (!memory)
 		return 0;
+	packet = &memory->parsed[PARSED_ARRIVED];
+	args = &memory->args[FLOW_ARGS_PACKET];
+	opening = &memory->opening;
 	marks = inherited_port_mark(opening, args);
 	is_first = !opening->half_open || !marks;
 	if (packet->ip_length == length_before_data(packet) && segment_can_replace(packet))
 		marks |= KEPT_WHOLE;
-	if (!public_pull(ctx, packet->l4_offset + packet->tcp_data_offset))
-		kept_syn_store(args, (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK), (void *)(long)ctx->data_end, marks,
-			       is_first);
+	if (public_pull(ctx, packet->l4_offset + packet->tcp_data_offset))
+		return 0;
+	tcp = (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK);
+	if (likely(is_first))
+		kept_syn_store(args, tcp, (void *)(long)ctx->data_end, marks);
+	else
+		kept_syn_replace(args, tcp, (void *)(long)ctx->data_end, marks);
 	return 0;
 }
 

@@ -97,9 +97,13 @@ static __always_inline int_bool source_select(const struct gale_config *settings
 			return !(settings->flags & GALE_CONFIG_LEASES) || !is_control_port(IPPROTO_TCP, flow->source_port);
 		}
 		number -= index * EXCLUSIVE_PORTS;
-		index = (index + number / shared_ports(settings)) % GALE_SOURCES_MAX;
+		if (unlikely(number >= shared_ports(settings))) {
+			index += number / shared_ports(settings);
+			number %= shared_ports(settings);
+		}
+		index %= GALE_SOURCES_MAX;
 		flow->source = ipv4 ? settings->source_v4[index] : settings->source_v6[index];
-		port = settings->port_first + number % shared_ports(settings);
+		port = settings->port_first + number;
 	}
 	flow->source_port = bpf_htons(port);
 	return !port_set_has(ports->skipped, port);

@@ -45,6 +45,7 @@ static __always_inline bool node_is_crowded(const struct flow_opening *opening, 
 /* Fetches the cache lines, beside the tags, that a new flow will need. */
 static __always_inline void prefetch_for_flow(struct gale_flow_set *set, const struct flow_position *position)
 {
+	struct kept_syn *kept = kept_syn_at(position->set << SLOT_BITS | position->preferred);
 	struct flow_lock *lock = flow_lock(position->set);
 
 	prefetch(set->rank);
@@ -52,6 +53,8 @@ static __always_inline void prefetch_for_flow(struct gale_flow_set *set, const s
 	prefetch(slot_at(set, position->preferred ^ 1));
 	if (lock)
 		prefetch(lock->zero);
+	if (kept)
+		prefetch(kept);
 }
 
 /*
@@ -101,9 +104,9 @@ __attribute__((noinline)) int syn_prepare(__u32 traits)
 	return SYN_IS_CROWDED_OUT;
 }
 
-static __always_inline int syn_outlook(const struct packet *packet, const struct gale_service *service)
+static __always_inline int syn_outlook(struct flow_args *args, const struct packet *packet, const struct gale_service *service)
 {
-	struct flow_opening *opening = flow_opening();
+	struct flow_opening *opening = opening_beside(args);
 
 	if (opening)
 		opening->service = *service;

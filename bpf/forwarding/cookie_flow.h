@@ -115,7 +115,7 @@ __attribute__((noinline)) int cookie_keep_syn(struct public_md *ctx)
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
 
 	if (packet && args)
-		kept_syn_store(args, data + (packet->l4_offset & HEADER_OFFSET_MASK), end, 0, true);
+		kept_syn_store(args, data + (packet->l4_offset & HEADER_OFFSET_MASK), end, 0);
 	return 0;
 }
 

@@ -33,7 +33,7 @@ __attribute__((noinline)) int_bool refused_syn_recall(struct __sk_buff *skb)
 	if (bpf_skb_load_bytes(skb, offset, &number, sizeof(number)) || !kept_syn_read(args, &syn))
 		return false;
 	kept_syn_build(&syn, segment);
-	return syn.owner.marks & KEPT_WHOLE && bpf_ntohl(number) == bpf_ntohl(syn.sequence) + is_reset;
+	return syn.marks & KEPT_WHOLE && bpf_ntohl(number) == bpf_ntohl(syn.sequence) + is_reset;
 }
 
 /* Whether the service is still the one for which the SYN of a flow was prepared, and this replica may open flows at its address. */
@@ -120,7 +120,7 @@ static __always_inline int refusal_follow(struct __sk_buff *skb, const struct ga
 /*
  * Opens the flow that refused_syn_decide has prepared. 0, or the reason why not. Then the client's next SYN begins anew.
  * Reads opening->packet, service, node_index, moves and is_kept, and args->cookie. Writes opening->flow, and args->key, slot, version and
- * port_index. Overwrites what source_choose writes.
+ * port_index. Overwrites opening->now_ms, and what source_choose writes.
  */
 __attribute__((noinline)) int refused_syn_open(void)
 {
@@ -129,6 +129,7 @@ __attribute__((noinline)) int refused_syn_open(void)
 
 	if (!opening)
 		return GALE_DROP_NO_FLOW;
+	opening->now_ms = clock_ms();
 	reason = flow_create(opening, &opening->packet, &opening->service, &opening->flow);
 	if (reason == GALE_DROP_PORTS)
 		silence_note_exhausted(opening->node_index);
@@ -158,7 +159,7 @@ __attribute__((noinline)) int refused_syn_write(struct __sk_buff *skb)
 		return 0;
 	if (!args || !opening)
 		return 0;
-	kept_syn_store(args, segment->words, segment->words + SEGMENT_WORDS, inherited_port_mark(opening, args) | KEPT_WHOLE, true);
+	kept_syn_store(args, segment->words, segment->words + SEGMENT_WORDS, inherited_port_mark(opening, args) | KEPT_WHOLE);
 	flow = &opening->flow;
 	segment->key.source = flow->source;
 	segment->key.destination = flow->destination;

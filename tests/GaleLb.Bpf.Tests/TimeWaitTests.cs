@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using static GaleLb.Bpf.Tests.Support.PacketBuilder;
@@ -211,9 +212,11 @@ public abstract class TimeWaitTests(PacketRig shared, PublicHook hook)
     [RootFact]
     public void Ack_OfAFlowWhoseSynAnotherHasDisplaced_GetsNoForeignSyn()
     {
-        const ushort Sharing = Port + (1 << 14);
+        const ushort Sharing = Port + 1;
+        const int KeptSyns = 1 << 14;
         using PacketRig large = _rig = PacketRig.Load(flowSets: 1024, hook);
         SetUp(ipv4: true, proxy: false);
+        int sharing = Enumerable.Range(3, 16 * KeptSyns).First(client => SlotOf(client) == (SlotOf(1) ^ KeptSyns));
         End(0, Ending.ClosedByNode);
         UsePort(Sharing);
         End(2, Ending.ClosedByNode);
@@ -221,7 +224,7 @@ public abstract class TimeWaitTests(PacketRig shared, PublicHook hook)
         UsePort(Port);
         byte[] first = Begin(1);
         UsePort(Sharing);
-        byte[] second = FromClient(3, Syn, 2 * Start)!;
+        byte[] second = FromClient(sharing, Syn, 2 * Start)!;
         Begin(1);
 
         ReceiverOf(FromNode(first, Ack)).Should().Be(Client(1));
@@ -377,6 +380,21 @@ public abstract class TimeWaitTests(PacketRig shared, PublicHook hook)
     }
 
     private IPEndPoint Client(int number) => World.Client(_ipv4, number);
+
+    /// <summary>Returns the number of the slot that a client's flow prefers.</summary>
+    private int SlotOf(int client)
+    {
+        GaleFlowKey key = new()
+        {
+            Source = GaleAddress.From(Client(client).Address),
+            Destination = GaleAddress.From(World.Vip(_ipv4).Address),
+            SourcePort = new Be16((ushort)Client(client).Port),
+            DestinationPort = new Be16(80),
+            Protocol = Tcp,
+        };
+        uint hash = (uint)FlowTable.Hash(key, _rig.Table.Seed, BinaryPrimitives.ReadUInt64LittleEndian(FlowTable.Bytes(key)[^8..]));
+        return (FlowTable.Position(key, _rig.Table.Sets, _rig.Table.Seed).Set << 5) | (int)(((hash >> 16) * GaleLimit.FlowSlots) >> 16);
+    }
 
     /// <summary>Returns the bytes of a frame from its TCP header on.</summary>
     private byte[] Segment(byte[] frame) => frame[(_ipv4 ? 34 : 54)..];
