@@ -100,6 +100,10 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
     private static bool GainsAllowList(DefinedService before, DefinedService after) =>
         before.IsDirect && before.Keys["allow"] is null && after.Keys["allow"] is not null;
 
+    /// <summary>A run can outlast the default timeout of UDP, so a dry run can find idle flows. Those in use must last.</summary>
+    private static bool LosesLongTimeout(DefinedService before, DefinedService after) =>
+        before.IsUdp && before.Keys["idle_timeout"] is not null && after.Keys["idle_timeout"] is null;
+
     private static string Text(JsonElement element, string name) => element.GetProperty(name).GetString()!;
 
     private DefinedService ServiceOf(Step step) => Present.Services[step.Service % Present.Services.Length];
@@ -140,11 +144,12 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
         foreach (var (name, node) in ending.Select(pair => (Text(pair, "service"), Text(pair, "node"))).Distinct())
         {
             var service = Present.Catalog[DefinedService.NumberOf(name)];
-            if (next.Catalog[service.Number].IsAbsent || mayEnd?.Invoke(service, node) == true)
+            var after = next.Catalog[service.Number];
+            if (after.IsAbsent || mayEnd?.Invoke(service, node) == true)
             {
                 oracle.AllowEnd(service, DefinedNode.ServerOf(node));
             }
-            else if (!GainsAllowList(service, next.Catalog[service.Number]))
+            else if (!GainsAllowList(service, after) && !LosesLongTimeout(service, after))
             {
                 complain($"the dry run would end the connections of {name} to {node}, which this change must keep");
             }
