@@ -144,6 +144,12 @@ internal sealed class Promises(Site site, Oracle oracle)
                 oracle.AllowOutage(service, began, seconds + oracle.Takeover);
             }
 
+            // The replica keeps its routes, but cannot know the writer.
+            if (SetUp is { Failover: Failover.Bgp, HasSourceAddresses: false } && NeedsLeader(service) && !damage.IsOffline)
+            {
+                oracle.AllowOutage(service, began, seconds + oracle.Takeover);
+            }
+
             if (damage.LosesFlows && (!damage.HasQuorum || damage.Replicas.Contains(service.Entry)))
             {
                 oracle.AllowEnd(service, service.Servers);
