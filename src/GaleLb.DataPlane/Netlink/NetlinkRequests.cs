@@ -180,12 +180,13 @@ public static class NetlinkRequests
     /// <summary>Requests the established TCP connections of an IP version (linux/inet_diag.h).</summary>
     /// <param name="port">Only connections to this local port; 0 for all.</param>
     /// <param name="remotePort">Only connections to this port of their peer; 0 for all.</param>
-    public static byte[] DumpEstablished(bool isIPv6, ushort port, ushort remotePort = 0) =>
-        DumpTcp(isIPv6, state: 1, port, remotePort); // TCP_ESTABLISHED
+    /// <param name="extensions">One bit for each attribute that the answers are to have.</param>
+    public static byte[] DumpEstablished(bool isIPv6, ushort port, ushort remotePort = 0, byte extensions = 0) =>
+        DumpTcp(isIPv6, state: 1, port, remotePort, extensions); // TCP_ESTABLISHED
 
     public static byte[] DumpListeners(bool isIPv6, ushort port) => DumpTcp(isIPv6, state: 10, port, remotePort: 0); // TCP_LISTEN
 
-    private static byte[] DumpTcp(bool isIPv6, int state, ushort port, ushort remotePort)
+    private static byte[] DumpTcp(bool isIPv6, int state, ushort port, ushort remotePort, byte extensions = 0)
     {
         const byte Tcp = 6;
 
@@ -193,6 +194,7 @@ public static class NetlinkRequests
         byte[] payload = new byte[56];
         payload[0] = isIPv6 ? FamilyIPv6 : FamilyIPv4;
         payload[1] = Tcp;
+        payload[2] = extensions;
         BinaryPrimitives.WriteUInt32LittleEndian(payload.AsSpan(4), 1u << state);
         BinaryPrimitives.WriteUInt16BigEndian(payload.AsSpan(8), port);
         BinaryPrimitives.WriteUInt16BigEndian(payload.AsSpan(10), remotePort);

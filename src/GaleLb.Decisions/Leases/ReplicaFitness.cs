@@ -67,8 +67,11 @@ public sealed record ReplicaFitness(
     /// <summary>The other replicas to which its calls get through.</summary>
     public ImmutableArray<MemberId> Calls { get; init; } = [];
 
-    /// <summary>Whether its routing daemon runs without a BGP session.</summary>
+    /// <summary>Whether its routing daemon has no BGP session, or shows none while that of another replica does.</summary>
     public bool LacksSession { get; init; }
+
+    /// <summary>Whether the sockets of its machine show a BGP session.</summary>
+    public bool HasSession { get; init; }
 
     /// <inheritdoc cref="LeaseRequest.Networks"/>
     public PublicNetworks? Networks { get; init; }

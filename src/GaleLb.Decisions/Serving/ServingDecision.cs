@@ -42,6 +42,9 @@ public sealed record ServingDecision
     /// <summary>The addresses for whose clients it still lacks a default route after its start.</summary>
     public ImmutableArray<IPAddress> AwaitingRoute { get; init; } = [];
 
+    /// <summary>Whether it has seen no routing daemon, and no client either.</summary>
+    public bool MissesDaemon { get; init; }
+
     /// <summary>Whether it drops segments without a flow instead of refusing them, because routers may soon send them elsewhere.</summary>
     public bool PausesResets { get; init; }
 

@@ -68,8 +68,7 @@ public sealed record LocalFacts
     /// <summary>Whether service addresses are on lo, for the routing daemon.</summary>
     public bool IsAnnouncing { get; init; }
 
-    /// <inheritdoc cref="ReplicaFitness.LacksSession"/>
-    public bool LacksSession { get; init; }
+    public BgpSession Session { get; init; }
 
     public CopyFacts Copies { get; init; } = new();
 }

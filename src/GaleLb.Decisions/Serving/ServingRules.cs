@@ -12,11 +12,12 @@ namespace GaleLb.Decisions.Serving;
 /// <remarks>
 /// A replica gives clients up only if it cannot forward their packets, or if another replica is known to serve them better. The exception
 /// is a replica without a leader that has no working node: it cannot compare itself with the others, and serves nobody anyway.
-/// <para>The state has six timers. Each begins anew when its condition has ended.</para>
+/// <para>The state has seven timers. Each begins anew when its condition has ended.</para>
 /// <code>
 /// timer            runs while                                      after             the replica
 /// Disk             the disk refuses writes                         DiskFailureTime   is outdated
 ///                  the disk takes writes                           DiskRecoveryTime  is current again, once it has caught up
+/// Session          the sockets show the same of BGP                StragglerTime     takes a client as the proof of a session
 /// OutOfTouchSince  it has no leader, and a majority may have one   StaleTableTime    is cut off from services without nodes
 /// YieldsSince      another replica serves all at least as well     SettlingTime      releases its addresses
 /// AloneSince       it is drained, and no other replica serves      SettlingTime      serves as the last resort
@@ -46,6 +47,9 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
     /// <summary>Longer than elections take, so that they make no route of a service without nodes flap.</summary>
     private static readonly TimeSpan StaleTableTime = TimeSpan.FromSeconds(15);
 
+    /// <summary>For so long after the end of a session, clients may still seem to arrive through it.</summary>
+    private static readonly TimeSpan StragglerTime = TimeSpan.FromSeconds(3);
+
     private ServingSetup Setup => former.Setup;
 
     private ClusterState State => facts.State;
@@ -64,7 +68,7 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
         next = DecideRank(next);
         ReplicaFitness own = next.View.Own with
         {
-            TakesAddresses = TakesClients(next.Decision),
+            TakesAddresses = TakesClients(next),
             Rank = next.Decision.Rank,
             Addresses = next.Route.AddTo(facts.Paths.Addresses),
         };
@@ -79,11 +83,14 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
         bool isOutdated = IsOutdated(facts.Now - diskSince);
         bool isCurrent = facts is { HasDiskFailed: false, HasLeader: true } && !isOutdated;
         ImmutableSortedDictionary<string, ServiceReach> services = facts.Paths.Services ?? ReplicaFitness.Unknown.Services;
+        (BgpSession, TimeSpan Since) session = former.Session.Shown == Local.Session ? former.Session : (Local.Session, facts.Now);
+        bool isUnproven = IsSessionUnproven(facts.Now - session.Since);
         ReplicaFitness own = new(TakesAddresses: false, isCurrent, isOutdated, services, facts.TableIndex)
         {
             IsWitness = Setup.IsWitness,
             Calls = facts.Calls,
-            LacksSession = Local.LacksSession,
+            LacksSession = Local.Session == BgpSession.Missing || (isUnproven && facts.Others.Values.Any(other => other.HasSession)),
+            HasSession = Local.Session == BgpSession.Established,
             Networks = facts.OwnNetworks,
             Addresses = former.Route.AddTo(facts.Paths.Addresses),
             Floating = facts.Floating,
@@ -102,16 +109,22 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
         return former with
         {
             Disk = (facts.HasDiskFailed, diskSince),
+            Session = session,
             OutOfTouchSince = leftAt,
             Probes = probes,
             View = view,
-            Decision = ServingDecision.Starting,
+            Decision = ServingDecision.Starting with { MissesDaemon = isUnproven && Local.Session == BgpSession.NoDaemon },
         };
 
         // The nodes of a UDP service may drop all TCP, also from one day to the next.
         bool IsFault(string service) => State.FindService(service)?.Definition.Protocol != Protocol.Udp
             || facts.Others.Values.Any(other => other.Of(service).Outdoes(own.Of(service)));
     }
+
+    /// <summary>Whether the sockets cannot tell, and no client has shown since that routers know this replica.</summary>
+    /// <param name="lasted">How long the sockets have been as they are now.</param>
+    private bool IsSessionUnproven(TimeSpan lasted) => Local.Session is BgpSession.NoDaemon or BgpSession.Possible
+        && !facts.Paths.Addresses.Values.Any(address => address.Idle + StragglerTime < lasted);
 
     /// <param name="lasted">How long the disk has been as it is now.</param>
     private bool IsOutdated(TimeSpan lasted)
@@ -169,14 +182,14 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
     private bool OutlastsStoppedReplicas() => facts.RulesOutAnotherQuorum && former.CanRoute.Now && !Setup.AnnouncesSources;
 
     /// <summary>Whether another replica may leave its clients to this one.</summary>
-    private bool TakesClients(ServingDecision decision)
+    private bool TakesClients(ServingState next)
     {
         if (facts.IsStopping || Setup.IsWitness || facts.Paths.Services is null)
             return false;
         return Setup.Mode switch
         {
-            AddressMode.Routed => Local is { IsAnnouncing: true, LacksSession: false },
-            AddressMode.Leased => decision.Unready is null,
+            AddressMode.Routed => Local.IsAnnouncing && !next.View.Own.LacksSession,
+            AddressMode.Leased => next.Decision.Unready is null,
             _ => Local.Obstacle is null,
         };
     }

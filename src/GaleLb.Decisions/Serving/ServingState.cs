@@ -25,6 +25,9 @@ public sealed record ServingState(ServingSetup Setup)
     /// <summary>Whether the disk refuses writes, and since when that has been so.</summary>
     internal (bool HasFailed, TimeSpan Since) Disk { get; init; }
 
+    /// <summary>What the sockets show of BGP, and since when.</summary>
+    internal (BgpSession Shown, TimeSpan Since) Session { get; init; }
+
     /// <summary>Since when it leaves all clients to a better replica; null while it does not.</summary>
     internal TimeSpan? YieldsSince { get; init; }
 

@@ -38,8 +38,16 @@ internal static class AddressFindings
     /// <summary>Finds why routers do not bring clients here.</summary>
     public static IEnumerable<Finding> OfRoutes(FitnessView fitness, ServingDecision decision)
     {
-        if (fitness.Own.LacksSession)
+        if (decision.MissesDaemon)
+        {
+            yield return new(FindingCode.BgpSessionMissing, "no routing daemon is seen at TCP port 179, and no client has arrived")
+            { Severity = fitness.Own.LacksSession ? Severity.Risk : Severity.Note };
+        }
+        else if (fitness.Own.LacksSession)
+        {
             yield return new(FindingCode.BgpSessionMissing, "the routing daemon has no BGP session, so it announces no route");
+        }
+
         if (decision.AwaitingRoute.IsEmpty)
             yield break;
         string addresses = List(decision.AwaitingRoute.Select(address => address.ToString()));

@@ -1,6 +1,7 @@
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Addresses;
@@ -17,10 +18,9 @@ internal sealed class BgpSessionMonitor(IServiceAddresses dataPlane, TimeProvide
 
     private int _connections, _steadyRounds;
     private bool _hasSeenDaemon, _hasWarned;
-    private volatile bool _lacksSession;
+    private volatile BgpSession _session;
 
-    /// <summary>False without evidence: a daemon that was never seen may speak another protocol.</summary>
-    public bool LacksSession => _lacksSession;
+    public BgpSession Session => _session;
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
@@ -32,7 +32,7 @@ internal sealed class BgpSessionMonitor(IServiceAddresses dataPlane, TimeProvide
         {
             if (!_hasWarned)
                 Log.LogWarning("Drains of other replicas cannot wait for the BGP sessions of this one: {Error}", error.Message);
-            (_hasWarned, _lacksSession) = (true, false);
+            (_hasWarned, _session) = (true, BgpSession.Unread);
         }
 
         return ValueTask.CompletedTask;
@@ -43,9 +43,16 @@ internal sealed class BgpSessionMonitor(IServiceAddresses dataPlane, TimeProvide
         _hasSeenDaemon |= sockets.Listens || sockets.Connections > 0;
         _steadyRounds = sockets.Connections > _connections ? 0 : Math.Min(SettlingRounds, _steadyRounds + 1);
         _connections = sockets.Connections;
-        bool lacks = _connections == 0 ? _hasSeenDaemon : _lacksSession && _steadyRounds < SettlingRounds;
-        if (lacks != _lacksSession)
-            Log.LogInformation("The routing daemon has {Sessions}", lacks ? "no BGP session" : "a BGP session");
-        _lacksSession = lacks;
+        BgpSession next = sockets switch
+        {
+            { Connections: > 0 } => _session == BgpSession.Unread || _steadyRounds == SettlingRounds ? BgpSession.Established : _session,
+            { HasMarkedConnection: true } => BgpSession.Possible,
+            _ => _hasSeenDaemon ? BgpSession.Missing : BgpSession.NoDaemon,
+        };
+        if (next != _session && next == BgpSession.Missing)
+            Log.LogInformation("The routing daemon has no BGP session");
+        else if (next == BgpSession.Established && _session is not (BgpSession.Established or BgpSession.Unread))
+            Log.LogInformation("The routing daemon has a BGP session");
+        _session = next;
     }
 }

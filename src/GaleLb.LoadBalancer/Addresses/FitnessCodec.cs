@@ -20,6 +20,7 @@ internal static class FitnessCodec
             Current = fitness.IsCurrent,
             Outdated = fitness.IsOutdated,
             LacksSession = fitness.LacksSession,
+            HasSession = fitness.HasSession,
             Calls = { fitness.Calls.Select(member => member.Value) },
             PublicLinks = { NetworksCodec.Write(fitness.Networks) },
             Floating = { OffersCodec.Write(fitness.Floating, withDetails: true) },
@@ -43,6 +44,7 @@ internal static class FitnessCodec
             Rank = ReadRank(message),
             Calls = [.. message.Calls.Select(id => new MemberId(id))],
             LacksSession = message.LacksSession,
+            HasSession = message.HasSession,
             Networks = NetworksCodec.Read(message.PublicLinks),
             Floating = OffersCodec.Read(message.Floating),
             Addresses = message.Addresses.Where(a => Read(a.Address) is not null).DistinctBy(a => a.Address)

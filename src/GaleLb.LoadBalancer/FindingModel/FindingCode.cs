@@ -47,7 +47,8 @@ internal static class FindingCode
     public static readonly string AddressUnserved = Define(
         "address_unserved", Outage, Leader, "no replica holds or announces a service or floating address", seconds: 5);
     public static readonly string BgpSessionMissing = Define(
-        "bgp_session_missing", Risk, Replica, "the [routing daemon](../operations/bgp.md) beside a replica has no BGP session",
+        "bgp_session_missing", Risk, Replica,
+        "the [routing daemon](../operations/bgp.md) beside a replica has no BGP session; a note if it may only be out of sight",
         "Check that the daemon runs, and its sessions on both sides", seconds: 5);
     public static readonly string AddressConflict = Define(
         "address_conflict", Outage, Replica,

@@ -261,7 +261,7 @@ internal sealed class AddressModule : IAsyncDisposable
         HasLink = _plane.DataPlane.CanHoldAddresses,
         Sources = ReadSources(),
         IsAnnouncing = _announcer is { IsOffering: true },
-        LacksSession = _sessions is { LacksSession: true },
+        Session = _sessions?.Session ?? BgpSession.Unread,
         Copies = Copies?.Read() ?? new CopyFacts(),
     };
 

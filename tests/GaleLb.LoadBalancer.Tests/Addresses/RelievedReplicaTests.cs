@@ -45,7 +45,7 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
             Paths = Given.Reach(() => Services(_database), readAccess: () => AtDatabase(_access)),
             Public = null,
             Floating = null,
-            ReadLocal = () => new LocalFacts { LacksSession = _lacksSession },
+            ReadLocal = () => new LocalFacts { Session = _lacksSession ? BgpSession.Missing : BgpSession.Established },
         };
         _announcer = new AddressAnnouncer(
             _side.DataPlane, _fitness, new ScriptedFlusher { Announce = TellOthersAsync }, TimeSpan.Zero, _side.Time,

@@ -124,9 +124,10 @@ public sealed class AddressModuleTests : IAsyncLifetime
         IsRouted.Should().BeFalse();
     }
 
-    /// <param name="rounds">The daemon's number of connections in each round; "-" without a daemon, and "!" for an error.</param>
+    /// <param name="rounds">
+    /// The daemon's number of connections in each round; "-" without a daemon, "m" for a marked one at another port, and "!" for an error.
+    /// </param>
     [Theory]
-    [InlineData("--", true)]
     [InlineData("1", true)]
     [InlineData("121", true)]
     [InlineData("0", false)]
@@ -135,6 +136,9 @@ public sealed class AddressModuleTests : IAsyncLifetime
     [InlineData("01122", false)]
     [InlineData("1-", false)]
     [InlineData("0!", true)]
+    [InlineData("-111", true)]
+    [InlineData("0m", true)]
+    [InlineData("m0", false)]
     public async Task Bgp_DaemonHasNoSession_KeepsItsAddressesButRelievesNobody(string rounds, bool takes)
     {
         Create(AddressFailover.Bgp);
@@ -143,6 +147,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
             _kernel.Bgp = () => round switch
             {
                 '-' => default,
+                'm' => new(Listens: true, Connections: 0) { HasMarkedConnection = true },
                 '!' => throw new BpfException("no tcp_diag", errno: 2),
                 _ => new(Listens: true, round - '0'),
             };
@@ -157,6 +162,22 @@ public sealed class AddressModuleTests : IAsyncLifetime
         UnservedAddresses.ServedHere(_kernel, view).Should().HaveCount(takes ? 1 : 0);
         AddressFindings.OfRoutes(view, _side.Facts.Fitness.Decision).Select(finding => finding.Code)
             .Should().Equal(takes ? [] : ["bgp_session_missing"]);
+    }
+
+    [Fact]
+    public async Task Bgp_NoDaemonWasEverSeen_TakesClientsWithANote()
+    {
+        Create(AddressFailover.Bgp);
+        await RunAsync<BgpSessionMonitor>();
+        await AnnounceAsync();
+        await RunAsync<ServingMonitor>();
+
+        (FitnessView view, ServingDecision decision) = (_side.Facts.Fitness.View, _side.Facts.Fitness.Decision);
+        (IsRouted, view.Own.TakesAddresses).Should().Be((true, true));
+        UnservedAddresses.ServedHere(_kernel, view).Should().ContainSingle();
+        AddressFindings.OfRoutes(view, decision).Select(one => $"{one.Code} {one.Severity}").Should().Equal("bgp_session_missing Note");
+        AddressFindings.OfRoutes(view with { Own = view.Own with { LacksSession = true } }, decision)
+            .Select(one => $"{one.Code} {one.Severity}").Should().Equal("bgp_session_missing Risk");
     }
 
     [Fact]

@@ -190,7 +190,7 @@ internal sealed class ModelBalancer : ILeadership, IStateSource, ITableSource
                 HasLink = Plane.CanHoldAddresses,
                 Sources = Plane.UseOf(Sources),
                 IsAnnouncing = _announcer is { IsOffering: true },
-                LacksSession = _sessions is { LacksSession: true },
+                Session = _sessions?.Session ?? BgpSession.Unread,
                 Copies = Peers.Copies.Read(),
             },
         };

@@ -36,7 +36,11 @@ public sealed class ServingStateTests
     {
         ["no table"] = facts => facts with { Local = facts.Local with { Obstacle = "no table" } },
         ["no link"] = facts => facts with { Local = facts.Local with { HasLink = false } },
-        ["no session"] = facts => facts with { Local = facts.Local with { LacksSession = true } },
+        ["no session"] = facts => facts with { Local = facts.Local with { Session = BgpSession.Missing } },
+        ["no daemon"] = facts => facts with { Local = facts.Local with { Session = BgpSession.NoDaemon } },
+        ["other port"] = facts => facts with { Local = facts.Local with { Session = BgpSession.Possible } },
+        ["2 has a session"] = facts => Change(facts, Second, other => other with { HasSession = true }),
+        ["earlier clients"] = facts => WithClient(facts, idle: facts.Now - TimeSpan.FromSeconds(5)),
         ["kept"] = facts => facts with { Local = facts.Local with { Sources = SourceUse.Kept } },
         ["claimed"] = facts => facts with { Local = facts.Local with { Sources = SourceUse.Absent } },
         ["no copies"] = facts => facts with { Local = facts.Local with { Copies = new() { IsSilent = true, NatSenders = [default] } } },
@@ -62,10 +66,8 @@ public sealed class ServingStateTests
             Paths = new() { Services = ReplicaFitness.Unknown.Services },
         },
         ["blocked"] = facts => facts with { Paths = new() { Services = Fitness(Blocked).Services } },
-        ["clients"] = facts => facts with
-        {
-            Paths = facts.Paths with { Addresses = facts.Paths.Addresses.Add(Vip, new() { Idle = TimeSpan.FromSeconds(2) }) },
-        },
+        ["clients"] = facts => WithClient(facts, idle: TimeSpan.FromSeconds(2)),
+        ["a client"] = facts => WithClient(facts, idle: TimeSpan.Zero),
         ["given away"] = facts => facts with { State = WithSourceAt(facts.State, Second) },
         ["others idle"] = facts => Change(Change(facts, Second, Idle), Third, Idle),
         ["others leaderless"] = facts => Change(Change(facts, Second, Leaderless), Third, Leaderless),
@@ -95,6 +97,12 @@ public sealed class ServingStateTests
     [InlineData("bgp", "", "ready takes offers")]
     [InlineData("bgp", "no table", "")]
     [InlineData("bgp", "no session", "ready offers")]
+    [InlineData("bgp", "no daemon", "ready takes offers")]
+    [InlineData("bgp", "no daemon, 2 has a session", "ready offers")]
+    [InlineData("bgp", "other port", "ready takes offers")]
+    [InlineData("bgp", "other port, 2 has a session", "ready offers")]
+    [InlineData("bgp", "other port, 2 has a session, earlier clients", "ready offers")]
+    [InlineData("bgp", "no daemon, 2 has a session, a client", "ready takes offers")]
     [InlineData("bgp", "no nodes", "ready takes")]
     [InlineData("bgp", "no nodes, others idle", "ready takes offers")]
     [InlineData("bgp", "no nodes, 2 no nodes, 3 no nodes", "ready takes offers")]
@@ -278,6 +286,9 @@ public sealed class ServingStateTests
         facts.Others.TryGetValue(member, out ReplicaFitness? other)
             ? facts with { Others = facts.Others.SetItem(member, change(other)) }
             : facts;
+
+    private static ServingFacts WithClient(ServingFacts facts, TimeSpan idle) =>
+        facts with { Paths = facts.Paths with { Addresses = facts.Paths.Addresses.SetItem(Vip, new() { Idle = idle }) } };
 
     /// <summary>Runs four rounds in each of some seconds. The announcer does what the round before has decided.</summary>
     private static ServingState Run(ServingState state, string events, int from, int until)
