@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Decisions.Leases;
 using GaleLb.Simulation.Tests.Leases;
 using GaleLb.Simulation.Tests.Serving;
@@ -76,6 +77,8 @@ internal sealed class ModelReplica : ILeaseReplica
 
     /// <summary>Whether a member has lately answered this leader.</summary>
     public bool Hears(MemberId member) => _answeredAt.TryGetValue(member, out TimeSpan at) && IsFresh(at);
+
+    public bool MayBeLeased(IPAddress address) => _granter.MayBeLeased(address);
 
     /// <summary>Asks a voter to campaign at once, and steps down if that has had no effect after an election timeout.</summary>
     public void TransferTo(MemberId successor)

@@ -194,6 +194,9 @@ public sealed partial class AddressLeases
         return decided.ToImmutable();
     }
 
+    /// <summary>Whether a lease that this leader has granted for an address may still last.</summary>
+    public bool IsLeased(IPAddress address, TimeSpan now) => _granted.ContainsKey(IpKey.Of(address)) && !IsFree(IpKey.Of(address), now);
+
     /// <summary>Records what a replica has found when its clients got no answers. Returns whether it has lost its nodes.</summary>
     public bool Compared(MemberId holder, ReachComparison comparison, TimeSpan now) => _losses.Add(holder, comparison, now);
 

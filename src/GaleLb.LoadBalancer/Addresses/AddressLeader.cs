@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.Consensus;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.Cluster;
@@ -91,6 +92,13 @@ internal sealed class AddressLeader(
         if (before > confirmedBeforeMax || Answer(term, request, receivedAt) is not { } answer)
             return null;
         return answer with { ConfirmedBefore = before > TimeSpan.Zero ? before : TimeSpan.Zero };
+    }
+
+    /// <summary>Whether the holder of an address may have a lease. Only the leader knows that it has none.</summary>
+    public bool MayBeLeased(IPAddress address)
+    {
+        lock (_gate)
+            return LeadingTerm() is not { } term || (_leases.Term == term && _leases.IsLeased(address, Now));
     }
 
     /// <summary>Takes a replica's report that it has lost its nodes. The next request then looks for better holders.</summary>

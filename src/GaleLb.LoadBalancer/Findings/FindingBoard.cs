@@ -56,6 +56,7 @@ internal sealed class FindingBoard(
         ILookup<bool, Finding> isBeyond = all.ToLookup(finding => finding.IsBeyondChecks);
         ReplicaFindings own = new(address, forwards, [.. isBeyond.SelectMany(SelectFairly)], Excess(true), SelectDecisive(verdicts))
         {
+            Member = status.Self,
             OthersOmitted = Excess(false),
             Leads = leads,
             Served = served,
@@ -70,6 +71,7 @@ internal sealed class FindingBoard(
         {
             HasLeader = status.LeaderContact,
             MissesRunningReplicas = status.LeaderContact && reports.Length < status.Membership.Quorum,
+            MissesHolder = UnservedAddresses.MissesHolder(state, reports),
             HasNodes = state.Services.Values.Any(service => service.Input.Nodes > 0),
             HasFloating = !state.Floating.IsEmpty,
             MayStillFail = _outageAt is { } at && Time.GetElapsedTime(at) < GapMax

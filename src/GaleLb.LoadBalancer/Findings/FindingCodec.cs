@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
+using GaleLb.State.Log;
 using Google.Protobuf;
 
 namespace GaleLb.LoadBalancer.Findings;
@@ -41,6 +42,7 @@ internal static class FindingCodec
         return new ReplicaFindings(
             introduction.Address, Forwards(introduction), [.. findings], report.Omitted, [.. verdicts])
         {
+            Member = new MemberId(introduction.MemberId),
             OthersOmitted = report.OthersOmitted,
             Leads = report.Leads,
             Served = report.Served?.Addresses.Where(bytes => bytes.Length is 4 or 16).Select(b => new IPAddress(b.Span)).ToHashSet(),

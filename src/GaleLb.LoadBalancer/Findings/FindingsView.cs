@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Paths;
 using GaleLb.Platform;
 using GaleLb.State.Events;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Findings;
 
@@ -13,6 +14,8 @@ namespace GaleLb.LoadBalancer.Findings;
 internal sealed record ReplicaFindings(
     string Replica, bool Forwards, ImmutableArray<Finding> Findings, int Omitted, ImmutableArray<PathVerdict> Verdicts)
 {
+    public MemberId Member { get; init; }
+
     public int OthersOmitted { get; init; }
 
     /// <summary>Whether it has the findings of <see cref="FindingScope.Leader"/>.</summary>
@@ -49,6 +52,9 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
 
     /// <summary>Whether a leader proves that a quorum runs, although fewer replicas have reported. Then calls to others fail.</summary>
     public bool MissesRunningReplicas { get; init; }
+
+    /// <inheritdoc cref="UnservedAddresses.MissesHolder"/>
+    public bool MissesHolder { get; init; }
 
     /// <summary>Whether any service has a node that takes connections.</summary>
     public bool HasNodes { get; init; }
@@ -87,6 +93,7 @@ internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, Immu
         { IsStale: true } => "this replica is too far behind to tell whether clients are served",
         { HasLeader: false } => "this replica has no leader, so it cannot tell whether clients are served",
         { MissesRunningReplicas: true } => "this replica cannot call the others, so it cannot tell whether clients are served",
+        { MissesHolder: true } => "the holder of an address sends no reports, so this replica cannot tell whether clients are served",
         { ForwardingMembers: 0 } => "no replica forwards packets",
         { HasNodes: false, HasFloating: true } when Reports.Any(report => report.Served?.Count > 0) => "floating addresses are held",
         { HasNodes: false, HasFloating: true } => "no floating address has a holder yet",

@@ -4,6 +4,8 @@ using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.State;
 using GaleLb.State.Addresses;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Findings;
 
@@ -15,7 +17,8 @@ internal static class UnservedAddresses
         fitness.Own.IsUnannounced ? [] : dataPlane.HeldAddresses;
 
     /// <param name="hasLog">Whether this replica has been in a cluster.</param>
-    public static IEnumerable<Finding> Find(ClusterState state, FindingsView view, bool hasLog)
+    /// <param name="mayBeLeased">Whether the leader may be renewing the lease of an address.</param>
+    public static IEnumerable<Finding> Find(ClusterState state, FindingsView view, bool hasLog, Func<IPAddress, bool> mayBeLeased)
     {
         if (view.MissesRunningReplicas)
             return [];
@@ -41,10 +44,26 @@ internal static class UnservedAddresses
             message += " Until then, stop the routing daemon wherever gale-lb is stopped, so that no route of last resort leads there.";
         return
         [
-            .. Each(ServiceAddresses.Of(state).Values.Except(served.Concat(state.WithdrawnAddresses)), message),
-            .. Each(ServiceAddresses.Floating(state).Except(served), ofFloating),
+            .. ServiceAddresses.Of(state).Values.Except(served.Concat(state.WithdrawnAddresses)).SelectMany(one => Describe(one, message)),
+            .. ServiceAddresses.Floating(state).Except(served).SelectMany(one => Describe(one, ofFloating)),
         ];
+
+        // Requests for leases are small, so they can pass a link on which reports get lost.
+        IEnumerable<Finding> Describe(IPAddress address, string withoutHolder)
+        {
+            MemberId holder = state.Addresses.GetValueOrDefault(IpKey.Of(address))?.Holder ?? MemberId.None;
+            if (holder.IsNone || !view.HasLeader || !mayBeLeased(address))
+                return Each([address], withoutHolder);
+            return view.Reports.Any(report => report.Member == holder)
+                ? Each([address], $"It is assigned to replica {holder}, which does not use it. Check /readyz and the public link there.")
+                : [];
+        }
     }
+
+    /// <summary>Whether the log names a holder of which there is no report, so that nothing is known about its clients.</summary>
+    public static bool MissesHolder(ClusterState state, IReadOnlyList<ReplicaFindings> reports) => state.Addresses.Values
+        .Where(assigned => assigned is { IsSource: false, Holder.IsNone: false })
+        .Any(assigned => !reports.Any(report => report.Member == assigned.Holder) && !IsServed(assigned.Address, reports));
 
     /// <summary>Whether a replica reports the address of such a finding. A follower can hear of one of which the leader does not.</summary>
     public static bool IsRefuted(Finding finding, IEnumerable<ReplicaFindings> reports) =>

@@ -10,6 +10,7 @@ using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Facts;
 using GaleLb.LoadBalancer.FindingModel;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Floating;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Paths;
@@ -213,6 +214,8 @@ internal sealed class AddressModule : IAsyncDisposable
         findings.AddWarnings(FindAddressFaults);
         findings.Add(() => Idle?.Findings ?? []);
         findings.Add(() => AddressFindings.OfRoutes(latest.View, latest.Decision));
+        findings.Add(() => UnservedAddresses.Find(
+            _context.Store.State, _context.Facts.Findings.View, hasLog: !_context.Replica.Status.DirectoryEmpty, Leader.MayBeLeased));
         if (Floating is null)
             return;
         findings.Add(Floating.ReadFindings);

@@ -92,8 +92,6 @@ internal sealed class FindingsModule : IAsyncDisposable
         ServiceFaults services = new(Services, _context.Time);
         findings.Add(() => services.Find(store.State, _context.Facts.Findings.View.HasLeader));
         findings.Add(() => Paths?.Findings ?? []);
-        findings.Add(
-            () => UnservedAddresses.Find(store.State, _context.Facts.Findings.View, hasLog: !_context.Replica.Status.DirectoryEmpty));
 
         ConfigurationFindings configuration = new(
             _context.PlaneOptions, store, _context.Environment.Machine, ReadOtherMembers, () => _context.OnDisk.Options.UnusedAddresses);

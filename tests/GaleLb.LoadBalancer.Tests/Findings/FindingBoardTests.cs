@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
@@ -6,6 +7,7 @@ using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Findings;
@@ -149,6 +151,22 @@ public sealed class FindingBoardTests : IAsyncLifetime
         _latest.View.Summary.Should().Match(summary);
         _api.Time.Advance(TimeSpan.FromSeconds(15));
         _latest.View.Summary.Should().Contain("too far behind");
+    }
+
+    [Theory]
+    [InlineData(2, "ok", "clients are served")]
+    [InlineData(3, "unknown", "the holder of an address sends no reports*cannot tell*")]
+    public async Task Status_OneReplicaSendsNoReports_IsUnknownIfThatIsAHolder(int holder, string state, string summary)
+    {
+        IPAddress address = IPAddress.Parse("192.0.2.7");
+        _api.Replica.Apply(new AddService(new("web", [address], 81, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 81)));
+        _api.Replica.Apply(new AssignAddress(address, default, Id(holder), default, _api.Replica.Status.Term));
+        Report(2, [], []);
+
+        await RunAsync(1);
+
+        (await _api.GetAsync("status")).Json.GetProperty("health").GetProperty("state").GetString().Should().Be(state);
+        _latest.View.Summary.Should().Match(summary);
     }
 
     [Fact]

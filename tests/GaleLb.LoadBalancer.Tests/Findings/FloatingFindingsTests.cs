@@ -22,7 +22,7 @@ public sealed class FloatingFindingsTests
         ReplicaFindings own = new("a", Forwards: true, [], 0, []) { Served = holds is { } known ? Served(known) : null };
         FindingsView view = new([], [own], 1) { HasLeader = hasLeader, HasFloating = true };
 
-        $"[{UnservedAddresses.Find(Floats, view, hasLog: true).SingleOrDefault()?.Message}]".Should().Match($"[{finding}]");
+        $"[{UnservedAddresses.Find(Floats, view, hasLog: true, _ => false).SingleOrDefault()?.Message}]".Should().Match($"[{finding}]");
         view.Summary.Should().Match(summary);
     }
 

@@ -144,11 +144,12 @@ public sealed class HealthTests : IAsyncLifetime
             new() { Fitness = new() { Findings = FindingCodec.Write(own with { Forwards = forwards, Served = Served(holds) }) } });
         FindingsView view = new([], [own, other], 2);
 
-        UnservedAddresses.Find(_api.State, view, hasLog: true).Select(f => f.Subject).Should().Equal(isNamed ? ["192.0.2.1"] : []);
-        UnservedAddresses.Find(_api.State with { WithdrawnAddresses = [Vip] }, view, hasLog: true).Should().BeEmpty();
-        UnservedAddresses.Find(_api.State, view with { MissesRunningReplicas = true }, hasLog: true).Should().BeEmpty();
-        UnservedAddresses.Find(ClusterState.Empty, view, hasLog: true).Should().HaveCount(isNamed ? 1 : 0);
-        UnservedAddresses.Find(ClusterState.Empty, view, hasLog: false).Should().BeEmpty();
+        UnservedAddresses.Find(_api.State, view, hasLog: true, _ => false).Select(f => f.Subject)
+            .Should().Equal(isNamed ? ["192.0.2.1"] : []);
+        UnservedAddresses.Find(_api.State with { WithdrawnAddresses = [Vip] }, view, hasLog: true, _ => false).Should().BeEmpty();
+        UnservedAddresses.Find(_api.State, view with { MissesRunningReplicas = true }, hasLog: true, _ => false).Should().BeEmpty();
+        UnservedAddresses.Find(ClusterState.Empty, view, hasLog: true, _ => false).Should().HaveCount(isNamed ? 1 : 0);
+        UnservedAddresses.Find(ClusterState.Empty, view, hasLog: false, _ => false).Should().BeEmpty();
     }
 
     [Fact]
@@ -156,8 +157,8 @@ public sealed class HealthTests : IAsyncLifetime
     {
         ReplicaFindings witness = new("a", Forwards: false, [], 0, []), balancer = witness with { Forwards = true, Served = Served(false) };
 
-        UnservedAddresses.Find(_api.State, new([], [witness, balancer], 2), hasLog: true).Should().ContainSingle();
-        UnservedAddresses.Find(_api.State, new([], [witness], 2), hasLog: true).Should().BeEmpty();
+        UnservedAddresses.Find(_api.State, new([], [witness, balancer], 2), hasLog: true, _ => false).Should().ContainSingle();
+        UnservedAddresses.Find(_api.State, new([], [witness], 2), hasLog: true, _ => false).Should().BeEmpty();
     }
 
     [Theory]

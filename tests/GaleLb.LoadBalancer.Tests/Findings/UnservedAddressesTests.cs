@@ -23,9 +23,31 @@ public sealed class UnservedAddressesTests
         ReplicaFindings own = new("a", Forwards: true, [], 0, []) { Served = new HashSet<IPAddress>() };
         FindingsView view = new([], [own], 3) { HasLeader = hasLeader };
 
-        string message = UnservedAddresses.Find(side.Store.State, view, hasLog: true).Single().Message;
+        string message = UnservedAddresses.Find(side.Store.State, view, hasLog: true, _ => false).Single().Message;
 
         message.Contains("stop the routing daemon", StringComparison.Ordinal).Should().Be(isNamed);
+    }
+
+    [Theory]
+    [InlineData(true, false, true, "")]
+    [InlineData(true, true, true, "It is assigned to replica *, which does not use it.*")]
+    [InlineData(false, false, true, "No replica holds*")]
+    [InlineData(false, true, true, "No replica holds*")]
+    [InlineData(true, false, false, "No replica within reach holds*")]
+    public async Task Find_NoReportHasTheAddress_DeniesAHolderOnlyWithoutALease(bool isLeased, bool reports, bool hasLeader, string message)
+    {
+        await using HolderSide side = new();
+        side.Replica.Apply(new AssignAddress(HolderSide.Vip, default, SoleReplica.Id, default, side.Replica.Status.Term));
+        ReplicaFindings report = new("a", Forwards: true, [], 0, [])
+        {
+            Member = reports ? SoleReplica.Id : new(0x99),
+            Served = new HashSet<IPAddress>(),
+        };
+        FindingsView view = new([], [report], 3) { HasLeader = hasLeader };
+
+        $"[{UnservedAddresses.Find(side.Store.State, view, hasLog: true, _ => isLeased).SingleOrDefault()?.Message}]"
+            .Should().Match($"[{message}]");
+        UnservedAddresses.MissesHolder(side.Store.State, view.Reports).Should().Be(!reports);
     }
 
     [Theory]

@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Decisions.Leases;
 using GaleLb.State;
 using GaleLb.State.Addresses;
@@ -27,6 +28,8 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
     private FailoverTime Granted => replica.State.FailoverTimes.Granted;
 
     private Term? LeadingTerm => replica.Leadership is var (term, leader) && leader == replica.Self ? term : null;
+
+    public bool MayBeLeased(IPAddress address) => LeadingTerm is not { } term || (_leases.Term == term && _leases.IsLeased(address, Now));
 
     /// <summary>Answers a request in one of the ways of gale-lb, or not at all.</summary>
     public void Receive(LeaseRequest request, Action<LeaseAnswer> reply)

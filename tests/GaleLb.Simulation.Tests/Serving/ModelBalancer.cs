@@ -203,7 +203,7 @@ internal sealed class ModelBalancer : ILeadership, IStateSource, ITableSource
         ServiceFaults services = new(new ServiceStates(static (_, _) => default), _site.Time);
         sources.Add(() => services.Find(State, Health.HasLeader));
         sources.Add(() => _paths?.Findings ?? []);
-        sources.Add(() => UnservedAddresses.Find(State, Health, hasLog: true));
+        sources.Add(() => UnservedAddresses.Find(State, Health, hasLog: true, Raft.MayBeLeased));
         sources.Add(() => AddressFindings.Find(Fitness, State, [], configured: null));
         sources.Add(() => AddressFindings.OfRoutes(Fitness, _fitness.Decision));
         return sources;

@@ -132,6 +132,14 @@ public sealed class ReplicaFitnessTests
     }
 
     [Fact]
+    public void IsLeased_TheHolderAsksNoMore_EndsWithItsLease()
+    {
+        _leases.IsLeased(Vip, _now).Should().BeTrue();
+        _leases.IsLeased(Vip, _now + TimeSpan.FromSeconds(1)).Should().BeFalse();
+        _leases.IsLeased(Source, _now).Should().BeFalse();
+    }
+
+    [Fact]
     public void Address_OnlyAnotherServiceIsUnreached_Stays()
     {
         _fitness[One] = Good with { Services = Good.Services.Add("mail", None) };

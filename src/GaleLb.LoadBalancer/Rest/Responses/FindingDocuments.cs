@@ -16,7 +16,7 @@ internal static class FindingDocuments
         State = view switch
         {
             { Worst: not Severity.Note } => StateDocuments.Word(view.Worst),
-            { HasLeader: true, IsStale: false, MissesRunningReplicas: false } => "ok",
+            { HasLeader: true, IsStale: false, MissesRunningReplicas: false, MissesHolder: false } => "ok",
             _ => "unknown",
         },
         Summary = view.Summary,
