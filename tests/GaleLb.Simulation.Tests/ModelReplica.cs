@@ -203,6 +203,8 @@ internal sealed class ModelReplica : ILeaseReplica
     private void Append(ModelEntry entry, object what)
     {
         _world.Trace?.Invoke($"{_machine.Name} appends entry {entry.Index} in term {Term}: {what}");
+        if (what is AssignAddress assignment)
+            _world.Assigned?.Invoke(assignment);
         _machine.Log = entry;
         Round();
     }

@@ -40,6 +40,9 @@ internal sealed class World
 
     public FailedLinks Links { get; set; } = FailedLinks.None;
 
+    /// <summary>Gets each assignment of an address that a leader appends to its log.</summary>
+    public Action<AssignAddress>? Assigned { get; set; }
+
     /// <summary>The true time. Only machines have clocks.</summary>
     public TimeSpan Now { get; private set; }
 

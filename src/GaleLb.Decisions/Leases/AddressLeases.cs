@@ -378,7 +378,8 @@ public sealed partial class AddressLeases
         bool isNextReady = ignoresDrain
             ? IsReady(assigned.Next, isSource: true, now)
             : CanTake(assigned.Next, assigned.IsSource, now, assigned.Address);
-        if (!isNextReady)
+        // The next one would lose it to any better replica, not only to the present holder.
+        if (!isNextReady || (assigned is { IsSource: true, Holder.IsNone: false } && IsUselessForSources(assigned.Next, now)))
             return false;
         (ReplicaFitness holder, ReplicaFitness next) = (Fitness(assigned.Holder), Fitness(assigned.Next));
         return !CanTake(assigned.Holder, assigned.IsSource, now, assigned.Address) || !(assigned.IsSource
@@ -436,7 +437,11 @@ public sealed partial class AddressLeases
     private MemberId? Fittest(MemberId[] candidates, IpKey key, AddressAssignment? present, Dictionary<MemberId, int> load) =>
         candidates.Length == 0 ? null : candidates.MinBy(
             m => (candidates.Any(other => IsBetter(other, m, key, present is { IsSource: true })), CountUnserved(m, present),
-                !_losses.HasReached(m), load.GetValueOrDefault(m)));
+                !_losses.HasReached(m), CountDoubted(m, key), load.GetValueOrDefault(m)));
+
+    /// <summary>Counts the services of an address of which no node answers a candidate. That counts before it has lasted.</summary>
+    private int CountDoubted(MemberId member, IpKey key) => Fitness(member).Services.Count(
+        service => service.Value.Answering == 0 && (!_servicesAt.Contains(key) || _servicesAt[key].Contains(service.Key)));
 
     /// <summary>The number of addresses of each replica.</summary>
     private static Dictionary<MemberId, int> Load(ClusterState state) =>

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Findings;
+using GaleLb.State.Commands;
 using GaleLb.State.Events;
 
 namespace GaleLb.Simulation.Tests.Serving;
@@ -30,6 +31,7 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     private readonly TimeSpan _begunAt = site.World.Now;
     private readonly FailedLinks _links = site.World.Links;
     private (bool AreServed, TimeSpan Since) _clients = (true, site.World.Now);
+    private readonly Dictionary<IPAddress, List<ulong>> _holders = [];
     private string? _places;
     private bool _wasBlind;
     private TimeSpan? _returnedAt;
@@ -88,6 +90,20 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
         violation ??= site.Replicas.Select(FindWrongHealth).OfType<string>().FirstOrDefault();
         if (violation is not null)
             Violation ??= $"after {Age.TotalSeconds:F0} s, {violation}";
+    }
+
+    /// <summary>
+    /// Called for service and source addresses. Replicas learn of faults one after the other, so an address may return once to where it has
+    /// been. A second return has no cause, however early it is.
+    /// </summary>
+    public void NoteAssignment(AssignAddress assignment)
+    {
+        if (!_holders.TryGetValue(assignment.Address, out List<ulong>? holders))
+            _holders[assignment.Address] = holders = [];
+        if (holders.LastOrDefault() != assignment.To.Value)
+            holders.Add(assignment.To.Value);
+        if (holders.Count(holder => holder == assignment.To.Value) > 2)
+            Violation ??= $"after {Age.TotalSeconds:F0} s, {assignment.Address} goes back and forth: {string.Join(", ", holders)}";
     }
 
     /// <summary>Whether no balancer that a leader of five reaches hears the nodes, while each replica misses some balancer.</summary>

@@ -65,6 +65,7 @@ internal sealed class PromiseRun
         PromiseChecker checker = new(_site, _scenario);
         _site.HasClients = checker.Quiet == TimeSpan.Zero;
         _world.Every(Step, checker.Look);
+        _world.Assigned = checker.NoteAssignment;
         _world.After(checker.Quiet, () => _site.HasClients = true);
         while (checker.Remaining > TimeSpan.Zero && _world.Oracle.Violation is null)
             RunFor(checker.Remaining);

@@ -61,6 +61,17 @@ public sealed class PromiseTests
             .Should().OnlyContain(violation => violation == null);
     }
 
+    /// <summary>One of them knows of its fault a probe earlier than the other.</summary>
+    [Fact]
+    [Trait("Category", "Extended")]
+    public void Run_TwoStandbysLoseTheirNodes_PassNoSourceAddressBackAndForth()
+    {
+        Scenario scenario = Find("arp/sources/3/static/holder2/1N+3N");
+
+        Enumerable.Range(0, 4).Select(more => PromiseRun.Of(scenario with { Seed = scenario.Seed + (ulong)more }).Violation)
+            .Should().OnlyContain(violation => violation == null);
+    }
+
     /// <summary>The cut-off replica has a table without nodes, and cannot learn that they have returned.</summary>
     [Theory]
     [Trait("Category", "Extended")]

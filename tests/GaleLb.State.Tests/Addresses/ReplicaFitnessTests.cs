@@ -208,6 +208,34 @@ public sealed class ReplicaFitnessTests
         HolderOf(Source).Should().Be(One);
     }
 
+    [Fact]
+    public void Source_ItsReplicaAndTheHolderReachNoNode_DoesNotGoBackAndForth()
+    {
+        _cluster.Apply(new SetSourceAddresses(One, [Source])).IsOk.Should().BeTrue();
+        Run(One, Two, Three);
+        _fitness[One] = With(None, None);
+        Run(One, Two, Three);
+        AddressAssignment away = _cluster.State.Addresses[IpKey.Of(Source)];
+
+        _fitness[away.Holder] = With(Doubt, Doubt);
+        _cluster.Apply(new MoveAddress(Source, One)).IsOk.Should().BeTrue();
+        Run(One, Two, Three);
+
+        _cluster.State.Addresses[IpKey.Of(Source)].Epoch.Should().Be(away.Epoch);
+    }
+
+    [Fact]
+    public void Addresses_OfAFailedHolder_AvoidAReplicaThatHasJustLostItsNodes()
+    {
+        _cluster.Apply(new SetSourceAddresses(One, [Source])).IsOk.Should().BeTrue();
+        Run(One, Two, Three);
+
+        _fitness[Two] = With(Doubt, Doubt);
+        Run(Two, Three);
+
+        (HolderOf(Vip), HolderOf(Source)).Should().Be((Three, Three));
+    }
+
     [Theory]
     [InlineData(0, 0, 0, 0, true)]
     [InlineData(0, 0, 2, 0, true)]
