@@ -1,6 +1,8 @@
+using System.IO.Compression;
 using Grpc.Core;
 using Grpc.Health.V1;
 using Grpc.Net.Client;
+using Grpc.Net.Compression;
 
 namespace GaleLb.Rpc.Client;
 
@@ -21,7 +23,7 @@ public static class HealthCall
         {
             DisposeHttpClient = true,
             MaxReceiveMessageSize = MessageBytesMax,
-            CompressionProviders = [],
+            CompressionProviders = [new BoundedGzip()],
             HttpHandler = new SocketsHttpHandler
             {
                 UseProxy = false,
@@ -35,5 +37,24 @@ public static class HealthCall
         using AsyncUnaryCall<HealthCheckResponse> call =
             new Health.HealthClient(channel).CheckAsync(new HealthCheckRequest { Service = service }, cancellationToken: cancellation);
         return (await call).Status;
+    }
+
+    /// <summary>The library limits only the packed size of a message.</summary>
+    private sealed class BoundedGzip : ICompressionProvider
+    {
+        public string EncodingName => "gzip";
+
+        public Stream CreateCompressionStream(Stream stream, CompressionLevel? compressionLevel) =>
+            new GZipStream(stream, CompressionMode.Compress, leaveOpen: true);
+
+        public Stream CreateDecompressionStream(Stream stream)
+        {
+            using GZipStream unpacking = new(stream, CompressionMode.Decompress);
+            byte[] message = new byte[MessageBytesMax + 1];
+            int length = unpacking.ReadAtLeast(message, message.Length, throwOnEndOfStream: false);
+            return length <= MessageBytesMax
+                ? new MemoryStream(message, 0, length)
+                : throw new InvalidDataException($"the message unpacks to more than {MessageBytesMax / 1024} KiB");
+        }
     }
 }

@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
@@ -59,6 +60,28 @@ public sealed class GrpcCheckTests : IDisposable
         CheckResult result = await _server.Result;
         (result.Outcome, result.MayBeOtherRole).Should().Be((CheckOutcome.Failed, false));
         result.Detail.Should().Match($"{_server.EndPoint} {detail}");
+    }
+
+    /// <summary>Some servers compress each answer, whatever their client accepts.</summary>
+    [Theory]
+    [InlineData(1, CheckOutcome.Passed)]
+    [InlineData(40_000, CheckOutcome.Failed)]
+    public async Task Run_CompressedAnswer_PassesUnlessItUnpacksToTooMuch(int repeats, CheckOutcome outcome)
+    {
+        using MemoryStream packed = new();
+        await using (GZipStream packing = new(packed, CompressionLevel.SmallestSize))
+            await packing.WriteAsync(Encoding.Latin1.GetBytes(string.Concat(Enumerable.Repeat("\b\u0001", repeats))));
+        await _server.BeginAsync(Grpc);
+        await ReadCallAsync(_server.Stream);
+
+        await _server.WriteAsync(
+            Frame(Settings, '\0', 0, "") + Frame(Headers, EndHeaders, 1, Begin + Header("grpc-encoding", "gzip"))
+            + Frame(Data, '\0', 1, '\u0001' + Message(Encoding.Latin1.GetString(packed.ToArray()))[1..])
+            + Frame(Headers, EndAll, 1, Header("grpc-status", "0")));
+
+        CheckResult result = await _server.Result;
+        result.Outcome.Should().Be(outcome);
+        result.Detail.Contains("unpacks to more than 64 KiB", StringComparison.Ordinal).Should().Be(outcome == CheckOutcome.Failed);
     }
 
     public static TheoryData<string> NoAnswers =>
