@@ -10,6 +10,7 @@
 #define GALELB_COOKIE_H
 
 #include "flows/flood.h"
+#include "flows/syn_outlook.h"
 #include "packets/offer.h"
 #include "packets/siphash.h"
 #include "packets/stats.h"
@@ -28,6 +29,7 @@ enum {
 	COOKIE_MSS_IPV6 = 1440,
 	COOKIE_OWN_SCALE = 7, /* of windows towards the client */
 	COOKIE_WINDOW_SHIFT = 8,
+	COOKIE_WAIVED_MS = 8, /* each processor gives one SYN in this time an ordinary handshake in place of a cookie */
 };
 
 /* How a segment relates to a cookie. Linux probes a closed window with the number before its first byte. */
@@ -132,7 +134,7 @@ __attribute__((noinline)) int cookie_reply(struct public_md *ctx)
 
 /*
  * Turns the SYN that has arrived into a SYN/ACK with a cookie. Returns the verdict.
- * Reads the parsed packet.
+ * Reads the parsed packet, and offer of cpu_memory.
  */
 __attribute__((noinline)) int cookie_send(struct public_md *ctx, __u32 service_id)
 {
@@ -147,8 +149,6 @@ __attribute__((noinline)) int cookie_send(struct public_md *ctx, __u32 service_i
 		return PUBLIC_DROP;
 	if (!settings || !offer)
 		return PUBLIC_DROP;
-	if (!segment_can_replace(packet) || public_read_offer(ctx))
-		return public_exit(packet, GALE_DROP_HANDSHAKES, PUBLIC_DROP);
 	cookie = cookie_make(offer->sequence + 1, now_ms, cookie_options(offer, packet));
 	flood_note_cookie(flood, service_id, now_ms);
 	mss = flood_node_mss(flood, packet)->bytes;
@@ -159,6 +159,29 @@ __attribute__((noinline)) int cookie_send(struct public_md *ctx, __u32 service_i
 	segment_add_offer(segment, at_most(mss ? mss : COOKIE_MSS, mss_for(packet, settings->public_mtu)),
 			  cookie_scale(cookie) == NO_SCALE ? NO_SCALE : COOKIE_OWN_SCALE);
 	return cookie_reply(ctx);
+}
+
+/*
+ * Answers or drops the SYN of a flooded service, and sets its verdict. Returns false if it opens a flow instead, because each cookie would
+ * raise its MSS. Few SYNs may do that, or a flood would get around the cookies.
+ */
+static __always_inline bool cookie_takes_syn(struct public_md *ctx, struct packet *packet, __u32 service_id, int *verdict)
+{
+	struct cpu_memory *memory = cpu_memory();
+
+	if (memory && segment_can_replace(packet) && !public_read_offer(ctx)) {
+		if (likely(!memory->offer.mss || memory->offer.mss >= MSS_LENGTH_MIN)) {
+			*verdict = cookie_send(ctx, service_id);
+			return true;
+		}
+		if (clock_ms() - memory->cookie_waived_ms >= COOKIE_WAIVED_MS) {
+			memory->cookie_waived_ms = clock_ms();
+			syn_prepare(packet->traits | PACKET_COOKIE); /* chooses the node, as for a client that has a cookie */
+			return false;
+		}
+	}
+	*verdict = public_exit(packet, GALE_DROP_HANDSHAKES, PUBLIC_DROP);
+	return true;
 }
 
 /* Returns enum cookie_lag for the packet that has arrived with these numbers. */

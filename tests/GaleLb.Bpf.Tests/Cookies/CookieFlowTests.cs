@@ -44,6 +44,7 @@ public abstract class CookieFlowTests(PacketRig rig)
     /// <summary>The node gets no more than the client has offered, and the client only what the node is offered.</summary>
     [RootTheory]
     [InlineData("", "02040218")]
+    [InlineData("02040218", "02040218")]
     [InlineData("020404b00101040201030307", "02040218")]
     [InlineData("020405b4", "020404c4")]
     [InlineData("020405b401030307", "020404c4")]
@@ -63,6 +64,37 @@ public abstract class CookieFlowTests(PacketRig rig)
 
         client.Acknowledge()!.Options.Should().Be(atNode);
         cookie.Options.Should().HaveLength(atNode.Length);
+    }
+
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Syn_WithASmallerMssThanAnyCookieHas_GetsAnOrdinaryHandshake(bool ipv4)
+    {
+        const string Mss535 = "02040217";
+        CookieRig client = Begin(ipv4);
+        SetFlooded(rig, true);
+
+        ParsedFrame syn = client.FromClient(Syn, First - 1, 0, options: Mss535)!;
+
+        (syn.TcpFlags, syn.Options).Should().Be((Syn, Mss535));
+        client.Accept()!.Sequence.Should().Be(NodeFirst - 1);
+    }
+
+    [RootFact]
+    public void Syns_OfAFloodWithSuchAnMss_OpenFewFlows()
+    {
+        using OneCpu cpu = new();
+        Begin();
+        long began = Environment.TickCount64;
+
+        int opened = Enumerable.Range(100, 1_000).Count(number =>
+        {
+            SetFlooded(rig, true);
+            return new CookieRig(rig, World.Client(ipv4: true, number)).FromClient(Syn, First - 1, 0, options: "02040100") is not null;
+        });
+
+        opened.Should().BeInRange(1, (int)((Environment.TickCount64 - began) / 8) + 3);
     }
 
     [RootFact]
