@@ -50,10 +50,13 @@ static __always_inline void flow_touch(const struct flow_args *args, __u32 now_m
 		flow_note_seen(args->slot, now_ms);
 }
 
-/* The same for a client's packet that may be a SYN. A SYN does not show that a connection is in use, and must not confirm its copy. */
+/*
+ * The same for a client's packet that may be a SYN. A SYN does not show that a connection is in use. It must not confirm a copy, or keep a
+ * flow here that expires at the replica which gets the node's answer.
+ */
 static __always_inline void flow_touch_unless_syn(const struct flow_args *args, const struct packet *packet, __u32 now_ms)
 {
-	if (likely(!(packet->tcp_flags & TCP_SYN) || args->found.state != GALE_FLOW_ESTABLISHED))
+	if (likely(!(packet->tcp_flags & TCP_SYN)))
 		flow_touch(args, now_ms);
 }
 

@@ -115,10 +115,10 @@ __attribute__((noinline)) __u32 cookie_make(__u32 first, __u32 now_ms, __u32 opt
 }
 
 /*
- * Sends the segment that was built to the sender of the packet that has arrived. Returns the verdict.
+ * Sends the segment that was built to the sender of the packet that has arrived, and counts that packet. Returns the verdict.
  * Reads the parsed packet.
  */
-__attribute__((noinline)) int cookie_reply(struct public_md *ctx)
+__attribute__((noinline)) int public_reply(struct public_md *ctx, __u32 reason)
 {
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
 	struct ethhdr *eth = (void *)(long)ctx->data;
@@ -128,7 +128,7 @@ __attribute__((noinline)) int cookie_reply(struct public_md *ctx)
 	mac_swap(eth);
 	if (public_segment_write(ctx))
 		return public_exit(packet, GALE_DROP_REWRITE, PUBLIC_DROP);
-	count_reason(GALE_ANSWERED_COOKIE, packet->ip_length);
+	count_reason(reason, packet->ip_length);
 	return public_send_back(ctx, packet);
 }
 
@@ -158,7 +158,7 @@ __attribute__((noinline)) int cookie_send(struct public_md *ctx, __u32 service_i
 	segment_begin(segment, cookie, offer->sequence + 1, TCP_SYN | TCP_ACK, 0);
 	segment_add_offer(segment, at_most(mss ? mss : COOKIE_MSS, mss_for(packet, settings->public_mtu)),
 			  cookie_scale(cookie) == NO_SCALE ? NO_SCALE : COOKIE_OWN_SCALE);
-	return cookie_reply(ctx);
+	return public_reply(ctx, GALE_ANSWERED_COOKIE);
 }
 
 /*
@@ -243,7 +243,7 @@ __attribute__((noinline)) int cookie_hold_back(struct public_md *ctx, __u32 outc
 	if (outcome != COOKIE_NEEDS_PROMPT)
 		return public_exit(packet, GALE_DROP_COOKIE, PUBLIC_DROP);
 	segment_begin(segment, args->cookie.cookie, args->cookie.first + 1, TCP_ACK, 0);
-	return cookie_reply(ctx);
+	return public_reply(ctx, GALE_ANSWERED_COOKIE);
 }
 
 /*

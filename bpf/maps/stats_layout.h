@@ -69,7 +69,8 @@ enum gale_reason {
 	GALE_DROP_WRITER_UNKNOWN = 45, /* first: a new flow while replicas may disagree about its node. The client repeats it */
 	/* answered here */
 	GALE_ANSWERED_REFUSAL = 46, /* a node's reset or ICMP error for a SYN: another node gets that SYN */
-	GALE_REASONS = 47,
+	GALE_ANSWERED_SYN = 47,	    /* a SYN for an open connection whose node has left the ring: its client gets an ACK */
+	GALE_REASONS = 48,
 };
 
 /* Value of reason_stats (PERCPU_ARRAY by enum gale_reason), and in block_pages (by the index in blocks). */

@@ -60,6 +60,24 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
     }
 
     [RootFact]
+    public void HalfClosedClient_ItsPortIsAnothersByNow_ConnectsAgain()
+    {
+        const uint SilenceMs = 3_500_000;
+        SetUp(2);
+        rig.Map("config").TryLookUp(0u, out GaleConfig config);
+        config.TimeoutMs[(int)GaleFlowState.Fin] = SilenceMs / 2;
+        rig.PutConfig(config);
+        ParsedFrame[] ended = [_talk.Establish(0), _talk.Establish(1)];
+        _talk.FromClient(0, Fin | Ack);
+        rig.Age(SilenceMs);
+        _talk.Establish(2).Source.Should().Be(ended[0].Source);
+        _talk.FromClient(1, Rst);
+        rig.Age(LastWordsMs);
+
+        _talk.Establish(0).Source.Should().Be(ended[1].Source);
+    }
+
+    [RootFact]
     public void Resets_FillTheTable_GiveTheirSlotsToOthers()
     {
         using PacketRig small = PacketRig.Load(flowSets: 1);

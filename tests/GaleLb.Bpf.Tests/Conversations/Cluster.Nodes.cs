@@ -23,6 +23,20 @@ internal sealed partial class Cluster
     private readonly HashSet<(Replica Replica, IPEndPoint Node)> _doubted = [];
     private int[] _ring = [.. Enumerable.Range(0, Replica.Nodes)];
 
+    /// <summary>What the replica itself has answered to the last packet of a client.</summary>
+    private ParsedFrame? _ownAnswer;
+
+    public static int NumberOf(IPEndPoint node) => node.Address.GetAddressBytes()[^1];
+
+    public bool IsDrained(IPEndPoint node) => !_ring.Contains(NumberOf(node));
+
+    /// <summary>Returns the ACK with which the replica has answered the client's last packet in place of a drained node.</summary>
+    public Segment? ChallengeFor(Route route) =>
+        _ownAnswer is { TcpFlags: PacketBuilder.Ack, ChecksumsRight: true } ack && ack.Destination.Equals(route.Client)
+        && IsDrained(route.Node)
+            ? new Segment(PacketBuilder.Ack, ack.Sequence, ack.Acknowledged)
+            : null;
+
     public void Fail(int node, Reception reception, int forMs)
     {
         Time.Note(null, $"node {node} has the fault {reception} for {forMs} ms");
@@ -31,7 +45,7 @@ internal sealed partial class Cluster
 
     public Reception ReceptionOf(IPEndPoint node)
     {
-        (Reception reception, long untilMs) = _faults[node.Address.GetAddressBytes()[^1]];
+        (Reception reception, long untilMs) = _faults[NumberOf(node)];
         return Time.NowMs < untilMs ? reception : Reception.Accepts;
     }
 

@@ -145,6 +145,7 @@ internal sealed partial class Cluster
         byte[] frame = Build(client, World.Vip(client.AddressFamily == AddressFamily.InterNetwork), protocol, sent);
         byte[]? after = Run(Holder, GaleObject.XdpPublic, frame);
         ParsedFrame? left = after is null || IsAnswer(frame, after) ? null : ParsedFrame.From(after);
+        _ownAnswer = after is not null && left is null && protocol == PacketBuilder.Tcp ? ParsedFrame.From(after) : null;
         bool acknowledges = segment.Has(PacketBuilder.Ack);
         if (left is not null && acknowledges && !IsTranslated(client, left, _ => left.Acknowledged == segment.Acknowledged))
             left = null;

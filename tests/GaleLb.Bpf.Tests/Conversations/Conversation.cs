@@ -44,6 +44,8 @@ internal abstract class Conversation(Cluster cluster, Random random, IPEndPoint 
 
     protected Side AnySide() => (Side)random.Next(2);
 
+    protected uint AnyNumber() => (uint)random.NextInt64(1L << 32);
+
     /// <summary>Has a packet arrive at the next station: mostly soon, but also never, or again much later.</summary>
     protected void Travel(Action arrive, int usualMaxMs = 30)
     {

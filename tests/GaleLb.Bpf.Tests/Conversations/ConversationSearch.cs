@@ -54,7 +54,7 @@ internal sealed class ConversationSearch(ReplicaPair pair)
         {
             Conversation[] going = [.. all.Where(conversation => !conversation.IsOver)];
             int draw = random.Next(200);
-            if (going.Count(conversation => conversation is not Handshake) < AtOnce)
+            if (going.Count(conversation => conversation is TcpConversation or UdpConversation) < AtOnce)
                 all.Add(Begin(cluster, random, all.Count, isUdp: !going.Any(conversation => conversation is UdpConversation)));
             else if (draw < 5)
                 cluster.Move();
@@ -66,6 +66,8 @@ internal sealed class ConversationSearch(ReplicaPair pair)
                 cluster.Time.Pass(random.Next(5_000, 100_000));
             else if (draw < 20)
                 FailNodes(cluster, random, all);
+            else if (draw < 24)
+                all.Add(new Reconnection(cluster, random, World.Client(ipv4: random.Next(2) == 0, all.Count)));
             else
                 going[random.Next(going.Length)].Step();
             cluster.Time.Pass(random.Next(4) == 0 ? random.Next(60) : random.Next(1_500));

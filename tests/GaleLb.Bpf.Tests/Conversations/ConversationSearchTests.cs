@@ -15,7 +15,8 @@ public sealed class ConversationSearchTests(ReplicaPair pair)
         search.Translated.Should().BeGreaterThan(1_000, "some connections begin with a cookie");
         search.Checks.Keys.Should().BeEquivalentTo(
             Conversation.KeepsItsNode, Conversation.StaysOpen, Conversation.Ends, Conversation.IsRemoved, Handshake.HasOneServer,
-            Handshake.IsBounded, Handshake.KeepsData, Handshake.DoesNotWait, Handshake.HasNoChoice, Handshake.AvoidsForCause);
+            Handshake.IsBounded, Handshake.KeepsData, Handshake.DoesNotWait, Handshake.HasNoChoice, Handshake.AvoidsForCause,
+            Reconnection.IsServedAgain);
     }
 
     [Fact]

@@ -73,6 +73,8 @@ internal sealed class Handshake : Conversation
     {
         (IPEndPoint own, bool isDoubted) = (Cluster.NodeOf(Client), Cluster.IsDoubted(Cluster.NodeOf(Client)));
         Route? route = Cluster.FromClient(Client, PacketBuilder.Tcp, _syn);
+        if (_isConnected && Cluster.ChallengeFor(_answered!) is not null)
+            return;
         Check(route is not null, KeepsItsNode, () => "the SYN reaches no node");
         Check(_answered is null || route == _answered, HasOneServer, () => $"the SYN has left {_answered}");
         if (_current is null && !route!.Node.Equals(own))

@@ -108,8 +108,6 @@ internal sealed class TcpConversation : Conversation
             CheckOnBoth(_route, StaysOpen, flow => fins > 0 ? flow?.IsOpen == true : flow?.State == GaleFlowState.Established);
     }
 
-    private uint AnyNumber() => (uint)Random.NextInt64(1L << 32);
-
     private void Disconnect()
     {
         // A replica may not know a new connection yet, or take one that has just gone on after a stray segment for a later one.
@@ -180,6 +178,12 @@ internal sealed class TcpConversation : Conversation
     private bool Cross(Side side, Segment segment)
     {
         bool arrives = Cluster.Send(_route, side, segment);
+        if (segment.Flags == PacketBuilder.Syn && Cluster.ChallengeFor(_route) is { } challenge)
+        {
+            Travel(() => _ends[(int)Side.Client].Receive(challenge));
+            return false;
+        }
+
         // A connection that seems to have ended gets no first copy.
         _isExcused |= !arrives && _doubt?.SinceMs <= _earlyResetMs && Cluster.MovedMs >= _earlyResetMs;
         if (IsInUse)
