@@ -97,6 +97,12 @@ static __always_inline int_bool flow_is_brief(const struct gale_flow *flow, __u3
 	return 1 + flow->client_datagrams + flow->node_datagrams < BRIEF_DATAGRAMS && ms_since(flow->created_ms, now_ms) < BRIEF_MS;
 }
 
+/* Whether the service of a UDP flow, which a packet of either side has found, has the port of DNS. */
+static __always_inline bool flow_is_dns(const struct packet *packet, const struct gale_flow *flow)
+{
+	return (flow->direction & GALE_FLOW_REVERSE ? flow->source_port : packet->key.destination_port) == bpf_htons(PORT_DNS);
+}
+
 /*
  * Handles a datagram of the half-open flow that was found last. Most UDP flows are brief exchanges, such as DNS. They stay half-open, so
  * that others can take their ports. An answered flow that goes on is confirmed, except at the port of DNS: a busy resolver draws the same
@@ -106,8 +112,7 @@ static __always_inline void flow_note_datagram(const struct packet *packet, cons
 {
 	if (packet->traits & PACKET_FRAGMENT_LATER)
 		return;
-	if (flow->node_datagrams && !flow_is_brief(flow, now_ms) &&
-	    (flow->direction & GALE_FLOW_REVERSE ? flow->source_port : packet->key.destination_port) != bpf_htons(PORT_DNS))
+	if (flow->node_datagrams && !flow_is_brief(flow, now_ms) && !flow_is_dns(packet, flow))
 		flow_confirm(GALE_FLOW_UDP, now_ms);
 	else
 		flow_count_datagram(FLOW_ARGS_PACKET, flow->direction & GALE_FLOW_REVERSE, now_ms);

@@ -44,8 +44,10 @@ __attribute__((noinline)) int_bool syn_has_successor(void)
 		return false;
 	flow = &opening->flow;
 	moves = flow->syn_status >> SYN_MOVES_SHIFT;
-	if (port_has_changed(&opening->packet, &opening->service, flow) ||
-	    (!moves && ring_has_moved(&opening->packet, &opening->service, settings, flow->node_index)))
+	if (port_has_changed(&opening->packet, &opening->service, flow))
+		return true;
+	if (moves ? service_lacks(opening->service.ring, opening->service.service_id, flow->node_index)
+		  : ring_has_moved(&opening->packet, &opening->service, settings, flow->node_index))
 		return true;
 	successor = syn_successor(&opening->packet, &opening->service, settings, flow, clock_ms());
 	if (successor < 0)
@@ -55,15 +57,16 @@ __attribute__((noinline)) int_bool syn_has_successor(void)
 }
 
 /*
- * Whether a flow without any response moves to another node. UDP senders such as syslog or StatsD may never get a response, and their node
- * may keep related data. So they stay until the node has left the ring, or the service has another port there.
+ * Whether a half-open flow moves to another node. A UDP flow that stays with its node counts as open (GaleFlow.StaysWithNode): it has an
+ * answer, and is no look-up in DNS. Senders such as syslog or StatsD may never get one, and their node may keep related data. So the others
+ * move only when the node has left the ring, or the service has another port there.
  */
 static __always_inline int_bool has_successor(const struct packet *packet, const struct gale_service *service,
 					      const struct gale_config *settings, const struct gale_flow *flow)
 {
 	if (packet->key.protocol == IPPROTO_TCP)
 		return packet->tcp_flags & TCP_SYN && flow->state == GALE_FLOW_SYN_SENT && syn_has_successor();
-	if (flow->node_datagrams || !is_opening(packet))
+	if ((flow->node_datagrams && !flow_is_dns(packet, flow)) || !is_opening(packet))
 		return false;
 	return (service_lacks(service->ring, service->service_id, flow->node_index) || port_has_changed(packet, service, flow)) &&
 	       choose_node(packet, service, settings) >= 0;
@@ -107,6 +110,11 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 	if (is_syn(packet))
 		count_handshake(flow->service_id, flow->node_index, STEP_REPEATED);
 	if (has_successor(packet, service, settings, flow)) {
+		/* The former flow stays for the answers that are outstanding. */
+		if (packet->key.protocol == IPPROTO_UDP && flow_is_dns(packet, flow)) {
+			flow_replace(FLOW_ARGS_PACKET, false, GALE_CAUSE_MOVED);
+			return -1;
+		}
 		/* If the node answers a SYN at this moment, the one that changes the flow first decides. */
 		if (flow_withdraw(FLOW_ARGS_PACKET, packet->key.protocol, GALE_CAUSE_MOVED) == -EEXIST)
 			return 0;

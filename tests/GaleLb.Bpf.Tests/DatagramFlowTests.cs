@@ -1,6 +1,8 @@
 using System.Net;
 using GaleLb.Bpf.Tests.Support;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
+using static GaleLb.Bpf.Tests.Support.PacketBuilder;
 
 namespace GaleLb.Bpf.Tests;
 
@@ -14,16 +16,37 @@ public sealed class DatagramFlowTests(PacketRig rig) : IClassFixture<PacketRig>
     private const int TargetPort = 8080;
     private static readonly IPEndPoint Sender = World.Client(ipv4: true, 1);
 
-    [RootFact]
-    public void Unanswered_NodeHasLeftTheRing_MoveWithinASecond()
+    private IPEndPoint _service = World.VipFour;
+
+    [RootTheory]
+    [InlineData(1)]
+    [InlineData(10)]
+    public void Unanswered_NodeHasLeftTheRing_MoveAtOnce(int datagrams)
     {
         SetUp();
-        Send().Should().Be(0);
+        for (int n = 0; n < datagrams; n++)
+            Send().Should().Be(0);
 
         rig.PutRing(0, _ => 1);
 
-        LetASecondPass();
+        Open().Should().Be(0);
         Send().Should().Be(1);
+        Send().Should().Be(1);
+    }
+
+    [RootFact]
+    public void Lookups_NodeHasLeftTheRing_MoveAtOnceAndGetTheirOutstandingAnswers()
+    {
+        SetUp(port: 53);
+        ParsedFrame sent = Forward();
+        Answer(sent).Should().Be(Sender);
+        Forward();
+
+        rig.PutRing(0, _ => 1);
+
+        Open().Should().Be(0);
+        Send().Should().Be(1);
+        Answer(sent).Should().Be(Sender);
         Send().Should().Be(1);
     }
 
@@ -55,17 +78,18 @@ public sealed class DatagramFlowTests(PacketRig rig) : IClassFixture<PacketRig>
     [RootTheory]
     [InlineData(1)]
     [InlineData(2)]
-    public void Answered_NodeHasLeftTheRing_Stay(int answers)
+    public void Answered_NodeHasLeftTheRing_StayAndCountAsOpen(int answers)
     {
         SetUp();
         ParsedFrame sent = Forward();
         rig.Age(2 * SecondMs); // A second answer then confirms the flow.
         for (int n = 0; n < answers; n++)
-            rig.Run(GaleObject.TcPrivate, PacketBuilder.Build(sent.Destination, sent.Source, PacketBuilder.Udp));
+            Answer(sent);
 
         rig.PutRing(0, _ => 1);
 
         LetASecondPass();
+        Open().Should().Be(1);
         Send().Should().Be(0);
     }
 
@@ -87,7 +111,7 @@ public sealed class DatagramFlowTests(PacketRig rig) : IClassFixture<PacketRig>
     {
         SetUp();
         ParsedFrame sent = Forward();
-        rig.Run(GaleObject.TcPrivate, PacketBuilder.Build(sent.Destination, sent.Source, PacketBuilder.Udp));
+        Answer(sent);
 
         PutService(0, TargetPort + 1);
 
@@ -95,22 +119,30 @@ public sealed class DatagramFlowTests(PacketRig rig) : IClassFixture<PacketRig>
         Forward().Destination.Port.Should().Be(TargetPort);
     }
 
-    private void SetUp()
+    private void SetUp(int port = 80)
     {
+        _service = new IPEndPoint(World.VipFour.Address, port);
         World.SetUp(rig, 2, _ => 0);
         rig.IgnoreWaits();
         PutService(0);
     }
 
     private void PutService(uint ring, int targetPort = TargetPort) => rig.Map("services").Update(
-        new GaleServiceKey { Address = GaleAddress.From(World.VipFour.Address), Port = new Be16(80), Protocol = PacketBuilder.Udp },
+        new GaleServiceKey { Address = GaleAddress.From(_service.Address), Port = new((ushort)_service.Port), Protocol = Udp },
         new GaleService { Ring = ring, ServiceId = 1, TargetPort = new Be16((ushort)targetPort) });
+
+    private long Open() =>
+        FlowCensus.Take(rig.Table, FlowFilter.Everything, clientsMax: 1, new OwnFlows([], [])).Clients.Sum(client => client.Open);
+
+    /// <summary>Returns who gets an answer of the node.</summary>
+    private IPEndPoint Answer(ParsedFrame sent) => ParsedFrame.From(
+        rig.Run(GaleObject.TcPrivate, Build(sent.Destination, sent.Source, Udp)).Frame).Destination;
 
     private int Send() => Forward().Destination.Address.GetAddressBytes()[3];
 
     private ParsedFrame Forward()
     {
-        (uint verdict, byte[] frame) = rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(Sender, World.VipFour, PacketBuilder.Udp));
+        (uint verdict, byte[] frame) = rig.Run(GaleObject.XdpPublic, Build(Sender, _service, Udp));
         Verdict.Name(GaleObject.XdpPublic, verdict).Should().Be(Verdict.Redirect);
         return ParsedFrame.From(frame);
     }

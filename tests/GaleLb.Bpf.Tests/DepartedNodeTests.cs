@@ -30,7 +30,8 @@ public sealed class DepartedNodeTests(PacketRig rig) : IClassFixture<PacketRig>
         }
 
         Send();
-        rig.PutRing(0, _ => 1);
+        // An unanswered flow of L4 leaves a node that its ring lacks anyway.
+        rig.PutRing(0, slot => (ushort)(slot == 0 && (forwarding, answers) == (ForwardingMode.L4, 0) ? 0 : 1));
 
         Leave(Other);
         NodeOf(Send()).Should().Be(0, "the node has left another service");

@@ -11,7 +11,14 @@ public readonly record struct FlowTarget(ServiceId Service, NodeIndex Node, Gene
 
 /// <param name="Open">Flows that keep their slot and their port. With a filter by state: the flows in that state.</param>
 /// <param name="All">These, and the half-open and ended ones.</param>
-public readonly record struct FlowCount(long Open, long All);
+public readonly record struct FlowCount(long Open, long All)
+{
+    /// <summary>Answered UDP flows that are still half-open. They stay with their node, but others may take their slots.</summary>
+    public long Brief { get; init; }
+
+    /// <summary>The flows that count as open connections for users.</summary>
+    public long Connections => Open + Brief;
+}
 
 /// <summary>The flows of this replica, counted in one pass over the table.</summary>
 /// <param name="Clients">Open flows by IPv4 address or IPv6 /64, the largest first.</param>
@@ -53,9 +60,10 @@ public sealed record FlowCensus(
                     new ServiceId(flow.ServiceId), new NodeIndex(flow.NodeIndex), new Generation(flow.NodeGeneration),
                     (Protocol)key.Protocol, flow.DestinationPort.Host);
                 ref FlowCount count = ref CollectionsMarshal.GetValueRefOrAddDefault(targets, target, out _);
-                count = new FlowCount(count.Open + open, count.All + 1);
+                int brief = open == 0 && flow.StaysWithNode(key) ? 1 : 0;
+                count = new FlowCount(count.Open + open, count.All + 1) { Brief = count.Brief + brief };
                 if (clientsMax > 0)
-                    CollectionsMarshal.GetValueRefOrAddDefault(open > 0 ? clients : recent, ClientOf(key.Source), out _)++;
+                    CollectionsMarshal.GetValueRefOrAddDefault(open + brief > 0 ? clients : recent, ClientOf(key.Source), out _)++;
             }
         }
 

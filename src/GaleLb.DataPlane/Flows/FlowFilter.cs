@@ -38,7 +38,7 @@ public sealed record FlowFilter(IPNetwork? Client, ImmutableArray<ServiceId> Ser
             return false;
         if (!Services.IsEmpty && !Services.Contains(new ServiceId(flow.ServiceId)))
             return false;
-        if (State == Open ? !flow.IsOpen : State is not null && SnakeCase.Of(flow.ShownState) != State)
+        if (State == Open ? !flow.StaysWithNode(key) : State is not null && SnakeCase.Of(flow.ShownState) != State)
             return false;
         return Client is not { } range || range.Contains(key.Source.ToIPAddress());
     }

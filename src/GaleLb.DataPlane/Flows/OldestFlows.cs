@@ -22,7 +22,7 @@ internal static class OldestFlows
                 uint version = Volatile.Read(ref bucket.Slot[slot].Version);
                 if (!table.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow) || !quotaOf.TryGetValue(flow.NodeIndex, out int n))
                     continue;
-                if (!flow.IsOpen || !filter.Matches(key, flow) || !own.Contains(table, set, slot, flow))
+                if (!flow.StaysWithNode(key) || !filter.Matches(key, flow) || !own.Contains(table, set, slot, flow))
                     continue;
                 GaleEndRequest request = new() { Slot = (uint)((set * FlowEnder.SlotsInSet) + slot), Version = version };
                 byAge[n].Enqueue(request, MonotonicClock.MsSince(flow.CreatedMs, nowMs));

@@ -108,13 +108,13 @@ internal sealed class FlowReader(KernelSetup setup, DataPlaneState state, Leased
         {
             for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
             {
-                if (!flows.TryRead(set, slot, out _, out GaleFlow flow))
+                if (!flows.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow))
                     continue;
                 if (!positions.TryGetValue((flow.NodeIndex, flow.NodeGeneration), out int position))
                     continue;
                 if (MayBeConnected(flow, nowMs))
                     activity[position] = activity[position] with { HasConnections = true };
-                if (flow.State == GaleFlowState.Udp)
+                if (key.Protocol == (byte)Protocol.Udp && flow.StaysWithNode(key))
                     activity[position] = activity[position] with { HasDatagramFlows = true };
             }
         }

@@ -81,11 +81,11 @@ internal sealed class LocalConnections(IFlowAccess dataPlane, ITableSource table
         foreach (FlowFilter filter in Filters(query, current))
         {
             FlowCensus census = dataPlane.CountFlows(filter, (int)Math.Min(query.ClientsMax, ClientsMax));
-            foreach ((FlowTarget target, FlowCount count) in census.Targets.Where(target => target.Value.Open > 0))
+            foreach ((FlowTarget target, FlowCount count) in census.Targets.Where(target => target.Value.Connections > 0))
             {
-                counts.Total += (ulong)count.Open;
-                Add(counts.Services, services.GetValueOrDefault(target.Service), count.Open);
-                Add(counts.Nodes, nodes.GetValueOrDefault((target.Node, target.Generation)), count.Open);
+                counts.Total += (ulong)count.Connections;
+                Add(counts.Services, services.GetValueOrDefault(target.Service), count.Connections);
+                Add(counts.Nodes, nodes.GetValueOrDefault((target.Node, target.Generation)), count.Connections);
             }
             foreach ((IPNetwork client, long open) in census.Clients)
                 Add(counts.Clients, NameOf(client), open);
@@ -105,10 +105,10 @@ internal sealed class LocalConnections(IFlowAccess dataPlane, ITableSource table
 
     private static void AddRecent(RecentConnections recent, FlowCensus census, Dictionary<ServiceId, string> services)
     {
-        foreach ((FlowTarget target, FlowCount count) in census.Targets.Where(target => target.Value.All > target.Value.Open))
+        foreach ((FlowTarget target, FlowCount count) in census.Targets.Where(target => target.Value.All > target.Value.Connections))
         {
-            recent.Total += (ulong)(count.All - count.Open);
-            Add(recent.Services, services.GetValueOrDefault(target.Service), count.All - count.Open);
+            recent.Total += (ulong)(count.All - count.Connections);
+            Add(recent.Services, services.GetValueOrDefault(target.Service), count.All - count.Connections);
         }
         foreach ((IPNetwork client, long flows) in census.RecentClients)
             Add(recent.Clients, NameOf(client), flows);

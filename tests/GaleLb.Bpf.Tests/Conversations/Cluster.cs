@@ -23,6 +23,7 @@ internal sealed partial class Cluster
 
     /// <summary>For each client with a cookie, by how much its acknowledgements exceed the node's numbers.</summary>
     private readonly Dictionary<IPEndPoint, uint> _shifts = [];
+    private readonly HashSet<IPEndPoint> _dnsClients = [];
     private long _sourcesMovedMs = -ContestedMs;
     private int _holder;
     private bool _holdsAllSources;
@@ -134,6 +135,9 @@ internal sealed partial class Cluster
         return Send(route, Side.Node, new Segment(PacketBuilder.Syn | PacketBuilder.Ack, nodeFirst - 1, first), nodeFirst) ? route : null;
     }
 
+    /// <summary>From now on, the packets of a client go to the port of DNS.</summary>
+    public void UseDns(IPEndPoint client) => _dnsClients.Add(client);
+
     /// <summary>Returns how a node sees a client's packet; null if it reaches none.</summary>
     public Route? FromClient(IPEndPoint client, byte protocol, Segment segment) =>
         ToNode(client, protocol, segment) is { } left ? new Route(protocol, client, left.Source, left.Destination) : null;
@@ -142,7 +146,8 @@ internal sealed partial class Cluster
     public ParsedFrame? ToNode(IPEndPoint client, byte protocol, Segment segment)
     {
         Segment sent = segment with { Acknowledged = segment.Acknowledged + _shifts.GetValueOrDefault(client) };
-        byte[] frame = Build(client, World.Vip(client.AddressFamily == AddressFamily.InterNetwork), protocol, sent);
+        IPEndPoint service = World.Vip(client.AddressFamily == AddressFamily.InterNetwork);
+        byte[] frame = Build(client, _dnsClients.Contains(client) ? new(service.Address, Replica.DnsPort) : service, protocol, sent);
         byte[]? after = Run(Holder, GaleObject.XdpPublic, frame);
         ParsedFrame? left = after is null || IsAnswer(frame, after) ? null : ParsedFrame.From(after);
         _ownAnswer = after is not null && left is null && protocol == PacketBuilder.Tcp ? ParsedFrame.From(after) : null;

@@ -12,7 +12,8 @@ namespace GaleLb.Bpf.Tests.Conversations;
 internal abstract class Conversation(Cluster cluster, Random random, IPEndPoint client)
 {
     public const string KeepsItsNode = "a flow in use keeps its node", StaysOpen = "a flow in use is open on both replicas",
-        Ends = "an ended flow is open on no replica", IsRemoved = "an ended flow is removed in time";
+        Ends = "an ended flow is open on no replica", IsRemoved = "an ended flow is removed in time",
+        CountsWhileItStays = "a flow that stays with a drained node counts as open";
 
     /// <summary>Replicas report a change in this time.</summary>
     protected const int ReportMs = 1_000;
@@ -53,6 +54,16 @@ internal abstract class Conversation(Cluster cluster, Random random, IPEndPoint 
             Time.After(random.Next(1, usualMaxMs), arrive);
         if (random.Next(200) < _faultPercent)
             Time.After(random.Next(30, 3_000), arrive);
+    }
+
+    /// <summary>Sends a datagram of the client. It may reach a drained node only if <c>--until-empty</c> would still wait.</summary>
+    protected Route? SendDatagram()
+    {
+        bool counts = cluster.Replicas.Any(replica => replica.CountsAsOpen(client));
+        Route? route = cluster.FromClient(client, PacketBuilder.Udp, Segment.Datagram);
+        if (route is not null && cluster.IsDrained(route.Node))
+            Check(counts, CountsWhileItStays, () => $"a datagram goes by {route}");
+        return route;
     }
 
     protected void Check(bool holds, string rule, Func<string> detail)

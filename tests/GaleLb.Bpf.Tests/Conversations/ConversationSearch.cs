@@ -68,6 +68,8 @@ internal sealed class ConversationSearch(ReplicaPair pair)
                 FailNodes(cluster, random, all);
             else if (draw < 24)
                 all.Add(new Reconnection(cluster, random, World.Client(ipv4: random.Next(2) == 0, all.Count)));
+            else if (draw == 24)
+                all.Add(new Lookups(cluster, random, World.Client(ipv4: random.Next(2) == 0, all.Count)));
             else
                 going[random.Next(going.Length)].Step();
             cluster.Time.Pass(random.Next(4) == 0 ? random.Next(60) : random.Next(1_500));

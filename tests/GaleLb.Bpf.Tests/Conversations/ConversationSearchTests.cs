@@ -16,7 +16,7 @@ public sealed class ConversationSearchTests(ReplicaPair pair)
         search.Checks.Keys.Should().BeEquivalentTo(
             Conversation.KeepsItsNode, Conversation.StaysOpen, Conversation.Ends, Conversation.IsRemoved, Handshake.HasOneServer,
             Handshake.IsBounded, Handshake.KeepsData, Handshake.DoesNotWait, Handshake.HasNoChoice, Handshake.AvoidsForCause,
-            Reconnection.IsServedAgain);
+            Reconnection.IsServedAgain, Conversation.CountsWhileItStays, Lookups.GetsItsAnswers);
     }
 
     [Fact]

@@ -15,6 +15,7 @@ namespace GaleLb.Bpf.Tests.Conversations;
 internal sealed class Replica : IDisposable
 {
     public const int Nodes = 3;
+    public const ushort DnsPort = 53;
     private const uint FlowSets = 16;
 
     private readonly FlowEnder _ender;
@@ -77,6 +78,12 @@ internal sealed class Replica : IDisposable
             Rig.Map("source_cursors").Update(World.FirstSix + node, _firstCursor);
         }
 
+        foreach (GaleServiceKey key in Rig.Map("services").Keys<GaleServiceKey>())
+        {
+            Rig.Map("services").TryLookUp(key, out GaleService service);
+            Rig.Map("services").Update(key with { Port = new Be16(DnsPort) }, service);
+        }
+
         CookieRig.Enable(Rig);
         _changes.Bytes.Clear();
         Copier.Hold([.. Sources], TimeSpan.MaxValue);
@@ -107,6 +114,13 @@ internal sealed class Replica : IDisposable
         Client = new IPNetwork(route.Client.Address, route.IsIPv4 ? 32 : 128),
         SourcePort = (ushort)route.Source.Port,
     }) > 0;
+
+    /// <summary>Whether a client has a flow or a copy that counts as an open connection.</summary>
+    public bool CountsAsOpen(IPEndPoint client)
+    {
+        IPNetwork alone = new(client.Address, client.Address.GetAddressBytes().Length * 8);
+        return !FlowListing.Read(Rig.Table, FlowFilter.Everything with { Client = alone, State = FlowFilter.Open }, 1, nowMs: 0).IsEmpty;
+    }
 
     /// <summary>Returns the flow with this route; null if there is none.</summary>
     public GaleFlow? Find(Route route)

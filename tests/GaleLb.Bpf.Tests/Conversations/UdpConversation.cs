@@ -57,7 +57,7 @@ internal sealed class UdpConversation(Cluster cluster, Random random, IPEndPoint
 
     private void Ask() => Travel(() =>
     {
-        Route? route = Cluster.FromClient(Client, PacketBuilder.Udp, Segment.Datagram);
+        Route? route = SendDatagram();
         Check(route is not null && (!IsInUse || route == _route), KeepsItsNode, () => $"a datagram goes by {route} instead of {_route}");
         if (_endedMs.TryGetValue(route!, out long endedMs))
             Check(Time.NowMs - endedMs < ReportMs, Ends, () => $"a datagram still goes by {route}");
