@@ -57,6 +57,24 @@ __attribute__((noinline)) int_bool syn_has_successor(void)
 }
 
 /*
+ * Prepares a new flow for the SYN in opening, which leaves its inherited port, and perhaps its node too. Returns -1, or 0 if the node has
+ * accepted the SYN at this moment.
+ */
+static __always_inline int syn_leave_port(void)
+{
+	struct flow_opening *opening = flow_opening();
+
+	if (!opening)
+		return 0;
+	if (!syn_has_successor())
+		open_at(opening, opening->flow.node_index, opening->flow.syn_status >> SYN_MOVES_SHIFT);
+	if (flow_abandon(FLOW_ARGS_PACKET) == -EEXIST)
+		return 0;
+	inherited_port_seek();
+	return -1;
+}
+
+/*
  * Whether a half-open flow moves to another node. A UDP flow that stays with its node counts as open (GaleFlow.StaysWithNode): it has an
  * answer, and is no look-up in DNS. Senders such as syslog or StatsD may never get one, and their node may keep related data. So the others
  * move only when the node has left the ring, or the service has another port there.
@@ -95,8 +113,6 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		flow_delete(FLOW_ARGS_PACKET, is_syn(packet) ? GALE_CAUSE_NONE : GALE_CAUSE_ENDED);
 		return is_opening(packet) ? -1 : GALE_DROP_NODE_REFUSED;
 	}
-	if (flow_leaves_port(flow))
-		return -1;
 	if (packet->tcp_flags & TCP_RST) {
 		/*
 		 * Before any SYN/ACK, this reset answers a node that still has the port in TIME_WAIT from a flow that this replica has
@@ -105,10 +121,19 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		 */
 		if (flow->state != GALE_FLOW_SYN_SENT || args->has_cookie)
 			flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_CLIENT_RESET);
+		else
+			inherited_port_note_reset(flow, now_ms);
 		return 0;
 	}
-	if (is_syn(packet))
-		count_handshake(flow->service_id, flow->node_index, STEP_REPEATED);
+	if (is_syn(packet)) {
+		int leaves = flow_has_inherited_port(flow) && !(settings->flags & GALE_CONFIG_NO_SOURCE_NAT) && inherited_port_is_left();
+
+		/* An answer of the node shows that the path works. */
+		if (!leaves || !(flow->syn_status & SYN_OTHER_REPLY))
+			count_handshake(flow->service_id, flow->node_index, STEP_REPEATED);
+		if (leaves)
+			return syn_leave_port();
+	}
 	if (has_successor(packet, service, settings, flow)) {
 		/* The former flow stays for the answers that are outstanding. */
 		if (packet->key.protocol == IPPROTO_UDP && flow_is_dns(packet, flow)) {

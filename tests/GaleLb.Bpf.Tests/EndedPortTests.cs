@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
 using static GaleLb.Bpf.Tests.Support.PacketBuilder;
@@ -9,6 +10,9 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
 {
     /// <summary>As many as a new flow tries in order, so that no result depends on the random ones.</summary>
     private const int Ports = 4;
+
+    /// <summary>Enough for tests whose clients take the ports in order, and each one once.</summary>
+    private const int Many = 16;
     private const uint LastWordsMs = 3_100;
     private const uint RepeatMs = 1_000;
 
@@ -117,64 +121,144 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
         _talk.FromNode(_talk.Begin(1), Ack)!.Destination.Should().Be(Dialogue.Client(1));
     }
 
-    [RootFact]
-    public void TimeWait_NodeIgnoresResets_ClientsGetAnotherPortAndLaterOnesAtOnce()
+    /// <summary>FreeBSD drops a SYN for a port in TIME_WAIT unless its number is beyond the former connection's.</summary>
+    [RootTheory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void TimeWait_NodesDropUnfitSynsInSilence_TheRepeatedSynGetsAPortThatFits(int nodes)
     {
-        FillWithTimeWait();
-        ParsedFrame first = Cleared(10);
+        const uint Number = 1 << 20;
+        World.SetUp(rig, nodes, slot => (ushort)(slot % nodes), ports: Many);
+        rig.IgnoreWaits();
+        HashSet<(IPEndPoint, IPEndPoint)> fitting = [];
+        int[] used = new int[nodes];
+        for (int client = 0; used.Sum() < nodes * Many; client++)
+        {
+            int node = RingModel.Slot(Dialogue.Client(client), World.VipFour, Tcp, sourceOnly: false, World.Seed) % nodes;
+            if (used[node] == Many)
+                continue;
+            ParsedFrame atNode = _talk.Establish(client);
+            bool fits = ++used[node] == Many / 2;
+            _talk.FromNode(atNode, Fin | Ack);
+            _talk.FromClient(client, Fin | Ack, fits ? Number - 2 : Number);
+            if (fits)
+                fitting.Add((atNode.Source, atNode.Destination));
+        }
+
+        rig.Age(LastWordsMs);
+        ParsedFrame first = _talk.FromClient(1_000, Syn, Number)!;
+        _talk.FromClient(1_000, Syn, Number)!.Source.Should().Be(first.Source, "a duplicate stays");
         rig.Age(RepeatMs);
-        _talk.FromNode(_talk.Begin(10), Ack)!.Destination.Should().Be(Dialogue.Client(10));
 
-        _talk.Establish(10).Source.Should().NotBe(first.Source);
+        ParsedFrame second = _talk.FromClient(1_000, Syn, Number)!;
 
-        ParsedFrame second = Challenged(11);
-        _talk.Establish(11).Source.Should().NotBe(second.Source);
+        fitting.Should().NotContain((first.Source, first.Destination)).And.Contain((second.Source, second.Destination));
+        _talk.Finish(1_000, second);
     }
 
     [RootFact]
-    public void TimeWait_OneResetIsLostAmongOthers_OnlyItsClientGetsAnotherPort()
+    public void TimeWait_NodeIgnoresThreeResetsInARow_LaterClientsGetAnotherPortAtOnce()
     {
         FillWithTimeWait();
-        ParsedFrame first = Cleared(10);
-        rig.Age(RepeatMs / 2);
-        _talk.Finish(11, Cleared(11));
-        rig.Age(RepeatMs / 2);
-        _talk.FromNode(_talk.Begin(10), Ack);
 
-        _talk.Establish(10).Source.Should().NotBe(first.Source);
+        for (int client = 100; client < 103; client++)
+            Ignored(client, Cleared(client));
 
-        _talk.Finish(12, Cleared(12));
+        ParsedFrame later = Challenged(103);
+        _talk.Establish(103).Source.Should().NotBe(later.Source);
     }
 
     [RootFact]
-    public void ResetFlow_NodeIgnoresTheClientsReset_ClientsGetAnotherPortAndLaterOnesAtOnce()
+    public void TimeWait_ResetsAreLostButNeverThreeInARow_OnlyTheirClientsGetAnotherPort()
+    {
+        FillWithTimeWait();
+
+        for (int client = 100; client < 106; client += 3)
+        {
+            Ignored(client, Cleared(client));
+            Ignored(client + 1, Cleared(client + 1));
+            _talk.Finish(client + 2, Cleared(client + 2));
+        }
+    }
+
+    [RootFact]
+    public void TimeWait_ThreeResetsAreLostAmongOthers_OnlyTheirClientsGetAnotherPort()
+    {
+        FillWithTimeWait();
+        ParsedFrame[] lost = [Cleared(100), Cleared(101), Cleared(102)];
+        rig.Age(RepeatMs / 2);
+        _talk.Finish(103, Cleared(103));
+
+        for (int n = 0; n < lost.Length; n++)
+            Ignored(100 + n, lost[n]);
+
+        _talk.Finish(104, Cleared(104));
+    }
+
+    [RootFact]
+    public void TimeWait_NodeThatHasIgnoredResets_GetsOneEachSecondUntilItObeys()
+    {
+        FillWithTimeWait();
+        for (int client = 100; client < 103; client++)
+            Ignored(client, Cleared(client));
+        rig.Age(RepeatMs + 100);
+
+        ParsedFrame trial = Cleared(103);
+        Challenged(104);
+        _talk.Finish(103, trial);
+
+        _talk.Finish(105, Cleared(105));
+    }
+
+    [RootFact]
+    public void ResetFlow_NodeIgnoresTheResetsOfThreeClients_LaterOnesGetAnotherPortAtOnce()
     {
         FillWithResets();
-        ParsedFrame first = Challenged(10);
-        _talk.Begin(10).Source.Should().Be(first.Source, "most nodes have forgotten the port by now");
-        rig.Age(RepeatMs);
-        _talk.FromNode(_talk.Begin(10), Ack);
+        for (int client = 100; client < 103; client++)
+        {
+            ParsedFrame first = Challenged(client);
+            _talk.Begin(client).Source.Should().Be(first.Source, "most nodes have forgotten the port by now");
+            Ignored(client, first);
+        }
 
-        _talk.Establish(10).Source.Should().NotBe(first.Source);
+        ParsedFrame later = Challenged(103);
+        _talk.Establish(103).Source.Should().NotBe(later.Source);
+    }
 
-        ParsedFrame second = Challenged(11);
-        _talk.Establish(11).Source.Should().NotBe(second.Source);
+    /// <summary>Only Linux repeats its SYN at once.</summary>
+    [RootFact]
+    public void ResetFlow_ClientsRepeatTheirSynsASecondAfterTheirResets_KeepTheirPorts()
+    {
+        FillWithResets();
+        for (int client = 100; client < 105; client++)
+        {
+            ParsedFrame first = Challenged(client);
+            rig.Age(RepeatMs);
+            _talk.Establish(client).Source.Should().Be(first.Source);
+        }
     }
 
     /// <summary>A firewall in front of the client may drop the node's answer.</summary>
     [RootFact]
-    public void ResetFlow_ClientSendsNoReset_OnlyItGetsAnotherPort()
+    public void ResetFlow_ClientsSendNoReset_OnlyTheyGetAnotherPort()
     {
         FillWithResets();
-        ParsedFrame first = _talk.Begin(10);
-        _talk.FromNode(first, Ack);
+        for (int client = 100; client < 103; client++)
+        {
+            ParsedFrame first = _talk.Begin(client);
+            _talk.FromNode(first, Ack);
+            Ignored(client, first);
+        }
+
+        ParsedFrame later = Challenged(103);
+        _talk.Establish(103).Source.Should().Be(later.Source);
+    }
+
+    /// <summary>The node does not accept a SYN. The client repeats it, and is served at another port.</summary>
+    private void Ignored(int client, ParsedFrame atNode)
+    {
         rig.Age(RepeatMs);
-        _talk.FromNode(_talk.Begin(10), Ack);
-
-        _talk.Establish(10).Source.Should().NotBe(first.Source);
-
-        ParsedFrame second = Challenged(11);
-        _talk.Establish(11).Source.Should().Be(second.Source);
+        _talk.Establish(client).Source.Should().NotBe(atNode.Source);
     }
 
     /// <summary>The node answers a SYN with an ACK, and the client that with a reset.</summary>
@@ -197,8 +281,8 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
 
     private void FillWithResets()
     {
-        SetUp(Ports);
-        for (int client = 0; client < Ports; client++)
+        SetUp(Many);
+        for (int client = 0; client < Many; client++)
         {
             _talk.Establish(client);
             _talk.FromClient(client, Rst);
@@ -209,8 +293,8 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
 
     private void FillWithTimeWait()
     {
-        SetUp(Ports);
-        for (int client = 0; client < Ports; client++)
+        SetUp(Many);
+        for (int client = 0; client < Many; client++)
         {
             _talk.FromNode(_talk.Establish(client), Fin | Ack);
             _talk.FromClient(client, Fin | Ack);

@@ -9,8 +9,8 @@ internal sealed class Dialogue(PacketRig rig)
     public static IPEndPoint Client(int number) => World.Client(ipv4: true, number);
 
     /// <summary>Returns what leaves the replica; null if the segment is dropped or passed.</summary>
-    public ParsedFrame? FromClient(int client, byte flags) =>
-        Run(GaleObject.XdpPublic, PacketBuilder.Build(Client(client), World.VipFour, PacketBuilder.Tcp, flags));
+    public ParsedFrame? FromClient(int client, byte flags, uint sequence = 1) =>
+        Run(GaleObject.XdpPublic, PacketBuilder.Build(Client(client), World.VipFour, PacketBuilder.Tcp, flags, sequence: sequence));
 
     /// <inheritdoc cref="FromClient"/>
     public ParsedFrame? FromNode(ParsedFrame atNode, byte flags, byte[]? data = null) =>

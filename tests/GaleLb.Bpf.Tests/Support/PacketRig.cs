@@ -206,7 +206,7 @@ public partial class PacketRig : IDisposable
         foreach (ref GaleNodePorts ports in MemoryMarshal.Cast<byte, GaleNodePorts>(_nodePorts!.Bytes))
         {
             if (ports.IgnoredResetMs != 0)
-                ports.IgnoredResetMs -= milliseconds; // 0: never
+                ports.IgnoredResetMs -= milliseconds & ~3u; // 0: never. The lowest bits are a count.
             ports.ObeyedResetMs -= milliseconds;
             ports.CrowdedMs -= milliseconds;
             ports.OverrunMs -= milliseconds;
