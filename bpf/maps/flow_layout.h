@@ -225,7 +225,7 @@ struct gale_sweep {
 
 /* Value of node_ports (ARRAY by node index): what the programs have learned about the source ports towards a node. */
 struct gale_node_ports {
-	__u32 ignored_reset_ms; /* when the node last kept a connection in TIME_WAIT in spite of a reset; 0: never */
+	__u32 ignored_reset_ms; /* when the node last seemed to ignore the reset of a port. Bits 0 and 1: how often in a row */
 	__u32 crowded_ms;	/* when a SYN last found no port because of handshakes */
 	__u32 overrun_ms;	/* the same for a repeated SYN */
 	__be16 crowded_port;	/* the node's port of that SYN */

@@ -503,7 +503,7 @@ public partial record struct GaleNodeMss
 [StructLayout(LayoutKind.Explicit, Size = 20)]
 public partial record struct GaleNodePorts
 {
-    /// <summary>when the node last kept a connection in TIME_WAIT in spite of a reset; 0: never</summary>
+    /// <summary>when the node last seemed to ignore the reset of a port. Bits 0 and 1: how often in a row</summary>
     [FieldOffset(0)] public uint IgnoredResetMs;
     /// <summary>when a SYN last found no port because of handshakes</summary>
     [FieldOffset(4)] public uint CrowdedMs;
@@ -1244,6 +1244,8 @@ public enum GaleReason : byte
     DropWriterUnknown = 45,
     /// <summary>a node's reset or ICMP error for a SYN: another node gets that SYN</summary>
     AnsweredRefusal = 46,
+    /// <summary>a SYN for an open connection whose node has left the ring: its client gets an ACK</summary>
+    AnsweredSyn = 47,
 }
 
 public static class GaleRouteLimit
