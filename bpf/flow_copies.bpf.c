@@ -121,6 +121,12 @@ static __always_inline int_bool has_client(const struct gale_flow *found, const 
 	return has_addresses && found->destination_port == key->source_port && found->source_port == key->destination_port;
 }
 
+/* Whether the owner of a closed flow has taken the node's reset back. Only the client's is left, which only its segments can disprove. */
+static __always_inline bool copy_drops_node_reset(const struct gale_flow_slot *slot, const struct gale_copy *copy)
+{
+	return copy->copied && !copy->flow.fin_node && slot->fin_node & FIN_IMPLIED;
+}
+
 /* Whether the sender of a copy has not known the end of the flow here. is_news: this replica has yet to report a change. */
 static __always_inline bool copy_misses_end(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later, int is_news)
 {
@@ -143,7 +149,7 @@ static __always_inline bool copy_reopens(const struct gale_flow_slot *slot, cons
 {
 	/* A report does not say which FINs a reset only implies. Taking them over would keep the flow closed after a stray reset. */
 	if (slot->state == GALE_FLOW_CLOSED && copy->flow.state == GALE_FLOW_CLOSED)
-		return false;
+		return copy_drops_node_reset(slot, copy);
 	if (state_is_over(slot->state) && copy_misses_end(slot, copy, is_later, is_news))
 		return false;
 	if (state_is_over(slot->state) && is_later)

@@ -219,6 +219,21 @@ public sealed class StraySegmentTests(ReplicaPair pair)
     }
 
     [RootFact]
+    public void StrayResets_OfBothSidesCrossInTheirReports_AreTakenBackOnBoth()
+    {
+        Connect(moves: true);
+        Send(Side.Node, Rst, Wrong);
+        Send(Side.Client, Rst, Wrong);
+        _cluster.Time.Pass(50);
+        Send(Side.Node, Ack, Next, 10);
+        _cluster.Time.Pass(500);
+
+        Talk();
+
+        ShouldBe(Established);
+    }
+
+    [RootFact]
     public void Reset_AnswersALateSegmentOfAHalfClosedConnection_ClosesItAgain()
     {
         Connect(moves: true);
