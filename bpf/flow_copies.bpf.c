@@ -41,7 +41,7 @@ struct gale_copying {
 	__u64 next;
 	__u64 added;
 	__u64 updated;
-	__u64 refused; /* flows for which there was no room, or whose port another flow has */
+	__u64 refused; /* connections for which there was no room, or whose port another flow has */
 };
 
 struct {
@@ -54,6 +54,12 @@ struct {
 static __always_inline bool state_is_over(__u8 state)
 {
 	return state == GALE_FLOW_TIME_WAIT || state == GALE_FLOW_CLOSED;
+}
+
+/* Its client may be forged. So it stays half-open here too, and changes no flow that has got further. */
+static __always_inline bool copy_is_handshake(const struct gale_copy *copy)
+{
+	return copy->flow.state == GALE_FLOW_SYN_RECEIVED;
 }
 
 /* By how much a flow has begun later than another one. All flows whose age is unknown count as equally old. */
@@ -76,7 +82,9 @@ static __always_inline bool begun_after_end(__u32 created_ms, __u32 ended_ms, __
 /* state: that of the flow here, which may have ended although the report does not say so. */
 static __always_inline __u32 copy_last_seen(const struct gale_copy *copy, __u8 state)
 {
-	return copy->flow.last_seen_ms + (!copy->copied || state_is_over(state) ? 0 : COPY_KEPT_MS);
+	bool is_open = !state_is_over(state) && !state_is_half_open(state);
+
+	return copy->flow.last_seen_ms + (copy->copied && is_open ? COPY_KEPT_MS : 0);
 }
 
 /*
@@ -147,6 +155,8 @@ static __always_inline bool copy_misses_end(const struct gale_flow_slot *slot, c
 /* Whether a copy is a new connection at the same ports, or one that has gone on after a stray FIN or reset (slot_resume). */
 static __always_inline bool copy_reopens(const struct gale_flow_slot *slot, const struct gale_copy *copy, int is_later, int is_news)
 {
+	if (copy_is_handshake(copy))
+		return state_is_over(slot->state) && is_later;
 	/* A report does not say which FINs a reset only implies. Taking them over would keep the flow closed after a stray reset. */
 	if (slot->state == GALE_FLOW_CLOSED && copy->flow.state == GALE_FLOW_CLOSED)
 		return copy_drops_node_reset(slot, copy);
@@ -251,6 +261,9 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 		/* A reset that has passed here may have closed the flow at its owner since the owner sent this report. */
 		if (slot->state == GALE_FLOW_CLOSED && !slot->copied)
 			disputed = GALE_COPY_DISPUTED;
+		/* The time stamp of a handshake is not ahead, as that of an open copy must be. */
+		if (state_is_half_open(slot->state) && !copy->copied)
+			slot->copied = 0;
 		slot->state = flow->state;
 		slot->node_generation = flow->node_generation;
 		slot->client_progress = flow->client_progress;
@@ -333,6 +346,7 @@ int gale_copy(struct __sk_buff *skb)
 	struct gale_copying *counts;
 	struct gale_copy *copy;
 	__u32 zero = 0, number;
+	__s64 later_ms;
 
 	counts = bpf_map_lookup_elem(&copying, &zero);
 	if (!counts || !args)
@@ -361,7 +375,11 @@ int gale_copy(struct __sk_buff *skb)
 		if (has_client(&args->found, &copy->key) && copy->key.protocol == IPPROTO_UDP)
 			return 0;
 		/* The other replica has given this port to another flow. If that one is older, it does not know the present one yet. */
-		if (begun_later_ms(args->found.created_ms, copy->flow.created_ms, clock_ms()) >= REOPENED_MS)
+		later_ms = begun_later_ms(args->found.created_ms, copy->flow.created_ms, clock_ms());
+		if (later_ms >= REOPENED_MS)
+			return 0;
+		/* A handshake stays in its slot after it has lost its port, which can be sooner than that. */
+		if (later_ms >= 0 && copy_is_handshake(copy))
 			return 0;
 		flow_delete(FLOW_ARGS_SWEEP, GALE_CAUSE_NONE);
 	}
@@ -382,7 +400,7 @@ int gale_copy(struct __sk_buff *skb)
 	flow_set_diffs(&args->key, &args->flow);
 	args->cookie = copy->cookie;
 	if (flow_restore(args, copy->has_cookie))
-		counts->refused++;
+		counts->refused += !copy_is_handshake(copy);
 	else
 		counts->added++;
 	return 0;

@@ -11,7 +11,7 @@ enum {
 	LAST_SEEN_GRAIN_MS = 1000, /* so that the entry of a busy flow is mostly read and rarely written */
 	AHEAD_MAX_MS = 60000,
 	SKEW_MAX_MS = 32,      /* between the times that two processors have read: three ticks of the slowest clock */
-	COPY_AHEAD_MS = 55000, /* the time stamp of another replica's flow is so far ahead, unless the flow has ended */
+	COPY_AHEAD_MS = 55000, /* the time stamp of another replica's flow is so far ahead, if the flow is open */
 };
 
 /* From 48 days on, the age of a flow is unknown. gale_sweep holds it an hour above that, so that it does not wrap around. */

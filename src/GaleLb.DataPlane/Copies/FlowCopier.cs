@@ -287,11 +287,13 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
             if (ageMs > 0)
                 return MonotonicClock.IdleMs(flow.LastSeenMs, NowMs) > HandshakeMs;
             // A handshake uses the byte of the node's FIN for SYN_AGAIN.
-            flow = flow with { State = GaleFlowState.Established, FinNode = 0 };
+            flow = flow with { FinNode = 0 };
+        }
+        else if (FlowTable.IsHalfOpen(flow.State))
+        {
+            return true;
         }
 
-        if (FlowTable.IsHalfOpen(flow.State))
-            return true;
         bool isKnownElsewhere = (_reportedOpen[set] & (1u << slot)) != 0 || !held.Contains(flow.Source);
         if (MonotonicClock.MsSince(flow.CreatedMs, NowMs) < ageMs && (flow.IsOpen || !isKnownElsewhere))
             return !flow.IsOpen;
@@ -304,7 +306,8 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
 
     private void Report(int set, int slot, in FlowRecord flow, ICollection<FlowRecord> found)
     {
-        _reportedOpen[set] = flow.Flow.IsOpen ? _reportedOpen[set] | (1u << slot) : _reportedOpen[set] & ~(1u << slot);
+        bool isOpen = flow.Flow.IsOpen || flow.Flow.State == GaleFlowState.SynReceived;
+        _reportedOpen[set] = isOpen ? _reportedOpen[set] | (1u << slot) : _reportedOpen[set] & ~(1u << slot);
         found.Add(flow);
     }
 

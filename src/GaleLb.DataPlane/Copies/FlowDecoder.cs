@@ -63,6 +63,15 @@ public sealed class FlowDecoder
         Be16 clientPort = MemoryMarshal.Read<Be16>(Take(ref from, sizeof(ushort)));
         Be16 sourcePort = MemoryMarshal.Read<Be16>(Take(ref from, sizeof(ushort)));
         uint idle = ReadNumber(ref from), age = ReadNumber(ref from);
+        (uint idleMs, uint ageMs) = unchecked((idle * 1000, age << FlowEncoder.CreatedShift));
+        if ((age & FlowEncoder.Handshake) != 0)
+        {
+            if (state != GaleFlowState.Established || route.Protocol != FlowRoute.Tcp)
+                throw new InvalidDataException($"a handshake in state {state} with protocol {route.Protocol}; expected Established and 6");
+            // The idle time is rounded up, and a flood evicts the handshakes that look oldest.
+            (state, idleMs) = (GaleFlowState.SynReceived, Math.Min(idleMs, ageMs));
+        }
+
         bool hasProxy = (head & FlowEncoder.Proxy) != 0;
         if (hasProxy && route.Protocol != FlowRoute.Tcp)
             throw new InvalidDataException("a PROXY protocol header of a datagram's flow; expected one of TCP");
@@ -98,8 +107,8 @@ public sealed class FlowDecoder
                 State = state,
                 FinClient = (head & FlowEncoder.FinClient) != 0 ? (byte)1 : (byte)0,
                 FinNode = (head & FlowEncoder.FinNode) != 0 ? (byte)1 : (byte)0,
-                LastSeenMs = unchecked(nowMs - (idle * 1000)),
-                CreatedMs = unchecked(nowMs - (age << FlowEncoder.CreatedShift)),
+                LastSeenMs = unchecked(nowMs - idleMs),
+                CreatedMs = unchecked(nowMs - ageMs),
             },
             proxy,
             proxyStart)

@@ -22,6 +22,12 @@ public sealed class FlowEncoder
     /// <summary>Added to the state of a connection that began with a SYN cookie. Releases without state version 11 refuse that.</summary>
     internal const int WithCookie = 8;
     internal const int CreatedShift = 4;
+
+    /// <summary>
+    /// Marks a handshake in the age of an established flow. Release 0.5.0 refuses half-open states, but shifts this bit out, and so still
+    /// completes the handshake.
+    /// </summary>
+    internal const uint Handshake = 1u << (32 - CreatedShift);
     private const int FlowSizeMax = 1 + 5 + 16 + 4 + 5 + 5 + 4 + CookieCodec.Size;
 
     private readonly Dictionary<FlowRoute, uint> _routes = [];
@@ -57,7 +63,8 @@ public sealed class FlowEncoder
         (GaleFlowKey key, GaleFlow flow, GaleFlowProxy proxy, uint proxyStart) = record;
         Span<byte> to = _flows.GetSpan(FlowSizeMax);
         int at = 0;
-        int state = (int)flow.State + (record.Cookie is null ? 0 : WithCookie);
+        bool isHandshake = flow.State == GaleFlowState.SynReceived;
+        int state = (int)(isHandshake ? GaleFlowState.Established : flow.State) + (record.Cookie is null ? 0 : WithCookie);
         to[at++] = (byte)(state | (flow.FinClient != 0 ? FinClient : 0) | (flow.FinNode != 0 ? FinNode : 0)
             | (proxy != GaleFlowProxy.None ? Proxy : 0) | (proxy.HasFlag(GaleFlowProxy.Taken) ? ProxyTaken : 0));
         WriteNumber(to, ref at, number);
@@ -70,7 +77,7 @@ public sealed class FlowEncoder
         WritePort(to, ref at, flow.SourcePort);
         // Rounded up: two replicas that both forward a flow must not keep it alive by telling each other.
         WriteNumber(to, ref at, (MonotonicClock.IdleMs(flow.LastSeenMs, nowMs) + 999) / 1000);
-        WriteNumber(to, ref at, MonotonicClock.MsSince(flow.CreatedMs, nowMs) >> CreatedShift);
+        WriteNumber(to, ref at, (MonotonicClock.MsSince(flow.CreatedMs, nowMs) >> CreatedShift) | (isHandshake ? Handshake : 0));
         if (proxy != GaleFlowProxy.None)
         {
             BinaryPrimitives.WriteUInt32LittleEndian(to[at..], proxyStart);

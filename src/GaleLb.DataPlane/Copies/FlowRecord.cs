@@ -2,7 +2,7 @@ using GaleLb.DataPlane.Layout;
 
 namespace GaleLb.DataPlane.Copies;
 
-/// <summary>A confirmed flow, by the key of its client's packets. Its times are those of this machine's clock.</summary>
+/// <summary>A confirmed flow or an answered handshake, by the key of its client's packets. It has this machine's times.</summary>
 /// <param name="Proxy">How far its PROXY protocol header is.</param>
 /// <param name="ProxyStart">The client's first sequence number, if the flow has such a header.</param>
 public readonly record struct FlowRecord(GaleFlowKey Key, GaleFlow Flow, GaleFlowProxy Proxy = GaleFlowProxy.None, uint ProxyStart = 0)

@@ -26,8 +26,8 @@ public interface IFlowCopier
     /// sees the packets of one side.
     /// </summary>
     /// <param name="ageMs">
-    /// Younger flows are left for a later call, and not added if they end before others know them. Zero: adds everything, also connections
-    /// that the client has not confirmed yet, because it may do so through another replica.
+    /// Younger flows are left for a later call, and not added if they end before others know them. Zero: adds everything, also answered
+    /// handshakes, because their clients may confirm them through another replica.
     /// </param>
     void ReadChanged(ICollection<FlowRecord> found, int ageMs);
 

@@ -164,6 +164,29 @@ public sealed class FlowCodecTests
         new FlowDecoder().Invoking(d => d.Decode(Convert.FromHexString(routes), Convert.FromHexString(flows), There))
             .Should().Throw<InvalidDataException>().WithMessage(message);
 
+    /// <summary>Release 0.5.0 reads the same bytes as a connection of the same age, because it drops the upper four bits of that.</summary>
+    [Fact]
+    public void Handshake_EncodedAndDecoded_DiffersFromAConnectionOnlyByAHighBitOfItsAge()
+    {
+        FlowRecord handshake = Flow(1, ipv4: true, Tcp, GaleFlowState.SynReceived);
+        byte[] connection = new FlowEncoder().Encode([Flow(1, ipv4: true, Tcp, GaleFlowState.Established)], Here).Flows.ToArray();
+
+        (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = new FlowEncoder().Encode([handshake], Here);
+
+        bytes.ToArray().Should().Equal([.. connection[..^1], (byte)(connection[^1] | 0x80), 0x80, 0x80, 0x80, 0x01]);
+        new FlowDecoder().Decode(routes.Span, bytes.Span, Here).Single().Flow
+            .Should().Be(handshake.Flow with { LastSeenMs = handshake.Flow.CreatedMs });
+    }
+
+    [Fact]
+    public void Decode_HandshakeOfDatagrams_IsRefused()
+    {
+        (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = new FlowEncoder()
+            .Encode([Flow(1, ipv4: true, Udp, GaleFlowState.SynReceived)], Here);
+        new FlowDecoder().Invoking(d => d.Decode(routes.Span, bytes.Span, There))
+            .Should().Throw<InvalidDataException>().WithMessage("a handshake in state Established with protocol 17*");
+    }
+
     [Fact]
     public void Decode_HalfOpenFlow_IsRefused()
     {

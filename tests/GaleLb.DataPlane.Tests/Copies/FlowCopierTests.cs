@@ -180,7 +180,7 @@ public sealed class FlowCopierTests : IDisposable
 
     /// <summary>The client confirms it through the replica to which the service address moves.</summary>
     [RootFact]
-    public void ReadChanged_HandshakeWhileAnAddressMoves_IsReportedAsAConnection()
+    public void ReadChanged_HandshakeWhileAnAddressMoves_IsReportedAsAHandshake()
     {
         _lab.StartServers();
         using KernelDataPlane plane = Start();
@@ -201,7 +201,40 @@ public sealed class FlowCopierTests : IDisposable
         Changed(plane, ageMs: 50).Should().BeEmpty();
         table.Put(flow.Key, open);
         GaleFlow copy = Changed(plane).Should().ContainSingle().Which.Flow;
-        (copy.State, copy.FinNode).Should().Be((GaleFlowState.Established, 0));
+        (copy.State, copy.FinNode).Should().Be((GaleFlowState.SynReceived, 0));
+    }
+
+    /// <summary>A report of a handshake may arrive after the client has gone on here.</summary>
+    [RootTheory]
+    [InlineData(GaleFlowState.Established, 0u)]
+    [InlineData(GaleFlowState.Established, 3_000u)]
+    [InlineData(GaleFlowState.Fin, 3_000u)]
+    [InlineData(GaleFlowState.Closed, 0u)]
+    public void Copy_OfAHandshake_LeavesAFlowThatHasGotFurther(GaleFlowState state, uint lateMs)
+    {
+        using KernelDataPlane plane = Start();
+        using FlowTable table = Table();
+        FlowRecord flow = Flow(plane.Copier!, 1);
+        table.Put(flow.Key, With(Older(flow, lateMs), state).Flow);
+
+        plane.Copier!.Insert([With(flow, GaleFlowState.SynReceived)], Number);
+
+        State(table, flow).State.Should().Be(state);
+    }
+
+    [RootTheory]
+    [InlineData(0u, 900u, false)]
+    [InlineData(900u, 0u, true)]
+    public void Copy_OfAHandshake_TakesThePortOnlyOfAnEarlierFlow(uint flowAgeMs, uint handshakeAgeMs, bool takes)
+    {
+        using KernelDataPlane plane = Start();
+        using FlowTable table = Table();
+        FlowRecord flow = Flow(plane.Copier!, 1);
+        FlowRecord handshake = With(flow, GaleFlowState.SynReceived) with { Key = Flow(plane.Copier!, 2).Key };
+
+        plane.Copier!.Insert([Older(flow, flowAgeMs), Older(handshake, handshakeAgeMs)], Number);
+
+        (table.TryLookUp(flow.Key, out _), table.TryLookUp(handshake.Key, out _)).Should().Be((!takes, takes));
     }
 
     /// <summary>The replica first has the copy, and then stands for the one that has seen only the SYNs of the client.</summary>
