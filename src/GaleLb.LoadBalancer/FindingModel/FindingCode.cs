@@ -166,6 +166,11 @@ internal static class FindingCode
         "capacity_exhausted", Outage, Replica,
         "source ports or the flow table are [used up](../operations/troubleshooting.md#many-clients-are-refused)");
     public static readonly string CapacityLow = Define("capacity_low", Risk, Replica, "source ports or the flow table are 80 % full");
+    public static readonly string NodesFull = Define(
+        "nodes_full", Outage, Replica,
+        "all nodes of a service have their [`max_connections`](../operations/nodes.md#limit-of-connections); a risk if some have room");
+    public static readonly string ClientsLimited = Define(
+        "clients_limited", Note, Replica, "`client_limits` refuses connections; a risk if it refuses most of them");
     public static readonly string SynFlood = Define(
         "syn_flood", Note, Replica,
         "a service is [flooded with SYNs](../operations/sizing.md#floods-of-syns); a risk if clients must repeat theirs");

@@ -6,7 +6,7 @@ using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Traffic;
 
-/// <summary>Finds the services that are flooded with SYNs on this replica, and says what happens to their clients.</summary>
+/// <summary>Finds the services that are flooded with SYNs or reach a limit here, and says what happens to their clients.</summary>
 internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
 {
     /// <summary>A flood that comes in waves is one finding.</summary>
@@ -15,9 +15,9 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
     private static readonly Finding Defended = new(
         FindingCode.SynFlood, "a flood of SYNs is answered with SYN cookies, so a new connection needs one more round trip");
 
-    private readonly Dictionary<string, (Finding Finding, long SeenAt)> _flooded = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Service, string Code), (Finding Finding, long SeenAt)> _seen = [];
     private Dictionary<string, Counts> _counts = [];
-    private ulong? _dropped;
+    private Counters? _before;
     private volatile Finding[] _findings = [];
 
     /// <summary>The texts contain no counts, so that they are logged once.</summary>
@@ -28,29 +28,41 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
     {
         ClusterState state = store.State;
         List<(ServiceDefinition Service, Counts Grown)> growth = TakeGrowth(counters, state);
-        ulong dropped = counters.Reasons.FirstOrDefault(counter => counter.Reason == "drop_handshakes")?.Packets ?? 0;
-        bool dropsSyns = dropped > _dropped;
-        _dropped = dropped;
+        bool dropsSyns = HasGrown(counters, "drop_handshakes"), hasFullNodes = HasGrown(counters, "drop_node_full");
+        bool limitsClients = HasGrown(counters, "drop_client_connections") || HasGrown(counters, "drop_client_rate");
+        _before = counters;
 
         // The kernel does not say whose SYNs it has dropped, but it counts each one among the refusals of its service.
         long mostRefused = growth.Where(one => one.Service.IsTcpWithL4).Select(one => one.Grown.Refused).DefaultIfEmpty().Max();
         foreach ((ServiceDefinition service, Counts grown) in growth)
         {
             bool isAmongMostRefused = service.IsTcpWithL4 && grown.Refused > mostRefused / 2;
-            if (grown.CookiesSent <= 0 && !(dropsSyns && isAmongMostRefused))
-                continue;
-
-            Finding finding = grown.CookiesSent > 0 ? Defended : Dropping(service, state.StateVersion);
-            _flooded[service.Name] = (finding with { Service = service.Name }, time.GetTimestamp());
+            if (grown.CookiesSent > 0 || (dropsSyns && isAmongMostRefused))
+                Note(service, grown.CookiesSent > 0 ? Defended : Dropping(service, state.StateVersion));
+            if (grown.Refused > 0 && hasFullNodes)
+                Note(service, LimitFindings.OfNodes(state.Services[service.Name], state, counters));
+            if (grown.Refused > 0 && limitsClients)
+                Note(service, LimitFindings.OfClients(service, refusesMost: grown.Refused > grown.Connections));
         }
 
-        foreach ((string name, (_, long seenAt)) in _flooded)
+        foreach (((string Service, string Code) key, (_, long seenAt)) in _seen)
         {
-            if (time.GetElapsedTime(seenAt) >= EndAfter || state.FindService(name) is null)
-                _flooded.Remove(name);
+            if (time.GetElapsedTime(seenAt) >= EndAfter || state.FindService(key.Service) is null)
+                _seen.Remove(key);
         }
 
-        _findings = [.. _flooded.Values.Select(flood => flood.Finding)];
+        _findings = [.. _seen.Values.Select(seen => seen.Finding)];
+    }
+
+    private static ulong Packets(Counters counters, string reason) =>
+        counters.Reasons.FirstOrDefault(counter => counter.Reason == reason)?.Packets ?? 0;
+
+    private bool HasGrown(Counters counters, string reason) => _before is not null && Packets(counters, reason) > Packets(_before, reason);
+
+    private void Note(ServiceDefinition service, Finding? finding)
+    {
+        if (finding is not null)
+            _seen[(service.Name, finding.Code)] = (finding with { Service = service.Name }, time.GetTimestamp());
     }
 
     private static Finding Dropping(ServiceDefinition service, uint stateVersion)
@@ -85,10 +97,13 @@ internal sealed class FloodMonitor(IStateSource store, TimeProvider time)
     }
 
     /// <summary>The sums of all addresses of a service. They fall if it loses an address.</summary>
-    private readonly record struct Counts(long CookiesSent, long Refused)
+    private readonly record struct Counts(long CookiesSent, long Refused, long Connections)
     {
-        public Counts Plus(ServiceCounter address) => new(CookiesSent + (long)address.CookiesSent, Refused + (long)address.Traffic.Refused);
+        public Counts Plus(ServiceCounter address) => new(
+            CookiesSent + (long)address.CookiesSent, Refused + (long)address.Traffic.Refused,
+            Connections + (long)address.Traffic.Connections);
 
-        public Counts Minus(Counts earlier) => new(CookiesSent - earlier.CookiesSent, Refused - earlier.Refused);
+        public Counts Minus(Counts earlier) =>
+            new(CookiesSent - earlier.CookiesSent, Refused - earlier.Refused, Connections - earlier.Connections);
     }
 }

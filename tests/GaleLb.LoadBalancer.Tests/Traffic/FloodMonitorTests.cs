@@ -2,6 +2,7 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.LoadBalancer.Traffic;
+using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Tests.Traffic;
 
@@ -117,6 +118,43 @@ public sealed class FloodMonitorTests : IAsyncLifetime
         [
             "galelb_service_syn_cookies_sent_total{service=\"mail\"} 80", "galelb_service_syn_cookies_accepted_total{service=\"mail\"} 8",
         ]);
+    }
+
+    [Theory]
+    [InlineData(2, "Outage default")]
+    [InlineData(1, "Risk default")]
+    public async Task Measure_NodesReachTheirLimit_IsAFindingOfTheirService(long open, string found)
+    {
+        (await _api.SendAsync("PUT", "nodes/db-1", """{"address":"10.98.2.21","services":["default"],"max_connections":2}""")).Being(200);
+        _api.Replica.Apply(new NodeRoutable("db-1", _api.State.FindNode("db-1")!.LastChange)).IsOk.Should().BeTrue();
+        NodeCounter node = new(default, "db-1", new TrafficCounter(0, 0, 0, 0, 0, 0)) { Open = open };
+
+        Refuse(dropped: 5, refused: 0);
+        Refuse(dropped: 5, refused: 1);
+        _monitor.Findings.Should().BeEmpty("that refusal has another reason");
+        Refuse(dropped: 6, refused: 2);
+        Found().Should().Equal(found);
+        _api.Time.Advance(FloodMonitor.EndAfter);
+        Refuse(dropped: 6, refused: 2);
+        _monitor.Findings.Should().BeEmpty();
+
+        void Refuse(ulong dropped, ulong refused) => _monitor.Measure(new Counters(
+            [new ReasonCounter("drop_node_full", dropped, 0)], [node], [Counter("default", 0, refused), Counter("mail", 0, refused)],
+            default));
+    }
+
+    [Theory]
+    [InlineData("drop_client_connections", 9ul, "Risk db")]
+    [InlineData("drop_client_rate", 10ul, "Note db")]
+    public async Task Measure_ClientsReachTheirLimit_IsARiskIfMostAreRefused(string reason, ulong admitted, string found)
+    {
+        await AddAsync("""{"name":"db","port":5432,"client_limits":{"connections":1}}""");
+        Measure(dropped: 0, Counter("db"), Counter("mail"));
+
+        ServiceCounter limited = new(default, "db", new TrafficCounter(admitted, 0, 0, 0, 0, 10));
+        _monitor.Measure(new Counters([new ReasonCounter(reason, 10, 0)], [], [limited, Counter("mail", refused: 1)], default));
+
+        Found().Should().Equal(found);
     }
 
     private static ServiceCounter Counter(string service, ulong cookies = 0, ulong refused = 0) =>
