@@ -287,11 +287,11 @@ __attribute__((noinline)) int port_mark_evicted_global(__u32 args_index)
 
 /*
  * Follows flow_reserve. The word of an evicted flow stays, and keeps GALE_PORT_ENDED only if both sides have closed the flow. After one FIN
- * or a reset, the node may still have the connection.
+ * or a reset, the node may still have the connection, and it may still answer a UDP flow.
  */
 static __always_inline void port_mark_evicted(const struct flow_args *args, __u32 args_index)
 {
-	if (unlikely(args->evicted == GALE_FLOW_FIN || args->evicted == GALE_FLOW_CLOSED))
+	if (unlikely(args->evicted == GALE_FLOW_FIN || args->evicted == GALE_FLOW_CLOSED || args->evicted == GALE_FLOW_UDP))
 		port_mark_evicted_global(args_index);
 }
 

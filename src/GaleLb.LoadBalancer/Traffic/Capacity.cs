@@ -33,6 +33,9 @@ internal sealed record Capacity(long Flows, long FlowsMax, ImmutableArray<PortUs
     /// <summary>The name of the node with most open connections; null if there is none.</summary>
     public string? BusiestNode { get; init; }
 
+    /// <summary>The name of the service with most open connections; null if there is none.</summary>
+    public string? LargestService { get; init; }
+
     /// <summary>Whether connections have lately been refused because of the flow table.</summary>
     public bool LacksSlots { get; init; }
 
@@ -54,7 +57,9 @@ internal sealed record Capacity(long Flows, long FlowsMax, ImmutableArray<PortUs
                 yield return Exhausted("ports", $"new connections are refused: no source port is free towards {Names(lacking)}. {Top}");
             if (Ports.Where(use => use.Share >= WarningShare).Except(lacking).ToArray() is [_, ..] nearly)
                 yield return Low("ports", $"open connections use more than 80 % of the source ports towards {Names(nearly)}. {Top}");
-            string table = $"(established_flows = {FlowsMax}){(BusiestNode is null ? "" : $", and {BusiestNode} has most of them")}. {Top}";
+            string service = LargestService is null ? "" : $", and service {LargestService} has the largest share";
+            string node = BusiestNode is null ? "" : $". The busiest node is {BusiestNode}";
+            string table = $"(established_flows = {FlowsMax}){service}{node}. {Top}";
             if (LacksSlots)
                 yield return Exhausted("flow table", $"new connections are refused: open ones fill the flow table {table}");
             else if (IsTableNearlyFull)
@@ -82,10 +87,14 @@ internal sealed record Capacity(long Flows, long FlowsMax, ImmutableArray<PortUs
         IEnumerable<IGrouping<string, PortUse>> byNode =
             uses.Where(use => use.Used > 0).GroupBy(use => use.Node.Name, StringComparer.Ordinal);
         IEnumerable<PortUse> fullestFirst = uses.Where(use => use.Ports > 0).OrderByDescending(use => use.Share);
+        ILookup<ServiceId, long> open = census.Targets.ToLookup(one => one.Key.Service, one => one.Value.Open);
+        IEnumerable<IGrouping<string, ServiceRow>> byService =
+            table.Services.Where(row => open[row.Id].Sum() > 0).GroupBy(row => row.Name, StringComparer.Ordinal);
         return new Capacity(
             census.Targets.Values.Sum(count => count.Open) + census.Copies, flowsMax, [.. fullestFirst])
         {
             BusiestNode = byNode.MaxBy(node => node.Sum(use => use.Used))?.Key,
+            LargestService = byService.MaxBy(rows => rows.Sum(row => open[row.Id].Sum()))?.Key,
         };
     }
 

@@ -107,6 +107,17 @@ public sealed class CapacityMonitorTests : IAsyncLifetime
         (await ExplainAsync())["reason"].Should().Be("drop_table_full");
     }
 
+    [Fact]
+    public async Task Measure_FullFlowTable_NamesTheServiceWithTheLargestShare()
+    {
+        _api.Open(("default", "node-1", 25), ("mail", "node-1", 10), ("mail", "node-2", 20));
+        _api.DataPlane.Census = _api.DataPlane.Census with { Copies = 262_144 };
+
+        Measure();
+
+        (await WarningsAsync()).Should().ContainSingle().Which.Should().Contain("service mail has the largest share");
+    }
+
     [Theory]
     [InlineData(0, "a node")]
     [InlineData(5, "n1, n2, n3 and 2 more nodes")]
