@@ -24,14 +24,15 @@ enum {
  * leads here.
  * Reads and writes errors_until_ms of cpu_memory.
  */
-__attribute__((noinline)) int_bool error_spend(__u32 bucket, __u32 cost_ms)
+__attribute__((noinline)) int_bool error_spend(__u64 kind, __u32 bucket, __u32 cost_ms)
 {
 	struct cpu_memory *memory = cpu_memory();
 	__u32 now_ms, *until_ms, ahead;
 
 	if (!memory || is_explaining())
 		return true;
-	until_ms = &memory->errors_until_ms[cost_ms == TOO_BIG_COST_MS][bucket % ERROR_BUCKETS];
+	asm volatile("" : "+r"(kind)); /* older verifiers need to see the mask */
+	until_ms = &memory->errors_until_ms[kind % ERROR_KINDS][bucket % ERROR_BUCKETS];
 	now_ms = clock_ms();
 	ahead = *until_ms - now_ms;
 	if (ahead > ERROR_BURST_MS)
@@ -57,7 +58,7 @@ static __always_inline bool error_is_allowed(const struct packet *packet, __u32 
 	hash = hash_word(settings->flow_seed, (__u64)packet->key.source.word[0] << 32 | packet->key.source.word[1]);
 	if (!(packet->traits & PACKET_IPV6))
 		hash = hash_word(hash, packet->key.source.word[3]);
-	return error_spend(hash >> 32, cost_ms);
+	return error_spend(cost_ms == TOO_BIG_COST_MS ? ERROR_TOO_BIG : ERROR_UNREACHABLE, hash >> 32, cost_ms);
 }
 
 #endif

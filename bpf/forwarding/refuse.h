@@ -8,6 +8,7 @@
 #include "forwarding/split.h"
 #include "services/node.h"
 #include "packets/reset.h"
+#include "flows/handshakes.h"
 #include "flows/log_refusal.h"
 #include "packets/stats.h"
 
@@ -49,6 +50,36 @@ static __always_inline int refuse_too_big(struct public_md *ctx, struct packet *
 	return verdict < 0 ? PUBLIC_DROP : verdict;
 }
 
+enum {
+	RESET_COST_MS = 1,	    /* 1,000 a second for all senders */
+	REPEATED_RESET_COST_MS = 4, /* 250 a second for each of the buckets that connections share */
+};
+
+/*
+ * Whether a segment without a flow gets its reset. Anybody can forge such segments, but after a failover all real clients may send them at
+ * once. So a segment above the limit is remembered like a dropped SYN, and the next one of its connection has another limit.
+ * Reads opening->packet.
+ */
+__attribute__((noinline)) int_bool stray_reset_is_allowed(void)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+	__u16 *stored, mark;
+
+	if (!opening || !settings || opening->packet.tcp_flags & TCP_RST)
+		return false;
+	if (error_spend(ERROR_RESET, 0, RESET_COST_MS))
+		return true;
+	stored = dropped_syn_place(settings, &opening->packet.key, &mark);
+	if (!stored)
+		return false;
+	mark ^= 2; /* a SYN from this port is still a first one */
+	if (*stored == mark)
+		return error_spend(ERROR_REPEATED_RESET, mark >> 8, REPEATED_RESET_COST_MS);
+	*stored = mark;
+	return false;
+}
+
 /*
  * Refuses the packet in opening. A global function, so that the verifier checks it once instead of for each reason and state.
  * Reads opening->packet.
@@ -68,6 +99,8 @@ __attribute__((noinline)) int refuse_opening(struct public_md *ctx, __u32 reason
 	if (packet->traits & PACKET_FRAGMENT_LATER || refusal_policy(reason) == GALE_REFUSE_DROP)
 		return PUBLIC_DROP;
 	if (packet->key.protocol == IPPROTO_TCP) {
+		if (reason == GALE_DROP_NO_FLOW && !stray_reset_is_allowed())
+			return PUBLIC_DROP;
 		verdict = public_send_reset(ctx, packet);
 		if (verdict >= 0)
 			count_reason(GALE_RESET_SENT, 0);

@@ -147,9 +147,11 @@ public sealed class FlowTableTests
         {
             for (int number = 0; number < reads; number++)
             {
-                ParsedFrame left = ParsedFrame.From(rig.Run(GaleObject.XdpPublic, packet).Frame);
+                (uint verdict, byte[] frame) = rig.Run(GaleObject.XdpPublic, packet);
+                ParsedFrame left = ParsedFrame.From(frame);
                 left.ChecksumsRight.Should().BeTrue();
-                if (!left.Destination.Equals(client)) // not refused for want of a flow
+                // Without a flow, the packet gets a reset, or is dropped above their limit.
+                if (Verdict.Name(GaleObject.XdpPublic, verdict) == Verdict.Redirect && !left.Destination.Equals(client))
                 {
                     sent++;
                     (Address(left.Source), Address(left.Destination)).Should().Be(
