@@ -150,10 +150,8 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		return 0;
 	}
 	if (packet->tcp_flags & TCP_SYN) {
-		__u32 progress = flow->state == GALE_FLOW_SYN_RECEIVED ? SYN_AGAIN : flow->node_progress;
-
-		if (progress != flow->node_progress || flow_is_stale(flow, now_ms))
-			flow_advance(FLOW_ARGS_PACKET, flow->state, progress, now_ms);
+		if (flow_is_stale(flow, now_ms))
+			flow_advance(FLOW_ARGS_PACKET, flow->state, flow->node_progress, now_ms);
 		return 0;
 	}
 	/* A node ignores a reset without an acknowledgement. A forged packet could block a port for hours. */

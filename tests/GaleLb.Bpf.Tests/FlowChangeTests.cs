@@ -43,15 +43,16 @@ public sealed class FlowChangeTests
 
     /// <summary>The service address has moved there during the handshake.</summary>
     [RootFact]
-    public void Connection_ClientConfirmsThroughAnotherReplica_IsEstablishedWithTheNodesNextSegment()
+    public void Connection_ClientConfirmsThroughAnotherReplica_IsEstablishedWithTheNodesData()
     {
         using PacketRig rig = PacketRig.LoadCopying(PublicHook.Xdp);
         World.SetUp(rig, 1, _ => 0);
-        ParsedFrame atNode = ToNode(rig, World.Client(ipv4: true, 1), PacketBuilder.Syn);
-        FromNode(rig, atNode, SynAck);
+        Dialogue talk = new(rig);
+        ParsedFrame atNode = talk.Begin(0);
+        talk.FromNode(atNode, SynAck);
         TakeMarked(rig);
 
-        FromNode(rig, atNode, Ack);
+        talk.FromNode(atNode, Ack, new byte[1]);
 
         TakeMarked(rig).Should().Equal(GaleFlowState.Established);
     }
@@ -59,10 +60,10 @@ public sealed class FlowChangeTests
     /// <summary>A node answers a repeated SYN with its SYN/ACK, and one with another sequence number with an empty segment.</summary>
     [RootTheory]
     [InlineData(Ack, Ack, 0, GaleFlowState.SynReceived)]
-    [InlineData(Ack, Ack, 0, GaleFlowState.Established, 2_500u)]
+    [InlineData(Ack, Ack, 0, GaleFlowState.SynReceived, 2_500u)]
     [InlineData(Ack, Ack, 1, GaleFlowState.Established)]
     [InlineData(Ack, FinAck, 0, GaleFlowState.Fin)]
-    [InlineData(SynAck, Ack, 0, GaleFlowState.Established)]
+    [InlineData(SynAck, Ack, 0, GaleFlowState.SynReceived)]
     internal void Handshake_AnotherSyn_IsNotConfirmedByItsRejection(
         byte answer, byte next, int bytes, GaleFlowState expected, uint laterMs = 0)
     {

@@ -286,7 +286,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
             // After a repeated SYN, the node's last answer is much younger than the flow.
             if (ageMs > 0)
                 return MonotonicClock.IdleMs(flow.LastSeenMs, NowMs) > HandshakeMs;
-            // A handshake uses the byte of the node's FIN for SYN_AGAIN.
+            // The programs of 0.5.0 mark a repeated SYN in the byte of the node's FIN.
             flow = flow with { FinNode = 0 };
         }
         else if (FlowTable.IsHalfOpen(flow.State))

@@ -78,6 +78,13 @@ public sealed class ForgedSenderTests(ReplicaPair pair)
         return route!;
     }
 
+    /// <summary>The flood draws the same port with another sequence number, which the node rejects with an empty segment.</summary>
+    private static void ForgeAgain(Cluster cluster, Route route)
+    {
+        if (cluster.Send(route, Side.Client, Syn with { Sequence = 1 << 30 }))
+            cluster.Send(route, Side.Node, Response with { Length = 0 });
+    }
+
     private void Search(int seed)
     {
         Random random = new(seed);
@@ -92,6 +99,8 @@ public sealed class ForgedSenderTests(ReplicaPair pair)
                 cluster.Time.After(random.Next(150), () => cluster.Send(route, Side.Client, Ack).Should().BeTrue($"seed {seed}: {route}"));
             else if (random.Next(2) == 0)
                 cluster.Time.After(1_000, () => cluster.Send(route, Side.Node, SynAck));
+            else
+                cluster.Time.After(random.Next(1_000), () => ForgeAgain(cluster, route));
 
             switch (random.Next(20))
             {
