@@ -78,7 +78,7 @@ static __always_inline bool flow_is_reset_by_node(const struct gale_flow *flow)
 	return (flow->fin_client | flow->fin_node) & FIN_IMPLIED;
 }
 
-/* Confirms the half-open flow that was found last. 0, or -1 if it has just lost its port or slot. */
+/* Confirms the half-open flow that was found last. 0, or -1 if it has just lost its port or slot, or may not keep that. */
 static __always_inline int flow_confirm(__u8 state, __u32 now_ms)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
@@ -87,6 +87,8 @@ static __always_inline int flow_confirm(__u8 state, __u32 now_ms)
 		return -1;
 	if (is_explaining())
 		return 0;
+	if (state == GALE_FLOW_ESTABLISHED && flow_takes_reserve())
+		return -1;
 	/* The port first: from then on no other flow takes it. */
 	return port_set(args, GALE_PORT_HELD) || flow_advance(FLOW_ARGS_PACKET, state, 0, now_ms) ? -1 : 0;
 }

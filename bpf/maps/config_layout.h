@@ -37,6 +37,8 @@ enum gale_config_flag {
 	GALE_CONFIG_NOTE_PORTS = 0x10000000,   /* their other ports are open, and used_ports names those that are in use */
 	GALE_CONFIG_XDP_BYPASSED = 0x20000000, /* a card refuses what XDP sends, so gale_xdp_public leaves all packets to TC */
 
+	GALE_CONFIG_SEVERAL_L4 = 0x40000000, /* several services use flow_table */
+
 	GALE_CONFIG_ROUTES_V4 = 0x1000000,   /* answers to IPv4 clients follow client_routes */
 	GALE_CONFIG_ROUTES_ULA = 0x2000000,  /* so do those to fc00::/7 */
 	GALE_CONFIG_ROUTES_V6 = 0x4000000,   /* so do those to other IPv6 clients */

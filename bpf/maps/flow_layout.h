@@ -23,7 +23,7 @@ enum gale_flow_proxy {
 
 /*
  * SYN_SENT, SYN_RECEIVED and UDP_ONE_WAY are half-open: new flows may evict such a flow, one in TIME_WAIT, and a silent one in FIN or
- * CLOSED, but no other.
+ * CLOSED. Of the others, only those in UDP give way, if their service has the largest share.
  */
 enum gale_flow_state {
 	GALE_FLOW_NONE = 0,

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using GaleLb.Bpf.Tests.Support;
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
 
@@ -12,8 +13,9 @@ public sealed class TableShareTests(TableShareTests.OneBucket bucket) : IClassFi
     private const int Time = 2, Voice = 3, Web = 4, Mail = 5, Slots = GaleLimit.FlowSlots;
 
     private int _clients;
+    private PacketRig? _rig;
 
-    private PacketRig Rig => bucket.Rig;
+    private PacketRig Rig => _rig ?? bucket.Rig;
 
     [RootTheory]
     [InlineData(Web)]
@@ -97,6 +99,57 @@ public sealed class TableShareTests(TableShareTests.OneBucket bucket) : IClassFi
         }
     }
 
+    [RootTheory]
+    [InlineData(Mail)]
+    [InlineData(Voice)]
+    public void Connections_OfOneOfSeveralServices_LeaveATenthToTheOthers(int other)
+    {
+        SetUp(GaleConfigFlag.SeveralL4);
+
+        Open(Web, 2 * Slots).Should().Be(Slots - 3);
+
+        Open(other, Slots).Should().Be(3);
+        Count(Web).Should().Be(Slots - 3);
+    }
+
+    [RootFact]
+    public void Connections_ThatWereReset_DoNotFillTheTable()
+    {
+        SetUp(GaleConfigFlag.SeveralL4);
+        int first = _clients;
+        Open(Web, Slots - 3);
+        for (int client = first; client < first + 3; client++)
+            Send(World.Client(true, client), Web, PacketBuilder.Rst);
+
+        Open(Web, Slots).Should().Be(3);
+    }
+
+    [RootFact]
+    public void Connections_OneBucketIsFullByChance_UseAllOfIt()
+    {
+        using PacketRig two = PacketRig.Load(flowSets: 2);
+        _rig = two;
+        SetUp(GaleConfigFlag.SeveralL4);
+        two.Map("config").TryLookUp(0u, out GaleConfig config).Should().BeTrue();
+
+        int opened = 0;
+        for (int client = 0; client < 6 * Slots; client++)
+        {
+            GaleFlowKey key = new()
+            {
+                Source = GaleAddress.From(World.Client(true, client).Address),
+                SourcePort = new Be16((ushort)World.Client(true, client).Port),
+                Destination = GaleAddress.From(World.VipFour.Address),
+                DestinationPort = new Be16(Web),
+                Protocol = PacketBuilder.Tcp,
+            };
+            _clients = client;
+            opened += Open(Web, FlowTable.Position(key, 2, config.FlowSeed).Set);
+        }
+
+        opened.Should().Be(Slots);
+    }
+
     [RootFact]
     public void Port_OfAnEvictedFlow_IsNotHeldAnyMore()
     {
@@ -111,9 +164,9 @@ public sealed class TableShareTests(TableShareTests.OneBucket bucket) : IClassFi
 
     private static byte ProtocolOf(int service) => service < Web ? PacketBuilder.Udp : PacketBuilder.Tcp;
 
-    private void SetUp()
+    private void SetUp(GaleConfigFlag flags = default)
     {
-        World.SetUp(Rig, 3, slot => (ushort)(slot % 3));
+        World.SetUp(Rig, 3, slot => (ushort)(slot % 3), flags: flags);
         Rig.IgnoreWaits();
         for (ushort id = Time; id <= Mail; id++)
         {

@@ -59,6 +59,9 @@ internal sealed class TableWriter(
             _mayHaveUnserved |= UnservedFlows.MayFollow(plan, image);
             counterSlots.Prepare(state.Table, next, image, plan);
             int limits = WriteLimits(next);
+            setup.Maps.SetFlag(
+                GaleConfigFlag.SeveralL4,
+                next.Services.Where(row => row.Forwarding == ForwardingMode.L4).DistinctBy(row => row.Name).Skip(1).Any());
             int timeouts = setup.Maps.IdleTimeoutArray.Write(next.Services);
             replicas.UpdateNextHops(next);
             direct.UseCopier(

@@ -906,6 +906,8 @@ public enum GaleConfigFlag : uint
     NotePorts = 268435456,
     /// <summary>a card refuses what XDP sends, so gale_xdp_public leaves all packets to TC</summary>
     XdpBypassed = 536870912,
+    /// <summary>several services use flow_table</summary>
+    SeveralL4 = 1073741824,
     /// <summary>answers to IPv4 clients follow client_routes</summary>
     RoutesV4 = 16777216,
     /// <summary>so do those to fc00::/7</summary>
@@ -979,7 +981,7 @@ public enum GaleFlowProxy : byte
     NoLateData = 128,
 }
 
-/// <summary>SYN_SENT, SYN_RECEIVED and UDP_ONE_WAY are half-open: new flows may evict such a flow, one in TIME_WAIT, and a silent one in FIN or CLOSED, but no other.</summary>
+/// <summary>SYN_SENT, SYN_RECEIVED and UDP_ONE_WAY are half-open: new flows may evict such a flow, one in TIME_WAIT, and a silent one in FIN or CLOSED. Of the others, only those in UDP give way, if their service has the largest share.</summary>
 public enum GaleFlowState : byte
 {
     None = 0,
