@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Soak;
@@ -14,8 +15,11 @@ internal sealed class Floods(Plan plan, Site site, Faults faults, Promises promi
     /// <summary>The generator ends by itself after this time.</summary>
     private const int SecondsMax = 180;
 
-    /// <summary>No machine has these addresses. There are enough of them that none reaches the drawn client_limits.</summary>
+    /// <summary>No machine has these addresses. With IPv6, they share their client_limits with a real client.</summary>
     private const int FirstSource = 220, Sources = 16;
+
+    /// <summary>A node repeats its SYN/ACK for a minute, and tcp_half_open begins after that.</summary>
+    private static readonly TimeSpan HandshakesExpire = TimeSpan.FromMinutes(3);
 
     /// <summary>The manual promises nothing to the clients of other services.</summary>
     private ImmutableArray<DefinedService> Defended => site.Present.Services.RemoveAll(service => !service.DefendsItself);
@@ -24,7 +28,7 @@ internal sealed class Floods(Plan plan, Site site, Faults faults, Promises promi
     public static string[] CommandFor(IPEndPoint target, int network, int count) =>
     [
         Repository.Script("probes/syn_flood.py"), $"{count}", $"{Rate}", $"{target.Address}", $"{target.Port}",
-        .. Enumerable.Range(FirstSource, Sources).Select(host => $"{Topology.Address(network, host, target.AddressFamily)}"),
+        .. SourcesIn(network, target.AddressFamily).Select(source => $"{source}"),
     ];
 
     public bool Allows() => site.SetUp.HasSmallTable && !plan.IsReleased && !site.IsPinned && !Defended.IsEmpty;
@@ -50,7 +54,20 @@ internal sealed class Floods(Plan plan, Site site, Faults faults, Promises promi
         }
 
         await Eventually.HoldsAsync($"the defence of {service.Name} ends", async () => !await IsDefendedAsync(service));
+        await Eventually.HoldsAsync("no replica has a flow of a forged address", HandshakesExpire, () => AreForgedFlowsGoneAsync(service));
     }
+
+    private async Task<bool> AreForgedFlowsGoneAsync(DefinedService service)
+    {
+        var forged = SourcesIn(service.ClientNetwork, service.Endpoint.AddressFamily).ToHashSet();
+        var lists = await Task.WhenAll(
+            site.Balancers.Select(replica => site.Cluster.Api(replica).GetAsync("/api/v1/connections?protocol=tcp&limit=100000")));
+        return !lists.SelectMany(list => list.GetProperty("connections").EnumerateArray())
+            .Any(flow => forged.Contains(IPEndPoint.Parse(flow.GetProperty("client").GetString()!).Address));
+    }
+
+    private static IEnumerable<IPAddress> SourcesIn(int network, AddressFamily family) =>
+        Enumerable.Range(FirstSource, Sources).Select(host => Topology.Address(network, host, family));
 
     private async Task RestartReplicaAsync(Step step, DefinedService service)
     {
