@@ -152,7 +152,7 @@ public partial record struct GaleCopying
     [FieldOffset(0)] public ulong Next;
     [FieldOffset(8)] public ulong Added;
     [FieldOffset(16)] public ulong Updated;
-    /// <summary>flows for which there was no room, or whose port another flow has</summary>
+    /// <summary>connections for which there was no room, or whose port another flow has</summary>
     [FieldOffset(24)] public ulong Refused;
 }
 
