@@ -159,8 +159,9 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
         RouteWait route = unready is null && IsRouted ? former.Route.Next(facts, next.View, Setup.HasSources) : former.Route;
         if (IsRouted && !route.Admits)
             unready ??= "this replica waits for its default route";
-        // The answers of nodes would not find its source addresses.
-        if (Setup.AnnouncesSources && next.View.Own.IsUnannounced && next.View.HasRelief)
+        // The answers of nodes would not find its source addresses. A daemon that is only out of sight needs routes to show that it works.
+        bool isUnannounced = Local.Session == BgpSession.Missing && next.View.Own.IsUnannounced;
+        if (Setup.AnnouncesSources && isUnannounced && next.View.HasRelief)
             unready ??= "the routing daemon has no BGP session, and another replica takes clients";
         ServingDecision decision = next.Decision with { Unready = unready, AwaitingRoute = [.. route.Waiting.Select(one => one.Address)] };
         return next with { Copies = copies, Route = route, Decision = decision };

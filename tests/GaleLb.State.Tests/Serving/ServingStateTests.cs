@@ -126,6 +126,7 @@ public sealed class ServingStateTests
     [InlineData("sources", "kept, no leader, no copies, alone, others stopped", "ready takes offers")]
     [InlineData("racks", "kept, no leader, no copies, alone, others stopped", "")]
     [InlineData("racks", "no session", "")]
+    [InlineData("racks", "no daemon, 2 has a session", "ready offers")]
     [InlineData("racks", "no session, others idle", "ready offers")]
     [InlineData("racks", "no session, clients", "ready offers")]
     public void Decision_AfterSomeSeconds_IsAsInTheTable(string setup, string events, string outcome)
