@@ -56,7 +56,7 @@ static __always_inline bool state_is_over(__u8 state)
 	return state == GALE_FLOW_TIME_WAIT || state == GALE_FLOW_CLOSED;
 }
 
-/* Its client may be forged. So it stays half-open here too, and changes no flow that has got further. */
+/* Its client may be forged. So it stays half-open here too, and replaces an open flow only if it began later. */
 static __always_inline bool copy_is_handshake(const struct gale_copy *copy)
 {
 	return copy->flow.state == GALE_FLOW_SYN_RECEIVED;

@@ -32,17 +32,17 @@ public sealed class TableShareTests(TableShareTests.OneBucket bucket) : IClassFi
     }
 
     [RootFact]
-    public void Table_IsFull_LosesTheLongestIdleFlowOfTheLargestService()
+    public void Table_IsFull_LosesTheYoungestFlowOfTheLargestService()
     {
         SetUp();
         Open(Voice, 10);
-        int oldest = _clients;
         Open(Time, Slots - 10);
+        int youngest = _clients - 1;
 
         Open(Web, 1).Should().Be(1);
 
         (Count(Voice), Count(Time)).Should().Be((10, Slots - 11));
-        Rig.Flows(halfOpen: false).Should().NotContain(found => found.Key.SourcePort.Host == World.Client(true, oldest).Port);
+        Rig.Flows(halfOpen: false).Should().NotContain(found => found.Key.SourcePort.Host == World.Client(true, youngest).Port);
     }
 
     [RootFact]
@@ -71,6 +71,23 @@ public sealed class TableShareTests(TableShareTests.OneBucket bucket) : IClassFi
         }
 
         Count(Time).Should().Be(Slots - 1);
+    }
+
+    [RootFact]
+    public void Flood_RefillsEachSlotThatItFrees_EvictsNoFlowFromBeforeIt()
+    {
+        SetUp();
+        int[] real = [.. Enumerable.Range(_clients, 5).Select(client => World.Client(true, client).Port)];
+        Open(Time, Slots);
+
+        for (int n = 0; n < real.Length; n++)
+        {
+            Send(World.Client(true, _clients++), Web, PacketBuilder.Syn);
+            Rig.Age(1_000);
+            Open(Time, 1).Should().Be(1);
+        }
+
+        Rig.Flows(halfOpen: false).Select(found => (int)found.Key.SourcePort.Host).Should().Contain(real);
     }
 
     [RootFact]
