@@ -99,7 +99,26 @@ static __noinline int public_removed(struct public_md *ctx, struct packet *packe
 	return redirect_to_hop(ctx, hop);
 }
 
-/* The same for a node's packet, whose flow was found. Returns the reason to refuse it, or 0 to let it go on. */
+/*
+ * Whether the node's packet that has arrived is for the source address of another replica. Its flow may be to that replica's own address,
+ * which has no service here. Only user space can tell that from a removed service, and it then ends the flow.
+ * Reads the parsed packet.
+ */
+__attribute__((noinline)) int_bool is_for_foreign_source(void)
+{
+	struct packet *packet = parsed_packet(PARSED_ARRIVED);
+	struct gale_config *settings = config_lookup();
+	struct gale_lease *lease;
+
+	if (!packet || !settings)
+		return false;
+	lease = bpf_map_lookup_elem(&address_leases, &packet->key.destination);
+	if (!lease || !(lease->flags & GALE_LEASE_SOURCE))
+		return false;
+	return source_index(settings, &packet->key.destination, packet->traits & PACKET_IPV6) < 0;
+}
+
+/* Like public_removed for a node's packet, whose flow was found. Returns the reason to refuse it, or 0 to let it go on. */
 static __noinline int private_removed(struct __sk_buff *skb, struct packet *packet)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
@@ -109,6 +128,8 @@ static __noinline int private_removed(struct __sk_buff *skb, struct packet *pack
 		return 0;
 	flow = &args->found;
 	if (service_find(&flow->source, flow->source_port, packet->key.protocol))
+		return 0;
+	if (flow->node_generation != GALE_GENERATION_ENDED && is_for_foreign_source())
 		return 0;
 	if (packet->key.protocol != IPPROTO_TCP) {
 		flow_delete(FLOW_ARGS_PACKET, GALE_CAUSE_ENDED);

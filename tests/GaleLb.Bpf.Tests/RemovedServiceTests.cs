@@ -71,6 +71,24 @@ public abstract class RemovedServiceTests(PacketRig rig)
         FromClient(client, Ack, Data).TcpFlags.Should().Be(RstAck);
     }
 
+    /// <summary>A service without addresses is only at each replica's own one, so it is unknown here at that of another replica.</summary>
+    [RootTheory]
+    [InlineData(true, Ack)]
+    [InlineData(false, RstAck)]
+    public void Removed_SourceAddressMoves_KeepsOnlyTheConnectionsOfAnotherReplica(bool isOfAnother, byte expected)
+    {
+        (_, ParsedFrame atNode) = Remove(ipv4: true);
+        rig.Map("address_leases").Update(GaleAddress.From(atNode.Source.Address), new GaleLease { Flags = GaleLeaseFlag.Source });
+        rig.Map("config").TryLookUp(0u, out GaleConfig config);
+        rig.PutConfig(config with
+        {
+            Flags = config.Flags | GaleConfigFlag.Leases,
+            SourceV4Count = isOfAnother ? default : config.SourceV4Count,
+        });
+
+        FromNode(atNode, Ack, Data).TcpFlags.Should().Be(expected);
+    }
+
     /// <summary>Establishes a connection and removes its service.</summary>
     private (IPEndPoint Client, ParsedFrame AtNode) Remove(bool ipv4)
     {
