@@ -19,6 +19,7 @@ struct gale_enums {
 	enum gale_limit limit;
 	enum gale_route_limit route_limit;
 	enum gale_flood_limit flood_limit;
+	enum gale_tick_limit tick_limit;
 	enum gale_forwarding forwarding;
 	enum gale_hash hash;
 	enum gale_refusal refusal;

@@ -89,6 +89,16 @@ enum gale_flow_trait {
 };
 
 /*
+ * The upper bits of traits say when a node with GALE_NODE_WATCHED has last sent data on the connection. They have the number of that tick,
+ * from 1 to GALE_TICK_COUNT in a circle, or 0. Replicas do not copy it.
+ */
+enum gale_tick_limit {
+	GALE_TICK_SHIFT = 3,
+	GALE_TICK_COUNT = 31,
+	GALE_TICK_MS = 4096,
+};
+
+/*
  * A flow as flow_table stores it, with both directions, in one cache line: (client, service) becomes (source, node), and (node, source)
  * becomes (service, client). Addresses are the last words only. The others are in flow_addresses for IPv6, and known for IPv4.
  */
@@ -102,7 +112,7 @@ struct gale_flow_slot {
 	__be16 node_port;
 	__be16 source_port;
 	__u8 protocol; /* 0: the slot is free or being replaced */
-	__u8 traits;   /* enum gale_flow_trait */
+	__u8 traits;   /* enum gale_flow_trait: the upper bits have a tick of gale_tick_limit */
 	__u8 state;    /* enum gale_flow_state */
 	union {
 		__u8 fin_client;       /* confirmed TCP: not 0 once the client has closed */

@@ -42,6 +42,7 @@ enum gale_node_flag {
 	GALE_NODE_REFUSE = 2,	/* the node was given up: the next packet of its flows is refused */
 	GALE_NODE_LEAVING = 4,	/* about to stop: the node keeps its TCP connections, but UDP flows follow the ring again */
 	GALE_NODE_DEPARTED = 8, /* the node takes no flows of the services in node_departures */
+	GALE_NODE_WATCHED = 16, /* the node has failed: its connections note when it sends data (enum gale_tick_limit) */
 };
 
 enum gale_next_hop_state {

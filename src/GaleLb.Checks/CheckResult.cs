@@ -31,6 +31,9 @@ public readonly record struct CheckResult(CheckOutcome Outcome, string Detail)
     /// <summary>Whether the check could not ask its question: it has not reached the server, or a database has turned it away.</summary>
     public bool LacksAnswer => IsBrokenOff || Outcome == CheckOutcome.Unreached || Login is LoginOutcome.Full or LoginOutcome.Refused;
 
+    /// <summary>Whether the check has failed because of what the server said.</summary>
+    public bool HasWrongAnswer => Outcome == CheckOutcome.Failed && !LacksAnswer;
+
     /// <summary>Of a check that has not passed: what a database has answered.</summary>
     public LoginOutcome Login { get; init; }
 

@@ -43,7 +43,7 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
         if (load is { } value)
             request.Load = value;
         if (beat.Report.Detail.Length > 0)
-            request.MayBeOtherRole = beat.Report.MayBeOtherRole;
+            (request.MayBeOtherRole, request.GotWrongAnswer) = (beat.Report.MayBeOtherRole, beat.Report.HasWrongAnswer);
         request.Services.AddRange(Options.Services);
         request.NotServing.AddRange(beat.Report.NotServing);
         request.Draining.AddRange(beat.Report.Draining);

@@ -232,6 +232,9 @@ public static class StateVersions
     /// <summary>A node that refuses connections can leave the rings without a failure.</summary>
     public const uint RefusingNodes = 12;
 
+    /// <summary>A failed node can keep the connections on which it still sends data.</summary>
+    public const uint SilentFlows = 12;
+
     /// <summary>What operators get with each version above the floor, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [

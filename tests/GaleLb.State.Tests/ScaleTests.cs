@@ -60,7 +60,9 @@ public sealed class ScaleTests(ITestOutputHelper output)
         output.WriteLine($"table after one change: {(Cpu() - start).TotalMilliseconds:F1} ms");
 
         after.Rings.Count(r => before.Rings.Any(b => ReferenceEquals(b, r))).Should().Be(49);
-        after.Nodes.Count(n => ReferenceEquals(n, before.Nodes[n.Index.Value - 1])).Should().Be(Nodes, "its row says nothing of rings");
+        after.Nodes.Should().HaveCount(Nodes);
+        after.Nodes.Where(n => !ReferenceEquals(n, before.Nodes[n.Index.Value - 1])).Select(n => n.Name)
+            .Should().Equal(["n51"], "rows say nothing of rings, and only the failed node is watched");
         after.Digest.Should().NotBe(before.Digest);
     }
 

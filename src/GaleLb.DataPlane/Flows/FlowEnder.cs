@@ -11,8 +11,8 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.DataPlane.Flows;
 
 /// <summary>
-/// Ends flows (bpf/flows/flow_end.h): on request, and on its own thread those that a new table does not let continue. Both need a pass over
-/// the flow table, so tables that arrive during one share the next.
+/// Ends flows (bpf/flows/flow_end.h): on request, and on its own thread those that a new table does not let continue, and the
+/// <see cref="SilentFlows"/>. Each needs a pass over the flow table, so tables that arrive during one share the next.
 /// </summary>
 internal sealed class FlowEnder : IDisposable
 {
@@ -23,6 +23,7 @@ internal sealed class FlowEnder : IDisposable
     private readonly Func<ImmutableHashSet<GaleAddress>?> _heldSources;
     private readonly EndNotices? _notices;
     private readonly TimeProvider _time;
+    private readonly SilentFlows _silent;
     private readonly ConcurrentQueue<(ForwardingTable Table, LocalBinding Binding, uint AppliedMs)> _tables = new();
     private readonly Lock _ending = new();
     private readonly AutoResetEvent _wake = new(false);
@@ -30,7 +31,7 @@ internal sealed class FlowEnder : IDisposable
     private volatile bool _stopped;
     private volatile string? _failure;
 
-    private delegate bool Selector(in GaleFlowKey key, in GaleFlow flow);
+    private delegate bool Selector(in GaleFlowKey key, in GaleFlow flow, in GaleFlowSlot slot);
 
     /// <param name="program">gale_end.</param>
     /// <param name="heldSources">The source addresses whose copied flows this replica continues; null if it gets no copies.</param>
@@ -39,6 +40,7 @@ internal sealed class FlowEnder : IDisposable
         BpfProgram program, Func<FlowTable> open, Func<ImmutableHashSet<GaleAddress>?> heldSources, EndNotices? notices, TimeProvider time)
     {
         (_program, _open, _heldSources, _notices, _time) = (program, open, heldSources, notices, time);
+        _silent = new SilentFlows(heldSources, time);
         _thread = new Thread(Run) { IsBackground = true, Name = "flow ender" };
     }
 
@@ -51,7 +53,24 @@ internal sealed class FlowEnder : IDisposable
     /// </summary>
     public required Func<IEnumerable<IPAddress>> HeldAddresses { get; init; }
 
+    /// <summary>The source addresses of all replicas, whoever holds them.</summary>
+    public required Func<ImmutableHashSet<GaleAddress>> AllSources { get; init; }
+
     public void Start() => _thread.Start();
+
+    /// <summary>Takes note of the failed nodes of each table that is in the maps.</summary>
+    public void FollowNodes(ForwardingTable table, LocalBinding binding)
+    {
+        _silent.Follow(table, binding);
+        WakeIfDue();
+    }
+
+    /// <summary>Has the next pass for <see cref="SilentFlows"/> begin when it is due. Called about once a second.</summary>
+    public void WakeIfDue()
+    {
+        if (_silent.IsDue())
+            _wake.Set();
+    }
 
     /// <summary>Has the flows ended that a table does not let continue. The table is in the maps.</summary>
     public void QueueTable(ForwardingTable table, LocalBinding binding)
@@ -67,10 +86,12 @@ internal sealed class FlowEnder : IDisposable
         {
             ObjectDisposedException.ThrowIf(_stopped, this);
             using FlowTable flows = _open();
-            long ended = End(flows, filter.Matches, heldSources: null);
+            long ended = End(flows, Matches, heldSources: null);
             _wake.Set();
             return ended;
         }
+
+        bool Matches(in GaleFlowKey key, in GaleFlow flow, in GaleFlowSlot slot) => filter.Matches(key, flow);
     }
 
     /// <summary>Ends one connection, and has both of its ends told. False if it is gone, or the request lets it continue.</summary>
@@ -120,6 +141,7 @@ internal sealed class FlowEnder : IDisposable
             {
                 flows ??= _open();
                 EndUnserved(flows);
+                EndSilent(flows);
                 _notices?.Send(flows);
                 _failure = null;
             }
@@ -130,6 +152,16 @@ internal sealed class FlowEnder : IDisposable
         }
 
         flows?.Dispose();
+    }
+
+    /// <summary>Runs the pass for <see cref="SilentFlows"/>, if it is due.</summary>
+    public void EndSilent(FlowTable flows)
+    {
+        if (_silent.BeginPass(AllSources) is not { } pass)
+            return;
+        lock (_ending)
+            End(flows, pass.Selects, heldSources: null);
+        _silent.EndPass(pass);
     }
 
     private void EndUnserved(FlowTable flows)
@@ -143,7 +175,7 @@ internal sealed class FlowEnder : IDisposable
             End(flows, IsUnserved, _heldSources());
 
         // A later table may have brought the node back, so each one applies only to the flows that had begun by then.
-        bool IsUnserved(in GaleFlowKey key, in GaleFlow flow)
+        bool IsUnserved(in GaleFlowKey key, in GaleFlow flow, in GaleFlowSlot slot)
         {
             foreach ((UnservedFlows unserved, uint appliedMs) in tables)
             {
@@ -174,7 +206,9 @@ internal sealed class FlowEnder : IDisposable
                     continue;
                 // The version is read first, so that the program leaves a flow alone that has taken the slot since.
                 uint version = Volatile.Read(ref bucket.Slot[slot].Version);
-                if (!flows.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || IsSettled(flow) || !selects(key, flow))
+                if (!flows.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || IsSettled(flow))
+                    continue;
+                if (!selects(key, flow, bucket.Slot[slot]))
                     continue;
                 bool isForeign = heldSources is not null && bucket.Slot[slot].Copied != 0 && !heldSources.Contains(flow.Source);
                 if (isForeign && key.Protocol == (byte)Protocol.Tcp && held.Contains(key.Destination))

@@ -52,13 +52,14 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
         if (node is null)
             return ConnectionReason.NodeRemoved;
         bool losesDatagrams = node.Flows == NodeFlows.KeepConnections && key.Protocol == (byte)Protocol.Udp;
-        if (node.Flows != NodeFlows.Refuse && !losesDatagrams && !node.DepartedServices.Contains(service.Id))
+        bool hasFailed = node.Flows is NodeFlows.Refuse or NodeFlows.RefuseSilent;
+        if (!hasFailed && !losesDatagrams && !node.DepartedServices.Contains(service.Id))
             return ConnectionReason.None;
         if (node.IsFormer)
             return ConnectionReason.NodeRemoved;
         if (node.IsBanned)
             return ConnectionReason.NodeBanned;
-        return node.Flows == NodeFlows.Refuse ? ConnectionReason.NodeFailed : ConnectionReason.NodeLeftService;
+        return hasFailed ? ConnectionReason.NodeFailed : ConnectionReason.NodeLeftService;
     }
 
     private static bool EndsFlows(GaleNode before, GaleNode after)

@@ -129,9 +129,9 @@ public sealed partial class KernelDataPlane
         _sockets.Dispose();
         _leased.Dispose();
         _tracer.Dispose();
+        _sweeper.Dispose();
         _ender.Dispose();
         _copier?.Dispose();
-        _sweeper.Dispose();
         _prompter.Dispose();
         _records.Dispose();
         _directCopier.Dispose();
@@ -239,7 +239,7 @@ public sealed partial class KernelDataPlane
             _setup.Programs.Sweep, maps.Sweep, maps.Limits, () => CounterReader.ReadPackets(maps, GaleReason.ForwardedL4), sets,
             _setup.Time,
             rings.Release, () => _tables.ForgetRemoved(), datagrams.Expire, _direct.Expire, _directCopier.Expire, _records.Expire,
-            RenewSecrets, () => _prompter.Wake());
+            RenewSecrets, () => _prompter.Wake(), () => _ender.WakeIfDue());
     }
 
     private FlowCopier OpenCopier() => FlowCopier.Open(_setup.Pins, _setup.FlowSeed, () => _leased.Moving?.AllSources ?? [], _setup.Time);
@@ -256,6 +256,7 @@ public sealed partial class KernelDataPlane
         return new FlowEnder(_setup.Programs.End, OpenFlowTable, () => _copier?.Sources, notices, _setup.Time)
         {
             HeldAddresses = () => _leased.Held,
+            AllSources = () => _copier?.AllSources ?? [],
         };
     }
 

@@ -109,6 +109,7 @@ internal sealed class TableWriter(
         if (_mayHaveUnserved)
             ender.QueueTable(next, bound);
         _mayHaveUnserved = false;
+        ender.FollowNodes(next, bound);
     }
 
     /// <summary>

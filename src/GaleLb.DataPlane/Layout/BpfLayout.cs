@@ -292,6 +292,7 @@ public partial record struct GaleFlowSlot
     [FieldOffset(22)] public Be16 SourcePort;
     /// <summary>0: the slot is free or being replaced</summary>
     [FieldOffset(24)] public byte Protocol;
+    /// <summary>the upper bits have a tick of gale_tick_limit</summary>
     [FieldOffset(25)] public GaleFlowTrait Traits;
     [FieldOffset(26)] public GaleFlowState State;
     /// <summary>fin_client (confirmed TCP: not 0 once the client has closed), client_datagrams (UDP_ONE_WAY: the client's datagrams after the first), client_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), client_progress (the whole byte, in any state)</summary>
@@ -1143,6 +1144,8 @@ public enum GaleNodeFlag : byte
     Leaving = 4,
     /// <summary>the node takes no flows of the services in node_departures</summary>
     Departed = 8,
+    /// <summary>the node has failed: its connections note when it sends data (enum gale_tick_limit)</summary>
+    Watched = 16,
 }
 
 /// <summary>flow_ports: ARRAY of __u64, 2 ^ flow_port_bits of config. Which flow has a source port towards a node: bits 0 to 31 are its slot (32 times the bucket, and the number in it), bits 32 to 47 a tag of the key, bits 48 and above enum gale_port_mark. Neighboring ports are in neighboring words.</summary>
@@ -1303,6 +1306,14 @@ public enum GaleServiceFlag : byte
     ClientLimits = 64,
     /// <summary>on an address that is not this host's own, so it gets control ports too</summary>
     ControlPorts = 128,
+}
+
+/// <summary>The upper bits of traits say when a node with GALE_NODE_WATCHED has last sent data on the connection. They have the number of that tick, from 1 to GALE_TICK_COUNT in a circle, or 0. Replicas do not copy it.</summary>
+public static class GaleTickLimit
+{
+    public const int Shift = 3;
+    public const int Count = 31;
+    public const int Ms = 4096;
 }
 
 /// <summary>The interface on which a packet arrived.</summary>

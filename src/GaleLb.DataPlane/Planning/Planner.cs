@@ -360,12 +360,14 @@ public static class Planner
         {
             if (row.Index.Value >= nodes.Length)
                 throw new PlanException($"node {row.Name} has index {row.Index.Value}, the map holds {nodes.Length}");
+            GaleNodeFlag ofServices = (row.DepartedServices.IsEmpty ? GaleNodeFlag.None : GaleNodeFlag.Departed)
+                | (row.WatchedServices.IsEmpty ? GaleNodeFlag.None : GaleNodeFlag.Watched);
             nodes[row.Index.Value] = new GaleNode
             {
                 Address = GaleAddress.From(row.Address),
                 Generation = row.Generation.Value,
                 Port = new Be16(row.Port),
-                Flags = GaleNodeFlag.Valid | (row.DepartedServices.IsEmpty ? GaleNodeFlag.None : GaleNodeFlag.Departed) | row.Flows switch
+                Flags = GaleNodeFlag.Valid | ofServices | row.Flows switch
                 {
                     NodeFlows.Refuse => GaleNodeFlag.Refuse,
                     NodeFlows.KeepConnections => GaleNodeFlag.Leaving,

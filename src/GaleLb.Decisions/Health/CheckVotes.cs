@@ -148,6 +148,7 @@ internal sealed partial class CheckVotes
                 Silent = hasAnswered ? [] : [.. notServing],
                 Detail = detail,
                 MayBeOtherRole = failingVotes.Select(vote => vote.Result.MayBeOtherRole).Max(),
+                HasWrongAnswer = failingVotes.Select(vote => vote.Result.HasWrongAnswer).Max(),
             };
         }
 

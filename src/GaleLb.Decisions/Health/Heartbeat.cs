@@ -60,6 +60,11 @@ public sealed record Heartbeat(
     /// <summary>Whether a failing check got an answer that a healthy standby may give; null if the sender does not say.</summary>
     public bool? MayBeOtherRole { get; init; }
 
+    /// <summary>
+    /// Whether a failing check got an answer at all. False if each one could not connect or has timed out; null if the sender does not say.
+    /// </summary>
+    public bool? HasWrongAnswer { get; init; }
+
     /// <summary>Null if the node has no second address.</summary>
     public SecondReport? Second { get; init; }
 

@@ -1,5 +1,6 @@
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
@@ -65,7 +66,7 @@ internal sealed class NodeDecider(LeaderView view, PendingChecks checks, SparedN
             NodePhase.Routable or NodePhase.Probing =>
                 DecideUp(tracker, record, process, silent, logTimeNow, now) ?? ports.DecideClosedPorts(tracker, record),
             NodePhase.Down => DecideDown(tracker, record, process, silent, logTimeNow, now),
-            _ => (silent ? null : DecideBlacklisted(tracker, record, process, now)) ?? DecideFlows(record, logTimeNow),
+            _ => (silent ? null : DecideBlacklisted(tracker, record, process, now)) ?? DecideFlows(record, process, logTimeNow),
         };
     }
 
@@ -180,7 +181,7 @@ internal sealed class NodeDecider(LeaderView view, PendingChecks checks, SparedN
         if (failsCheck && record.IsDownForAbsence)
             return new NodeFailureConfirmed(record.Name, record.LastChange);
         bool isFinishing = record.DownReason == DownReason.Drained && !silent && process.Last is null or { Silent.IsEmpty: true };
-        if (!isFinishing && DecideFlows(record, logTimeNow) is { } refused)
+        if (!isFinishing && DecideFlows(record, process, logTimeNow) is { } refused)
             return refused;
         if (!silent || record.IsStatic)
             return null;
@@ -198,10 +199,27 @@ internal sealed class NodeDecider(LeaderView view, PendingChecks checks, SparedN
         || now - process.HeardAt >= TimeSpan.FromMilliseconds(view.Settings.ForgetAfterMs);
 
     /// <summary>Returns the command that ends the connections of a down or blacklisted node, once their grace period is over.</summary>
-    private NodeFlowsRefused? DecideFlows(NodeRecord record, LogTime logTimeNow) =>
-        !record.FlowsRefused && logTimeNow.Since(record.PhaseSince) >= view.Settings.FlowGraceMs
-            ? new NodeFlowsRefused(record.Name, record.LastChange)
-            : null;
+    private NodeDecision? DecideFlows(NodeRecord record, NodeInstance process, LogTime logTimeNow)
+    {
+        if (record.Refusal == FlowRefusal.All || logTimeNow.Since(record.PhaseSince) < view.Settings.FlowGraceMs)
+            return null;
+        if (!MayServeItsClients(record, process))
+            return new NodeFlowsRefused(record.Name, record.LastChange);
+        return record.FlowsRefused ? null : new NodeSilentFlowsRefused(record.Name, record.LastChange);
+    }
+
+    /// <summary>
+    /// Whether a node may keep the connections on which it sends data. A check without an answer says nothing about these. A wrong answer
+    /// does, as that of a former primary, and so does a node that has announced its end.
+    /// </summary>
+    private bool MayServeItsClients(NodeRecord record, NodeInstance process)
+    {
+        if (record.DownReason is DownReason.Leaving or DownReason.Drained or DownReason.AddressLost)
+            return false;
+        if (process.Last is { Status: ServingStatus.Leaving } or { Status: ServingStatus.NotServing, HasWrongAnswer: not false })
+            return false;
+        return view.State.ServicesOf(record).Any(service => ActiveConnections.AreKept(view.State, service));
+    }
 
     /// <summary>Returns when the node needs its next decision if no heartbeat arrives.</summary>
     private TimeSpan NextDeadline(NodeHealthTracker tracker, NodeRecord? record, LogTime logTimeNow, TimeSpan now)

@@ -86,6 +86,7 @@ internal static class StateFields
         Add(fields, "suspect", node.IsSuspect ? "true" : null);
         Add(fields, "spared", node.IsSpared ? "true" : null);
         Add(fields, "flows_refused", node.FlowsRefused ? "true" : null);
+        Add(fields, "keeps_active_flows", node.Refusal == FlowRefusal.Silent ? "true" : null);
         return fields;
     }
 

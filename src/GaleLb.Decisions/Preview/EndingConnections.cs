@@ -151,7 +151,8 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
         {
             if (Nodes.GetValueOrDefault(node.Index) is not { } own || own.Generation != node.Generation)
                 return false;
-            bool keepsFlows = own.Flows == NodeFlows.Keep || (own.Flows, service.Protocol) is (NodeFlows.KeepConnections, Protocol.Tcp);
+            bool keepsFlows = own.Flows is NodeFlows.Keep or NodeFlows.RefuseSilent
+                || (own.Flows, service.Protocol) is (NodeFlows.KeepConnections, Protocol.Tcp);
             return keepsFlows && !own.DepartedServices.Contains(service.Id);
         }
     }

@@ -25,7 +25,7 @@ internal sealed class HttpServiceCheck(Uri target, CheckRunner runner, Immutable
     public async Task<ServiceReport> CheckAsync(CancellationToken cancellationToken)
     {
         List<string> failures = [];
-        bool mayBeOtherRole = false;
+        bool mayBeOtherRole = false, hasWrongAnswer = false;
         bool expectsHeader = proxyPorts.Any(ports => ports.Contains(target.Port));
         try
         {
@@ -42,6 +42,7 @@ internal sealed class HttpServiceCheck(Uri target, CheckRunner runner, Immutable
                     return ServiceReport.Serving;
                 failures.Add(result.Detail);
                 mayBeOtherRole |= result.MayBeOtherRole;
+                hasWrongAnswer |= result.HasWrongAnswer;
             }
         }
         catch (SocketException e)
@@ -50,7 +51,11 @@ internal sealed class HttpServiceCheck(Uri target, CheckRunner runner, Immutable
             failures.Add($"{target.Scheme}://{target.Authority}{target.AbsolutePath}: {e.Message}");
         }
 
-        return new ServiceReport(ServingStatus.NotServing, [], string.Join("; ", failures)) { MayBeOtherRole = mayBeOtherRole };
+        return new ServiceReport(ServingStatus.NotServing, [], string.Join("; ", failures))
+        {
+            MayBeOtherRole = mayBeOtherRole,
+            HasWrongAnswer = hasWrongAnswer,
+        };
     }
 
     private static IPAddress Specified(IPAddress address)

@@ -25,7 +25,7 @@ internal sealed class MachineServiceCheck(HealthCheckOptions options, MachineChe
             return ServiceReport.Serving;
         bool sendsSignal = options.Exec.SelectMany(word => word.Split(' ', '/')).Any(word => word is "kill" or "killall" or "pkill");
         string advice = sendsSignal ? "; only root may signal the processes of other users, so use process or unit in place of exec" : "";
-        return new ServiceReport(ServingStatus.NotServing, [], result.Detail + advice);
+        return new ServiceReport(ServingStatus.NotServing, [], result.Detail + advice) { HasWrongAnswer = result.HasWrongAnswer };
     }
 
     private async Task<CheckResult> CheckUnitAsync(CancellationToken timeout)

@@ -130,10 +130,12 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         {
             ServiceReport counted = _failures.Count(_logins.Take(result, services, _failures.IsPassing, Now), services, begun);
             counted = WithFailureOfNode(counted);
+            bool hasFailure = counted is not { Status: ServingStatus.Serving, NotServing.IsEmpty: true };
             return withNewPorts.AddRefusals(counted) with
             {
                 Answers = [],
-                MayBeOtherRole = result.MayBeOtherRole && counted is not { Status: ServingStatus.Serving, NotServing.IsEmpty: true },
+                MayBeOtherRole = result.MayBeOtherRole && hasFailure,
+                HasWrongAnswer = result.HasWrongAnswer && hasFailure,
                 // A service whose new port refuses must not keep its verdict.
                 Logins = [.. _logins.Latest.ExceptBy(withNewPorts.Closed.Select(port => port.Service), login => login.Service)],
                 Warning = _advice.Find(passes: result.Detail.Length == 0),

@@ -19,6 +19,7 @@ internal sealed class OwnAndServiceChecks(IServiceCheck own, IServiceCheck named
             NotServing = ofNode.Status == ServingStatus.Serving ? failing : ["", .. failing],
             Detail = string.Join("; ", reports.Select(report => report.Detail).Except([""])),
             MayBeOtherRole = ofNode.MayBeOtherRole || ofServices.MayBeOtherRole,
+            HasWrongAnswer = ofNode.HasWrongAnswer || ofServices.HasWrongAnswer,
         };
     }
 }

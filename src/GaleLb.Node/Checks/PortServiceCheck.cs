@@ -51,7 +51,11 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Check
         ServiceReport report = failed.Count - draining.Count == ports.Length - unproven
             ? new ServiceReport(ServingStatus.NotServing, [], detail)
             : new ServiceReport(ServingStatus.Serving, ServicesAt(failed), detail) { Draining = ServicesAt(draining) };
-        return report with { MayBeOtherRole = Array.Exists(results, one => one.MayBeOtherRole) };
+        return report with
+        {
+            MayBeOtherRole = Array.Exists(results, one => one.MayBeOtherRole),
+            HasWrongAnswer = Array.Exists(results, one => one.HasWrongAnswer),
+        };
     }
 
     private ImmutableArray<(string, CheckResult)> AnswersOf(PortTarget[] ports, CheckResult?[] results)

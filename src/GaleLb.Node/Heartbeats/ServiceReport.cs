@@ -18,6 +18,9 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     /// <summary>Whether <see cref="CheckResult.MayBeOtherRole"/> holds for a failing check.</summary>
     public bool MayBeOtherRole { get; init; }
 
+    /// <summary>Whether <see cref="CheckResult.HasWrongAnswer"/> holds for a failing check.</summary>
+    public bool HasWrongAnswer { get; init; }
+
     /// <summary>The services whose check still runs. The report repeats their last result.</summary>
     public ImmutableArray<string> Unfinished { get; init; } = [];
 
@@ -58,7 +61,8 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     private IEnumerable<(string, bool)> Blocked => Logins.Where(login => login.IsBlocked).Select(l => (l.Service, l.HasWrongRole));
 
     private bool HasSameHealth(ServiceReport other) =>
-        (Status, MayBeOtherRole) == (other.Status, other.MayBeOtherRole) && HaveSameServices(other) && Blocked.SequenceEqual(other.Blocked);
+        (Status, MayBeOtherRole, HasWrongAnswer) == (other.Status, other.MayBeOtherRole, other.HasWrongAnswer)
+        && HaveSameServices(other) && Blocked.SequenceEqual(other.Blocked);
 
     private bool HaveSameServices(ServiceReport other) =>
         NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining);

@@ -42,6 +42,8 @@ public static partial class CommandCodec
         CommandKind.NodeClosedPorts when codec.StateVersion >= StateVersions.ClosedPorts => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeSpared when codec.StateVersion >= StateVersions.SafeDefaults => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeRefusing when codec.StateVersion >= StateVersions.RefusingNodes => Decision(ref codec, kind, (NodeDecision?)value),
+        CommandKind.NodeSilentFlowsRefused
+            when codec.StateVersion >= StateVersions.SilentFlows => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
         CommandKind.PlaceEmptied when codec.StateVersion >= StateVersions.GracefulChanges =>
             PlaceEmptied.Fields(ref codec, (PlaceEmptied?)value),
@@ -140,6 +142,7 @@ public static partial class CommandCodec
             CommandKind.NodeSpared => new NodeSpared(node, seen, codec.Texts(((NodeSpared?)value)?.Services, NodeDescription.ServicesMax)),
             CommandKind.NodeRefusing => new NodeRefusing(node, seen),
             CommandKind.NodeFlowsRefused => new NodeFlowsRefused(node, seen),
+            CommandKind.NodeSilentFlowsRefused => new NodeSilentFlowsRefused(node, seen),
             CommandKind.NodeFailsReset => new NodeFailsReset(node, seen),
             CommandKind.NodeForget => new NodeForget(node, seen),
             _ => new BlacklistExpired(node, seen),

@@ -177,6 +177,9 @@ public enum CommandKind : byte
     /// <summary>Requires state version 12.</summary>
     NodeRefusing = 112,
 
+    /// <summary>Requires state version 12.</summary>
+    NodeSilentFlowsRefused = 113,
+
     /// <summary>Requires members that support state version 12.</summary>
     FoundCluster = 120,
 }

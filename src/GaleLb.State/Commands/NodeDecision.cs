@@ -80,6 +80,11 @@ public sealed record NodeSecondAddress(string Node, LogIndex Seen, IPAddress? Ad
 /// <summary>The connections of a node that is out are refused, because flow_grace has passed.</summary>
 public sealed record NodeFlowsRefused(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeFlowsRefused, Node, Seen);
 
+/// <summary>
+/// Like <see cref="NodeFlowsRefused"/>, but with <see cref="FlowRefusal.Silent"/>. That command can still follow, and ends the rest.
+/// </summary>
+public sealed record NodeSilentFlowsRefused(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeSilentFlowsRefused, Node, Seen);
+
 /// <summary>Resets the failures of a node, because it was routable for black_list_expiry.</summary>
 public sealed record NodeFailsReset(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeFailsReset, Node, Seen);
 

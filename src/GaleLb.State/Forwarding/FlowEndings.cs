@@ -10,11 +10,16 @@ internal sealed class FlowEndings(ClusterState state)
 {
     private readonly ServiceRecord[] _withOneNode = [.. state.Services.Values.Where(s => s.Definition.Scheduler == Scheduler.First)];
     private readonly ServiceRecord[] _keepingClients = [.. state.Services.Values.Where(s => s.Definition.Persistence.DuringDrain)];
+    private ImmutableArray<ServiceId>? _watched, _unwatched;
+
+    private ImmutableArray<ServiceId> WatchedRows => _watched ??= Rows(state.Services.Values.Where(KeepsActive));
 
     /// <summary>Returns what happens to all flows of a node, and the rows of services whose flows end in any case.</summary>
     public (NodeFlows Flows, ImmutableArray<ServiceId> Departed) Of(NodeRecord node)
     {
         NodeFlows flows = FlowsOf(node);
+        if (flows == NodeFlows.RefuseSilent)
+            return (flows, EndingWholly(node));
         if (node.Departures.IsEmpty && _withOneNode.Length == 0)
             return (flows, []);
         if (flows == NodeFlows.Refuse && LongerThanTheCluster(node) is { Count: > 0 } lasting)
@@ -25,6 +30,13 @@ internal sealed class FlowEndings(ClusterState state)
         return (flows, Rows(
             departed.Concat(_withOneNode.Where(service => service.Chosen != node.Name && service.Includes(node)))));
     }
+
+    /// <summary>Whether no flow_grace is left for a node, neither that of the cluster nor that of a service.</summary>
+    public bool IsPastAllGrace(NodeRecord node) => node.FlowsRefused && LongerThanTheCluster(node).Count == 0;
+
+    /// <summary>Returns the <see cref="NodeRow.WatchedServices"/> of a node.</summary>
+    public ImmutableArray<ServiceId> Watched(NodeRecord node) =>
+        node is { Phase: NodePhase.Down or NodePhase.Blacklisted, Refusal: not FlowRefusal.All } ? WatchedRows : [];
 
     /// <summary>Returns the <see cref="NodeRow.DrainedServices"/> of a node.</summary>
     public ImmutableArray<ServiceId> Drained(NodeRecord node) =>
@@ -41,6 +53,7 @@ internal sealed class FlowEndings(ClusterState state)
             SecondOf = first.Index,
             DepartedServices = first.DepartedServices,
             DrainedServices = first.DrainedServices,
+            WatchedServices = first.WatchedServices,
             IsBanned = first.IsBanned,
         };
         if (node.SecondNotServing.IsEmpty)
@@ -59,9 +72,20 @@ internal sealed class FlowEndings(ClusterState state)
     private NodeFlows FlowsOf(NodeRecord node)
     {
         if (node.FlowsRefused)
-            return NodeFlows.Refuse;
+            return Watched(node).IsEmpty ? NodeFlows.Refuse : NodeFlows.RefuseSilent;
         bool hasLeftGracefully = node is { Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained };
         return hasLeftGracefully && state.StateVersion >= StateVersions.LeavingNodes ? NodeFlows.KeepConnections : NodeFlows.Keep;
+    }
+
+    private bool KeepsActive(ServiceRecord service) => ActiveConnections.AreKept(state, service);
+
+    /// <summary>The rows of the services in which a node with <see cref="NodeFlows.RefuseSilent"/> keeps no flow.</summary>
+    private ImmutableArray<ServiceId> EndingWholly(NodeRecord node)
+    {
+        IEnumerable<ServiceRecord> others = state.Services.Values.Where(service => !KeepsActive(service));
+        if (LongerThanTheCluster(node) is { Count: > 0 } lasting)
+            return Rows(others.Where(service => !lasting.Contains(service.Name)));
+        return _unwatched ??= Rows(others);
     }
 
     private static ImmutableArray<ServiceId> Rows(IEnumerable<ServiceRecord> services)

@@ -64,6 +64,13 @@ public enum NodeFlows : byte
     /// Requires state version <see cref="StateVersions.LeavingNodes"/>.
     /// </summary>
     KeepConnections = 2,
+
+    /// <summary>
+    /// flow_grace has passed, but the node may still serve the clients that it has. Each connection of its
+    /// <see cref="NodeRow.WatchedServices"/> ends once it has sent no data on it for <see cref="ActiveConnections.SilenceMs"/>. Requires
+    /// state version <see cref="StateVersions.SilentFlows"/>.
+    /// </summary>
+    RefuseSilent = 3,
 }
 
 /// <summary>
@@ -80,6 +87,11 @@ public sealed record NodeRow(NodeIndex Index, Generation Generation, string Name
     /// the response of on_node_failure.
     /// </summary>
     public ImmutableArray<ServiceId> DepartedServices { get; init; } = [];
+
+    /// <summary>
+    /// Of a node that is out: the rows of services to which <see cref="NodeFlows.RefuseSilent"/> applies or may come to apply, in order.
+    /// </summary>
+    public ImmutableArray<ServiceId> WatchedServices { get; init; } = [];
 
     /// <summary>The rows of services whose persistent clients open new flows to the node although it is drained, in order.</summary>
     public ImmutableArray<ServiceId> DrainedServices { get; init; } = [];

@@ -135,6 +135,7 @@ public sealed class ForwardingTableBuilder
                     MaxConnections = node.MaxConnections,
                     DepartedServices = departed,
                     DrainedServices = endings.Drained(node),
+                    WatchedServices = endings.Watched(node),
                     IsBanned = endings.IsBanned(node),
                 });
                 if (node.SecondPlace is { } second)
@@ -168,6 +169,8 @@ public sealed class ForwardingTableBuilder
                 row = row with { FailingServices = last.FailingServices };
             if (!row.DrainedServices.IsEmpty && last?.DrainedServices.SequenceEqual(row.DrainedServices) == true)
                 row = row with { DrainedServices = last.DrainedServices };
+            if (!row.WatchedServices.IsEmpty && last?.WatchedServices.SequenceEqual(row.WatchedServices) == true)
+                row = row with { WatchedServices = last.WatchedServices };
             bool isSame = last is not null && last.DepartedServices.AsSpan().SequenceEqual(row.DepartedServices.AsSpan())
                 && (row.DepartedServices.IsEmpty ? row : row with { DepartedServices = last.DepartedServices }) == last;
             last = isSame ? last! : row;

@@ -103,6 +103,7 @@ internal static class ForwardingTableDigest
     private const byte Departed = 0x40;
     private const byte Second = 0x20;
     private const byte Drained = 0x10;
+    private const byte Watched = 0x08;
 
     private static void Write(CanonicalWriter writer, ServiceRow service)
     {
@@ -189,13 +190,15 @@ internal static class ForwardingTableDigest
         writer.U16(node.Port);
         writer.U8((byte)((byte)node.Flows | (node.MaxConnections > 0 ? MaxConnections : 0)
             | (node.DepartedServices.IsEmpty ? 0 : Departed) | (node.SecondOf is null ? 0 : Second)
-            | (node.DrainedServices.IsEmpty ? 0 : Drained)));
+            | (node.DrainedServices.IsEmpty ? 0 : Drained) | (node.WatchedServices.IsEmpty ? 0 : Watched)));
         if (node.MaxConnections > 0)
             writer.U32(node.MaxConnections);
         if (!node.DepartedServices.IsEmpty)
             Write(writer, node.DepartedServices);
         if (!node.DrainedServices.IsEmpty)
             Write(writer, node.DrainedServices);
+        if (!node.WatchedServices.IsEmpty)
+            Write(writer, node.WatchedServices);
         if (node.SecondOf is not { } first)
             return;
         writer.U16(first.Value);

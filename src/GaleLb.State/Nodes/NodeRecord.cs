@@ -98,8 +98,10 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
 
     public int Fails { get; init; }
 
-    /// <summary>Whether the node's flows are refused, because flow_grace has passed or the node is banned.</summary>
-    public bool FlowsRefused { get; init; }
+    /// <summary>Which of the node's flows are refused, because flow_grace has passed or the node is banned.</summary>
+    public FlowRefusal Refusal { get; init; }
+
+    public bool FlowsRefused => Refusal != FlowRefusal.None;
 
     public required LogIndex RegisteredIndex { get; init; }
 

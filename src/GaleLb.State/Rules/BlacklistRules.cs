@@ -40,7 +40,7 @@ internal static class BlacklistRules
             PhaseSince = t.Now,
             DownReason = DownReason.None,
             SuspectSince = null,
-            FlowsRefused = true,
+            Refusal = FlowRefusal.All,
         });
         Put(t, node.Name, command.DurationMs ?? t.State.NodeHealth.BlackListExpiryMs, ordered: true, command.Reason);
         LingeringRules.End(t, node);
@@ -97,7 +97,7 @@ internal static class BlacklistRules
                 PhaseSince = t.Now,
                 DownReason = lostPlace ? DownReason.AddressLost : DownReason.None,
                 Fails = 0,
-                FlowsRefused = false,
+                Refusal = FlowRefusal.None,
             });
         }
 

@@ -33,7 +33,8 @@ internal static class HealthRules
             NodeDrainRequests drain => SetServiceHealth(t, node, drain.NotServing, drain.Draining),
             NodeSecondAddress second => SecondAddressRules.Apply(t, node, second),
             NodeClosedPorts closed => ClosedPortRules.Apply(t, node, closed),
-            NodeFlowsRefused => RefuseFlows(t, node),
+            NodeFlowsRefused => RefuseFlows(t, node, FlowRefusal.All),
+            NodeSilentFlowsRefused => RefuseFlows(t, node, FlowRefusal.Silent),
             NodeFailsReset => ResetFails(t, node),
             NodeForget => Forget(t, node),
             _ => t.Invalid("kind", $"{decision.Kind} has no rule"),
@@ -60,7 +61,7 @@ internal static class HealthRules
             Phase = NodePhase.Probing,
             PhaseSince = t.Now,
             DownReason = DownReason.None,
-            FlowsRefused = false,
+            Refusal = FlowRefusal.None,
         });
         t.Record(EventKind.NodeReturned, node.Name, new(TextCode.HeardAgainAfter, Describe(node.DownReason)));
         return t.Ok();
@@ -239,15 +240,16 @@ internal static class HealthRules
         return t.Ok();
     }
 
-    private static CommandAnswer RefuseFlows(Transition t, NodeRecord node)
+    private static CommandAnswer RefuseFlows(Transition t, NodeRecord node, FlowRefusal refusal)
     {
         bool isOut = node.Phase is NodePhase.Down or NodePhase.Blacklisted;
-        if (!isOut || node.FlowsRefused)
+        if (!isOut || node.Refusal == FlowRefusal.All || node.Refusal == refusal)
             return WrongPhase(t, node);
         if (t.Now.Since(node.PhaseSince) < t.State.NodeHealth.FlowGraceMs)
             return t.Conflict($"node '{node.Name}' is within flow_grace");
-        t.PutNode(node, node with { FlowsRefused = true });
-        t.Record(EventKind.NodeFlowsRefused, node.Name, new(TextCode.OutForFlowGrace, t.State.NodeHealth.FlowGraceMs));
+        t.PutNode(node, node with { Refusal = refusal });
+        StateText cause = new(TextCode.OutForFlowGrace, t.State.NodeHealth.FlowGraceMs);
+        t.Record(EventKind.NodeFlowsRefused, node.Name, refusal == FlowRefusal.All ? cause : new(TextCode.ActiveConnectionsStay, cause));
         return t.Ok();
     }
 

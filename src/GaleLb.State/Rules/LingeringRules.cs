@@ -13,9 +13,9 @@ internal static class LingeringRules
     /// <summary>Marks the place of a node that is about to leave it, if connections can last there.</summary>
     public static void Keep(Transition t, NodeRecord node, NodePlace left, FlowEndings endings)
     {
-        NodeFlows flows = endings.Of(node).Flows;
-        if (flows == NodeFlows.Refuse)
+        if (endings.IsPastAllGrace(node))
             return;
+        NodeFlows flows = endings.Of(node).Flows;
         ServiceDefinition[] own = [.. t.State.ServicesOf(node).Select(service => service.Definition)];
         // A gale-node usually gives up its second address because the machine has lost it.
         bool mayBeGone = left == node.SecondPlace && (!node.IsStatic || !node.SecondNotServing.IsEmpty);

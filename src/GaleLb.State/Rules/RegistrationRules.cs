@@ -133,7 +133,7 @@ internal static class RegistrationRules
             Phase = phase,
             PhaseSince = t.Now,
             DownReason = phase == NodePhase.Down ? DownReason.NotServing : DownReason.None,
-            FlowsRefused = banned is not null,
+            Refusal = banned is null ? FlowRefusal.None : FlowRefusal.All,
             RegisteredIndex = t.Index,
         }));
         t.Record(EventKind.NodeRegistered, command.Node, new(TextCode.RegisteredAt, $"{description.Address}", Describe(phase)));
@@ -163,7 +163,7 @@ internal static class RegistrationRules
                 PhaseSince = t.Now,
                 DownReason = DownReason.None,
                 SuspectSince = null,
-                FlowsRefused = false,
+                Refusal = FlowRefusal.None,
             };
         }
         else if (node.Phase == NodePhase.Down && (node.EffectiveWeight == 0 || hasRestarted))

@@ -47,7 +47,7 @@ internal sealed class RestoredHealth(Transition t, ClusterState present, Renames
         DownReason = node.Place is null ? DownReason.AddressLost : DownReason.None,
         PhaseSince = t.Now,
         Fails = 0,
-        FlowsRefused = false,
+        Refusal = FlowRefusal.None,
     };
 
     private void KeepHealth(NodeRecord saved, NodeRecord node)

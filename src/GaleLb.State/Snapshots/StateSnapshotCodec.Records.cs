@@ -61,13 +61,20 @@ public static partial class StateSnapshotCodec
             Draining = codec.Bool(value?.Draining),
             SuspectSince = codec.OptionalTime(value?.SuspectSince),
             Fails = codec.I32(value?.Fails),
-            FlowsRefused = codec.Bool(value?.FlowsRefused),
+            Refusal = Refusal(ref codec, value),
             RegisteredIndex = codec.Index(value?.RegisteredIndex),
             LastChange = codec.Index(value?.LastChange),
             LoadShare = codec.StateVersion >= StateVersions.LeastLoad ? LoadShare(ref codec, value?.LoadShare) : (byte)100,
             Departures = codec.StateVersion < StateVersions.Departures
                 ? [] : codec.List(value?.Departures, ForwardingTable.ServicesMax, elementBytesMin: 3, Departure),
         });
+    }
+
+    private static FlowRefusal Refusal(scoped ref FieldCodec codec, NodeRecord? value)
+    {
+        if (codec.StateVersion >= StateVersions.SilentFlows)
+            return (FlowRefusal)codec.Choice((byte?)value?.Refusal, (byte)FlowRefusal.Silent, "a kind of refusal");
+        return codec.Bool(value?.FlowsRefused) ? FlowRefusal.All : FlowRefusal.None;
     }
 
     private static ServiceDeparture Departure(scoped ref FieldCodec codec, ServiceDeparture? value)

@@ -74,6 +74,7 @@ public enum TextCode : byte
     ServesAllAgain = 70,
     DoesNotServe = 71,
     OutForFlowGrace = 72,
+    ActiveConnectionsStay = 248,
     FailuresReset = 73,
     SilentForForgetAfter = 74,
     DrainStays = 244,

@@ -38,7 +38,7 @@ internal sealed class Replica : IDisposable
         _ender = new FlowEnder(
             Rig.Program(GaleObject.End), () => new FlowTable(name => Rig.Map(name).MapMemory(), Rig.Table.Seed), () => null, notices: null,
             TimeProvider.System)
-        { HeldAddresses = () => [] };
+        { HeldAddresses = () => [], AllSources = () => [] };
         Copier = OpenCopier();
     }
 

@@ -53,6 +53,24 @@ public sealed class EndedConnectionTests : IDisposable
     }
 
     [RootFact]
+    [Trait("Category", "Extended")]
+    public void Connection_ItsFailedNodeSendsNoData_BothEndsAreNotified()
+    {
+        _lab.StartServers();
+        using KernelDataPlane plane = _lab.StartDataPlane();
+        ForwardingTable open = Table();
+        ApplyAndResolve(plane, open);
+        using TcpClient connection = _lab.Open();
+        connection.ReceiveTimeout = 120_000;
+        NodeRow failed = open.Nodes[0] with { Flows = NodeFlows.RefuseSilent, WatchedServices = [open.Services[0].Id] };
+
+        Apply(plane, open with { Nodes = [failed] });
+
+        ShouldBeReset(connection, "the node is silent");
+        Wait.Until(() => OpenAtNode() == 0, "the node is told");
+    }
+
+    [RootFact]
     public void EndOldestFlows_QuotaOfOne_EndsOnlyTheOldestOfTheService()
     {
         _lab.StartServers();

@@ -62,6 +62,20 @@ public sealed class NodeChecksTests : IDisposable
         report.NotServing.Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData("/bin/true", false)]
+    [InlineData("/bin/false", true)]
+    public async Task Heartbeat_OwnCheckAndAClosedPort_HasAWrongAnswerOnlyFromTheProgram(string program, bool isWrong)
+    {
+        await using NodeChecks checks = Create(_options.HealthCheck with { Exec = [program] });
+        ServiceConfig web = new(Web) { RequiresCheck = true, Check = new() { Type = "tcp" } };
+        ServiceReport report = await checks.UseAsync([web], IPAddress.Loopback, CancellationToken.None);
+
+        HeartbeatRequest request = new NodeIdentity("n", 1, new()).Form(new Beat(1, report.Status, report));
+
+        (request.Status, request.HasGotWrongAnswer, request.GotWrongAnswer).Should().Be((ServingStatus.NotServing, true, isWrong));
+    }
+
     [Fact]
     public async Task UseAsync_ProgramFailsOnceWhileTheCheckRestarts_StaysServing()
     {

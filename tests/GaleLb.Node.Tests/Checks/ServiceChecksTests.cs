@@ -92,6 +92,19 @@ public sealed class ServiceChecksTests : IDisposable
         await served;
 
         (report.Status == ServingStatus.Serving).Should().Be(passes, report.Detail);
+        report.HasWrongAnswer.Should().Be(!passes);
+    }
+
+    [Fact]
+    public async Task Check_OneOfTwoPortsAnswersWrongly_ReportsAWrongAnswer()
+    {
+        Task served = ServeAsync("HTTP/1.1 503 Service Unavailable");
+        PortTarget web = new("web", Open) { Check = new() { Type = CheckType.Http } };
+
+        ServiceReport report = await CheckAsync(new PortServiceCheck([new PortTarget("mail", _closed), web], Probe(), []));
+        await served;
+
+        report.HasWrongAnswer.Should().BeTrue();
     }
 
     [Fact]

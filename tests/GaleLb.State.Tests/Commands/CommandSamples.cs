@@ -73,6 +73,7 @@ internal static class CommandSamples
         new NodeDrainRequests("node-1", Seen, ["a", "b"], ["b"]),
         new NodeSecondAddress("node-1", Seen, IPAddress.Parse("fd00::1"), ["a"]),
         new NodeFlowsRefused("node-1", Seen),
+        new NodeSilentFlowsRefused("node-1", Seen),
         new NodeFailsReset("node-1", Seen),
         new NodeForget("node-1", Seen),
         new BlacklistExpired("node-1", Seen),

@@ -111,7 +111,8 @@ public sealed class ForwardingTableTests
             ForwardingTable fresh = cluster.Table();
             incremental.Digest.Should().Be(fresh.Digest);
             incremental.Services.Should().Equal(fresh.Services);
-            incremental.Nodes.Should().Equal(fresh.Nodes);
+            incremental.Nodes.Should().Equal(fresh.Nodes, (a, b) =>
+                a.WatchedServices.SequenceEqual(b.WatchedServices) && a with { WatchedServices = b.WatchedServices } == b);
             incremental.Rings.Zip(fresh.Rings)
                 .Should().OnlyContain(p => p.First.Id == p.Second.Id && p.First.Slots.SequenceEqual(p.Second.Slots));
         }

@@ -83,6 +83,7 @@ internal sealed class CheckedNodes
             IsCheck = true,
             Draining = [.. failing.Where(s => Finds(replica, node.Name, s) == Finding.AsksForDrain)],
             MayBeOtherRole = failing.IsEmpty ? null : failing.Any(s => Finds(replica, node.Name, s) == Finding.WrongAnswer),
+            HasWrongAnswer = failing.IsEmpty ? null : failing.Any(s => Finds(replica, node.Name, s) == Finding.WrongAnswer),
             Logins = Logins(node.Name),
             Second = node.SecondPlace is { } second ? new(second.Address, Fails(atSecond) ? ["web"] : []) : null,
             SecondSilent = IsSilent(atSecond) ? ["web"] : [],

@@ -210,6 +210,7 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
     public ImmutableArray<LoginResult> Logins { get; set; } = [];
     public uint? Load { get; set; }
     public bool? MayBeOtherRole { get; set; }
+    public bool? HasWrongAnswer { get; set; }
 
     public SecondReport? Second { get; set; }
     public bool Silent { get; set; }
@@ -239,5 +240,6 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
             Second = Second,
             Logins = Logins,
             MayBeOtherRole = MayBeOtherRole,
+            HasWrongAnswer = HasWrongAnswer,
         };
 }

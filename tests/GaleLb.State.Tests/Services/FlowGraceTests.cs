@@ -37,9 +37,9 @@ public sealed class FlowGraceTests
     {
         Start(grace);
 
-        Fail(Finding.Refused, Both, seconds: 1).Should().Be(atOnce);
-        Fail(Finding.Refused, Both, seconds: 34).Should().Be(after35s);
-        Fail(Finding.Refused, Both, seconds: 20).Should().Be(after55s);
+        Fail(Finding.WrongAnswer, Both, seconds: 1).Should().Be(atOnce);
+        Fail(Finding.WrongAnswer, Both, seconds: 34).Should().Be(after35s);
+        Fail(Finding.WrongAnswer, Both, seconds: 20).Should().Be(after55s);
     }
 
     [Fact]

@@ -112,6 +112,7 @@ internal sealed class TextHistory
         Do(new DrainNode("quiet", Force: true));
         Do(new NodeDown("quiet", Seen("quiet"), DownReason.Leaving));
         _cluster.Wait(_cluster.State.NodeHealth.ForgetAfterMs);
+        Do(new NodeSilentFlowsRefused("quiet", Seen("quiet")));
         Do(new NodeForget("quiet", Seen("quiet")));
         Do(new NodeRegister("quiet", LogIndex.Zero, Cluster.At("10.0.8.3"), Serving: true));
     }

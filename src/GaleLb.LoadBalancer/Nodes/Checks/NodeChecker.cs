@@ -262,6 +262,7 @@ internal sealed partial class NodeChecker(
         {
             IsCheck = true,
             MayBeOtherRole = failing.Length > 0 ? Array.Exists(failing, s => s.Last is { MayBeOtherRole: true }) : null,
+            HasWrongAnswer = failing.Length > 0 ? Array.Exists(failing, s => s.Last is { HasWrongAnswer: true }) : null,
             Second = ReportOfSecond(node),
             Logins = [.. logins],
             PassedTrials = [.. passedTrials],

@@ -53,6 +53,7 @@ internal static class HeartbeatMessages
             PassedTrials = request.Trials is { } trials ? [.. trials.Passed] : null,
             Logins = LoginMessages.Read(request.Logins, state),
             MayBeOtherRole = request.HasMayBeOtherRole ? request.MayBeOtherRole : null,
+            HasWrongAnswer = request.HasGotWrongAnswer ? request.GotWrongAnswer : null,
         };
         return null;
     }
@@ -116,6 +117,8 @@ internal static class HeartbeatMessages
             request.ChecksIndex = checksIndex;
         if (heartbeat.MayBeOtherRole is { } mayBeOtherRole)
             request.MayBeOtherRole = mayBeOtherRole;
+        if (heartbeat.HasWrongAnswer is { } hasWrongAnswer)
+            request.GotWrongAnswer = hasWrongAnswer;
         return request;
     }
 

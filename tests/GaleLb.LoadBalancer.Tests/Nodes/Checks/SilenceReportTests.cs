@@ -34,6 +34,16 @@ public sealed class SilenceReportTests
         Describe(second.NotServing, second.Silent).Should().Be("passes");
     });
 
+    /// <param name="answers">As above, and w for a wrong answer.</param>
+    [Theory]
+    [InlineData("w", null)]
+    [InlineData("---", false)]
+    [InlineData("www", true)]
+    [InlineData("---w", true)]
+    [InlineData("www-", false)]
+    public Task Report_OfAFailingNode_SaysWhetherItsLastAnswerWasWrong(string answers, bool? expected) =>
+        Task.Run(async () => (await ReportAsync(answers, isAtSecond: false)).HasWrongAnswer.Should().Be(expected));
+
     private static string Describe(IEnumerable<string> failing, IEnumerable<string> silent) =>
         (failing.Contains("db") ? "fails" : "passes") + (silent.Contains("db") ? " silent" : "");
 
@@ -49,7 +59,13 @@ public sealed class SilenceReportTests
         Heartbeat? last = null;
         foreach (char answer in "+++" + answers)
         {
-            CheckResult result = answer switch { '+' => CheckResult.Passed, '-' => ControlledGroup.NoAnswer, _ => ControlledGroup.Refused };
+            CheckResult result = answer switch
+            {
+                '+' => CheckResult.Passed,
+                '-' => ControlledGroup.NoAnswer,
+                'w' => new CheckResult(CheckOutcome.Failed, "answered 503"),
+                _ => ControlledGroup.Refused,
+            };
             side.Checks.Run = (to, _) => Task.FromResult(to.EndPoint.Address.Equals(Six) == isAtSecond ? result : CheckResult.Passed);
             side.Time.Advance(TimeSpan.FromSeconds(3));
             await side.Checker.RunOnceAsync(CancellationToken.None);

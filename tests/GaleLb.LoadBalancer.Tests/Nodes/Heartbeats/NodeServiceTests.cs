@@ -202,7 +202,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
         HeartbeatRequest.Descriptor.Fields.InDeclarationOrder().Select(f => f.Name).Should().Equal(
             ["node", "instance", "sequence", "address", "port", "weight", "status", "services", "not_serving", "detail", "load", "draining",
                 "max_connections", "checks_index", "faults", "second_address", "second_not_serving", "second_is_automatic", "trials",
-                "checks_postgresql", "checks_grpc", "logins", "may_be_other_role"],
+                "checks_postgresql", "checks_grpc", "logins", "may_be_other_role", "got_wrong_answer"],
             "a node's clock cannot matter as long as no heartbeat tells what it shows");
     }
 
