@@ -22,7 +22,7 @@ namespace GaleLb.Decisions.Serving;
 /// YieldsSince      another replica serves all at least as well     SettlingTime      releases its addresses
 /// AloneSince       it is drained, and no other replica serves      SettlingTime      serves as the last resort
 /// SupersededSince  its source addresses seem to be elsewhere       RenewalTime       withdraws its routes (plus Setup.Extension)
-/// IsolatedAt       it reaches a leader or a node again             ReturnTime        resets unknown connections again
+/// IsolatedAt       its private network is no longer in doubt       ReturnTime        resets unknown connections again
 /// </code>
 /// </remarks>
 internal sealed class ServingRules(ServingState former, ServingFacts facts)
@@ -43,6 +43,9 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
 
     /// <summary>After the repair of a private network, the replicas offer their routes again within this time.</summary>
     private static readonly TimeSpan ReturnTime = TimeSpan.FromSeconds(15);
+
+    /// <summary>After the loss of the private network, a replica notices within this time that no node answers.</summary>
+    private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(20);
 
     /// <summary>Longer than elections take, so that they make no route of a service without nodes flap.</summary>
     private static readonly TimeSpan StaleTableTime = TimeSpan.FromSeconds(15);
@@ -315,10 +318,14 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
     /// <summary>
     /// When the private network fails for all replicas, they withdraw their routes and return some seconds apart. Meanwhile routers bring
     /// packets of other replicas' connections here. Without copies, a reset would end connections that the repair lets continue.
+    /// Another replica may notice the failure first, so the pause begins as soon as a leader is missing for longer than an election.
     /// </summary>
     private ServingState DecideResets(ServingState next)
     {
-        TimeSpan? isolatedAt = !facts.HasLeader && next.View.Own.ReachesNothing ? facts.Now : former.IsolatedAt;
+        TimeSpan? outOfTouch = facts.Now - next.OutOfTouchSince;
+        bool isInDoubt = outOfTouch >= RenewalTime && (outOfTouch < NoticeTime || facts.Paths.HearsNoNode);
+        bool isIsolated = !facts.HasLeader && next.View.Own.ReachesNothing;
+        TimeSpan? isolatedAt = isIsolated || isInDoubt ? facts.Now : former.IsolatedAt;
         bool pausesResets = !Setup.HasSources && facts.Now - isolatedAt < ReturnTime;
         return next with { IsolatedAt = isolatedAt, Decision = next.Decision with { PausesResets = pausesResets } };
     }

@@ -40,7 +40,7 @@ public sealed record ServingState(ServingSetup Setup)
     /// <summary>Since when it has no leader, while a majority may exist without it; null otherwise.</summary>
     internal TimeSpan? OutOfTouchSince { get; init; }
 
-    /// <summary>When it last reached neither a leader nor a node.</summary>
+    /// <summary>When it last had no leader, and no node or no proof yet that they answer.</summary>
     internal TimeSpan? IsolatedAt { get; init; }
 
     /// <summary>Whether clients could be routed here, in the last round and in any round.</summary>

@@ -60,6 +60,7 @@ public sealed class ServingStateTests
         ["alone"] = facts => facts with { Others = facts.Others.Clear(), Calls = [] },
         ["drained"] = facts => facts with { State = facts.State with { DrainedMembers = [Self] } },
         ["no nodes"] = facts => facts with { Paths = new() { Services = Fitness(Unreached).Services, HearsNoNode = true } },
+        ["no answers"] = facts => facts with { Paths = facts.Paths with { HearsNoNode = true } },
         ["empty table"] = facts => facts with
         {
             State = facts.State with { Services = EmptyWeb },
@@ -208,6 +209,27 @@ public sealed class ServingStateTests
 
         (Run(state, "", 60, 74).Decision.PausesResets, Run(state, "", 60, 76).Decision.PausesResets).Should().Be((pauses, false));
     }
+
+    /// <summary>Another replica withdraws its routes as soon as its probes have failed. Those of this one may take much longer.</summary>
+    [Fact]
+    public void Resets_PrivateNetworkIsLostAndOwnProbesAreSlow_PauseBeforeAnotherReplicaCanWithdraw()
+    {
+        ServingState state = Run(Run(new(Setups["bgp"]), "", 0, 5), "alone, no leader", 5, 10);
+
+        for (int second = 10; second < 90; second++)
+        {
+            state.Decision.PausesResets.Should().BeTrue($"{second - 5} s have passed");
+            state = Run(state, second < 25 ? "alone, no leader" : "alone, no leader, no answers", second, second + 1);
+        }
+    }
+
+    /// <summary>The clients of a replica that is gone should learn of that at once.</summary>
+    [Theory]
+    [InlineData("no leader", 3)]
+    [InlineData("no leader, no answers", 3)]
+    [InlineData("alone, no leader, others stopped", 10)]
+    public void Resets_DuringAnElectionOrAfterTheOthersHaveStopped_GoOn(string events, int seconds) =>
+        Run(Run(new(Setups["bgp"]), "", 0, 5), events, 5, 5 + seconds).Decision.PausesResets.Should().BeFalse();
 
     [Fact]
     public void Next_RandomSequences_KeepsItsInvariantsAndForgetsEveryFault()
