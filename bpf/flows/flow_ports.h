@@ -3,7 +3,7 @@
 #ifndef GALELB_FLOW_PORTS_H
 #define GALELB_FLOW_PORTS_H
 
-#include "flows/flow_table.h"
+#include "flows/flow_share.h"
 
 static __always_inline enum gale_port_mark port_mark(__u8 state)
 {
