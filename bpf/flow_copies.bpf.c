@@ -100,10 +100,10 @@ static __always_inline __u32 copy_merge_seen(const struct gale_copy *copy, const
 	return copy->copied && is_open && is_later ? here_ms + COPY_KEPT_MS : copy_last_seen(copy, slot->state);
 }
 
-/* Whether the owner of a UDP flow does not know of the last datagrams here. Its time stamp is rounded twice. */
-static __always_inline bool copy_misses_datagrams(const struct gale_copy *copy, const struct gale_flow_slot *slot)
+/* Whether the owner of a flow has seen no packet since the last one here. Its time stamp is rounded twice. */
+static __always_inline bool copy_misses_packets(const struct gale_copy *copy, const struct gale_flow_slot *slot)
 {
-	if (!copy->copied || slot->copied || slot->state != GALE_FLOW_UDP)
+	if (!copy->copied || slot->copied)
 		return false;
 	return (__s32)(slot->last_seen_ms - copy->flow.last_seen_ms) > 2 * LAST_SEEN_GRAIN_MS;
 }
@@ -165,11 +165,14 @@ static __always_inline bool copy_reopens(const struct gale_flow_slot *slot, cons
 	if (state_is_over(slot->state) && is_later)
 		return true;
 	/* A replica that sees only the client's packets has yet to learn of the node's FIN or reset. */
-	if (!copy->copied && slot->fin_node)
+	if (!copy->copied && slot->fin_node && !copy->flow.fin_node)
 		return false;
 	if (slot->state == GALE_FLOW_FIN)
 		return is_later;
-	return slot->state == GALE_FLOW_CLOSED && !state_is_over(copy->flow.state) && !is_news;
+	if (slot->state != GALE_FLOW_CLOSED || state_is_over(copy->flow.state))
+		return false;
+	/* Without a later packet, the owner cannot have taken the reset back. Its report has crossed the one from here. */
+	return !is_news && !copy_misses_packets(copy, slot);
 }
 
 /* Whether the owner of a flow only repeats a reset of the client, whose later segment has come here. */
@@ -286,7 +289,7 @@ static __always_inline int copy_update(struct flow_args *args, const struct gale
 		slot->proxy |= copy->proxy;
 		if (copy->copied && later_ms > -REOPENED_MS)
 			copy_cookie(slot, cookie, copy);
-		if (copy_misses_datagrams(copy, slot))
+		if (slot->state == GALE_FLOW_UDP && copy_misses_packets(copy, slot))
 			*changes |= 1u << (slot_number & SLOT_MASK);
 		last_seen_ms = copy_merge_seen(copy, slot, now_ms);
 		/* The time stamp of a copy is ahead, and must not stay so when the flow has ended. */

@@ -24,7 +24,6 @@ internal sealed partial class Cluster
     /// <summary>For each client with a cookie, by how much its acknowledgements exceed the node's numbers.</summary>
     private readonly Dictionary<IPEndPoint, uint> _shifts = [];
     private readonly HashSet<IPEndPoint> _dnsClients = [];
-    private long _sourcesMovedMs = -ContestedMs;
     private int _holder;
     private bool _holdsAllSources;
 
@@ -56,6 +55,8 @@ internal sealed partial class Cluster
     /// <summary>When an address has last moved.</summary>
     public long MovedMs { get; private set; } = -1;
 
+    public long SourcesMovedMs { get; private set; } = -ContestedMs;
+
     /// <summary>When a replica has last sent all its flows.</summary>
     public long PassedMs { get; private set; } = -1;
 
@@ -78,7 +79,7 @@ internal sealed partial class Cluster
     public void MoveSources()
     {
         Flush();
-        (_holdsAllSources, _sourcesMovedMs) = (!_holdsAllSources, Time.NowMs);
+        (_holdsAllSources, SourcesMovedMs) = (!_holdsAllSources, Time.NowMs);
         Holder.Copier.Hold([.. Holder.Sources, .. _holdsAllSources ? Other.Sources : []], TimeSpan.MaxValue);
         Other.Copier.Hold([.. _holdsAllSources ? [] : Other.Sources], TimeSpan.MaxValue);
         Time.Note(null, $"the source addresses of {Other.Name} {(_holdsAllSources ? "move away" : "return")}");
@@ -246,6 +247,6 @@ internal sealed partial class Cluster
     private void SendPass(CopyStream stream)
     {
         PassedMs = Time.NowMs;
-        stream.SendPass(deletes: Time.NowMs - _sourcesMovedMs >= ContestedMs);
+        stream.SendPass(deletes: Time.NowMs - SourcesMovedMs >= ContestedMs);
     }
 }

@@ -88,18 +88,21 @@ internal abstract class Conversation(Cluster cluster, Random random, IPEndPoint 
     protected void ExpectEnd(Route route, Func<bool> applies, bool mayCross = false)
     {
         long endedMs = Time.NowMs;
+        bool hasCrossed = false;
         Time.After(ReportMs, () =>
         {
             // A report that crosses that of a reset opens the copy again, until one of the next two passes.
             bool passMayCross = route.Protocol == PacketBuilder.Tcp && cluster.PassedMs > endedMs - ReportMs;
             long delayMs = mayCross || passMayCross ? 2 * CopyStream.PassMs : 0;
+            hasCrossed = delayMs > 0;
             Expect(delayMs, Ends, flow => flow is not { IsOpen: true, Direction: GaleFlowDirection.Forward });
             Expect(delayMs + RemovedMs, IsRemoved, flow => flow is null);
         });
 
         void Expect(long delayMs, string rule, Predicate<GaleFlow?> holds) => Time.After(delayMs, () =>
         {
-            if (applies())
+            // A copy that stays open until its replica gets the source address is no copy any more.
+            if (applies() && !(hasCrossed && cluster.SourcesMovedMs >= endedMs))
                 CheckOnBoth(route, rule, holds);
         });
     }

@@ -4,12 +4,15 @@ namespace GaleLb.Bpf.Tests.Conversations;
 [Collection(nameof(ReplicaPair))]
 public sealed class ConversationSearchTests(ReplicaPair pair)
 {
+    /// <summary>In these, the reset of a client crosses a report before it connects again.</summary>
+    private static readonly int[] RareSeeds = [297, 389];
+
     [RootFact]
     public void Search_FixedSeeds_AppliesEachRuleAndBreaksNone()
     {
         ConversationSearch search = new(pair);
 
-        string[] failures = [.. Enumerable.Range(1, 20).SelectMany(seed => search.Run(seed) ?? [])];
+        string[] failures = [.. Enumerable.Range(1, 20).Concat(RareSeeds).SelectMany(seed => search.Run(seed) ?? [])];
 
         string.Join('\n', failures).Should().BeEmpty();
         search.Translated.Should().BeGreaterThan(1_000, "some connections begin with a cookie");

@@ -79,6 +79,9 @@ internal sealed class Handshake : Conversation
         Check(_answered is null || route == _answered, HasOneServer, () => $"the SYN has left {_answered}");
         if (_current is null && !route!.Node.Equals(own))
             Check(isDoubted, AvoidsForCause, () => $"{own} has answered its last SYN");
+        // After a drain of its node, the client's next SYN begins anew.
+        if (_current is not null && route != _current && Cluster.IsDrained(_current.Node))
+            _moves = 0;
         // A flow that follows another ring may avoid its new node too.
         if (route != _current && !route!.Node.Equals(own) && _nodes < 2)
             _nodes++;

@@ -256,6 +256,7 @@ public sealed class StraySegmentTests(ReplicaPair pair)
     public void StrayReset_CrossesThePassOfTheOwner_IsTakenBackOnBoth()
     {
         Connect(moves: true, ageMs: 50_000);
+        Send(Side.Node, Ack, Next);
         Send(Side.Client, Rst, Wrong);
         _cluster.Time.Pass(50);
         _cluster.SendPass(_cluster.Other);
@@ -266,6 +267,22 @@ public sealed class StraySegmentTests(ReplicaPair pair)
         ShouldBe(Established);
     }
 
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Reset_OfAnIdleConnectionCrossesThePassOfTheOwner_ClosesItOnBothUnlessItGoesOn(bool isStray)
+    {
+        Connect(moves: true, ageMs: 50_000);
+        Send(Side.Client, Rst, isStray ? Wrong : Next);
+        _cluster.Time.Pass(50);
+        _cluster.SendPass(_cluster.Other);
+
+        if (isStray)
+            Talk();
+
+        ShouldBe(isStray ? Established : Closed);
+    }
+
     [RootFact]
     public void StrayReset_CrossesTheReportOfARealFin_IsTakenBackOnBoth()
     {
@@ -273,6 +290,19 @@ public sealed class StraySegmentTests(ReplicaPair pair)
         Send(Side.Client, Rst, Wrong);
         Send(Side.Node, FinAck, Next);
         ShouldBe(Closed);
+
+        Send(Side.Client, Ack, Next, 10);
+
+        ShouldBe(GaleFlowState.Fin);
+    }
+
+    [RootFact]
+    public void StrayReset_IsTakenBackWhileTheReportOfARealFinIsUnderWay_IsTakenBackOnBoth()
+    {
+        Connect(moves: true);
+        Send(Side.Node, FinAck, Next);
+        Send(Side.Client, Rst, Wrong);
+        _cluster.Time.Pass(50);
 
         Send(Side.Client, Ack, Next, 10);
 

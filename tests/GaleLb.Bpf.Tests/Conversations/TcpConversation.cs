@@ -30,14 +30,14 @@ internal sealed class TcpConversation : Conversation
     private readonly long _confirmedMs;
     private readonly long _begunMs;
     private Doubt? _doubt;
-    private long _settledMs, _crossings;
+    private long _settledMs, _crossings, _firstAfterMoveMs;
     private bool _isExcused, _isDisconnected, _mayLinger, _mayHaveResumed, _hadStray, _hasFinInDoubt;
     private long? _strayFinMs, _earlyResetMs;
 
     public TcpConversation(Cluster cluster, Random random, IPEndPoint client)
         : base(cluster, random, client)
     {
-        _begunMs = Time.NowMs;
+        _begunMs = _firstAfterMoveMs = Time.NowMs;
         uint[] first = [AnyNumber(), AnyNumber()];
         bool hasCookie = random.Next(3) == 0, isRefused = random.Next(4) == 0;
         Segment syn = new(PacketBuilder.Syn, first[0] - 1);
@@ -201,14 +201,21 @@ internal sealed class TcpConversation : Conversation
         _hasFinInDoubt |= segment.Has(PacketBuilder.Fin) && !IsSettledAfterStray;
         if (_doubt is { } doubt && !segment.Has(PacketBuilder.Rst) && doubt.IsRemovedBy(side, Time.NowMs))
         {
-            // Only the replica that has seen a FIN knows its number.
-            _isExcused |= _strayFinMs is not null && Cluster.MovedMs >= doubt.SinceMs;
-            (_doubt, _settledMs) = (null, Time.NowMs + ReportMs);
+            // Only the replica that has seen a FIN knows its number, and it may need a report of the other one first.
+            foreach (int delayMs in (int[])[0, ReportMs - 1])
+                Time.After(delayMs, () => _isExcused |= _strayFinMs is not null && Cluster.MovedMs >= doubt.SinceMs);
+            // The first report of a half-closed connection takes no reset back at the former holder.
+            bool needsPass = _hasFinInDoubt && Cluster.MovedMs >= doubt.SinceMs;
+            (_doubt, _settledMs) = (null, Math.Max(_settledMs, Time.NowMs + ReportMs + (needsPass ? CopyStream.PassMs : 0)));
         }
 
         long crossing = ++_crossings;
+        // A replica reports the first segment that it sees of a young copy.
+        if (side == Side.Node && Cluster.MovedMs > _firstAfterMoveMs)
+            _firstAfterMoveMs = Time.NowMs;
+        bool isReporting = _firstAfterMoveMs > _begunMs && Time.NowMs - _firstAfterMoveMs < ReportMs;
         if (!_isDisconnected && _ends.Any(end => end.IsClosed))
-            ExpectEnd(_route, () => crossing == _crossings && HasEndedInSight(), mayCross: _mayHaveResumed || !IsSettledAfterStray);
+            ExpectEnd(_route, () => crossing == _crossings && HasEndedInSight(), _mayHaveResumed || !IsSettledAfterStray || isReporting);
     }
 
     private bool HasEndedInSight()
