@@ -38,6 +38,19 @@ internal static class Announcement
         return Neighbour(SolicitationType, target, from.GetAddressBytes(), SolicitedGroup(address).GetAddressBytes(), mac.ToBytes());
     }
 
+    /// <summary>Asks only the machine that is known to have an address (RFC 1122, section 2.3.2.1, and RFC 4861, section 7.3.1).</summary>
+    /// <param name="size">The least size of the frame without its Ethernet header. Receivers ignore the zeros after the packet.</param>
+    public static byte[] Poll(IPAddress address, MacAddress at, IPAddress from, MacAddress mac, int size)
+    {
+        byte[] target = address.GetAddressBytes();
+        byte[] frame = address.AddressFamily == AddressFamily.InterNetwork
+            ? Arp(target, from.GetAddressBytes(), mac.ToBytes())
+            : Neighbour(SolicitationType, target, from.GetAddressBytes(), target, mac.ToBytes());
+        at.ToBytes().CopyTo(frame, 0);
+        Array.Resize(ref frame, Math.Max(frame.Length, EthernetSize + size));
+        return frame;
+    }
+
     /// <summary>Returns the multicast group to which solicitations for an IPv6 address go (RFC 4291, section 2.7.1).</summary>
     public static IPAddress SolicitedGroup(IPAddress address) =>
         new([.. IPAddress.Parse("ff02::1:ff00:0").GetAddressBytes()[..13], .. address.GetAddressBytes()[13..]]);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Probes;
 
@@ -15,8 +16,15 @@ internal sealed class PublicObserver(
     /// <summary>The most gateways, and the most replicas, that are asked on one interface and in one IP version.</summary>
     private const int NeighboursMax = 4;
 
-    /// <summary>How long to wait after the question, and after its repetition.</summary>
-    private static readonly int[] AnswerWaitsMs = [100, 900];
+    /// <summary>Clients behind a router send no larger packets, also where the public network has jumbo frames.</summary>
+    private const uint ClientMtu = 1500;
+
+    /// <summary>How long to wait after a question that measures, after another one, and at last for those that are still open.</summary>
+    private static readonly TimeSpan MeasureWait = TimeSpan.FromMilliseconds(40), AnswerWait = TimeSpan.FromMilliseconds(100),
+        LastWait = TimeSpan.FromMilliseconds(800);
+
+    /// <summary>The MAC addresses from which the gateways have last answered; zero if they have not. It needs the sockets' lock.</summary>
+    private Dictionary<(string Interface, IPAddress Gateway), MacAddress> _gateways = [];
 
     public ImmutableArray<IPAddress> HeldAddresses => leased.Held;
 
@@ -49,7 +57,7 @@ internal sealed class PublicObserver(
             network.AddressesOf(link.Ifindex).Where(a => a.IsGlobal).GroupBy(a => a.Address.AddressFamily);
         IEnumerable<IPAddress> ReplicasIn(ImmutableArray<IPNetwork> subnets) =>
             replicas.Where(replica => subnets.Any(subnet => subnet.Contains(replica)));
-        return
+        ImmutableArray<PublicNeighbours> all =
         [
             .. from link in links
                from own in AddressesByFamily(link)
@@ -59,6 +67,13 @@ internal sealed class PublicObserver(
                    link.Name, own.MaxBy(a => routers.Any(a.HasInSubnet))!.Address, subnets, routers,
                    Some(ReplicasIn(subnets), own.Key)),
         ];
+        lock (sockets.Gate)
+        {
+            _gateways = all.SelectMany(link => link.Gateways, (link, gateway) => (link.Interface, gateway)).Distinct()
+                .ToDictionary(key => key, key => _gateways.GetValueOrDefault(key));
+        }
+
+        return all;
 
         IPAddress[] DefaultGateways(Link link, AddressFamily family) =>
         [
@@ -74,15 +89,32 @@ internal sealed class PublicObserver(
     public async Task<IReadOnlySet<NeighbourQuestion>> AskAsync(IReadOnlyCollection<NeighbourQuestion> questions)
     {
         _ = ReadAnswers(); // These are older than the questions.
-        HashSet<NeighbourQuestion> answered = [];
-        foreach (int waitMs in AnswerWaitsMs.TakeWhile(_ => !answered.IsSupersetOf(questions)))
+        List<NeighbourQuestion> open = [];
+        // The other questions come last, so that a gateway which limits its answers treats the measures of all replicas alike.
+        foreach (IGrouping<int, NeighbourQuestion> wave in questions.GroupBy(one => one.Number).OrderBy(wave => (wave.Key == 0, wave.Key)))
         {
-            answered.UnionWith(questions.Except(answered).ToList().FindAll(question => !TrySend(question)));
-            await Task.Delay(TimeSpan.FromMilliseconds(waitMs), setup.Time);
-            answered.UnionWith(ReadAnswers());
+            open.AddRange(wave.Where(TrySend));
+            await CloseAnsweredAsync(open, wave.Key == 0 ? AnswerWait : MeasureWait);
         }
 
-        return answered;
+        if (open.Count > 0)
+        {
+            open.RemoveAll(question => question.Number == 0 && !TrySend(question));
+            await CloseAnsweredAsync(open, LastWait);
+        }
+
+        return questions.Except(open).ToHashSet();
+    }
+
+    /// <summary>An answer does not name its question, so it counts for the latest one that fits.</summary>
+    private async Task CloseAnsweredAsync(List<NeighbourQuestion> open, TimeSpan wait)
+    {
+        await Task.Delay(wait, setup.Time);
+        foreach (NeighbourQuestion answer in ReadAnswers())
+        {
+            if (open.FindLastIndex(question => question with { Number = 0, IsLarge = false } == answer) is >= 0 and int index)
+                open.RemoveAt(index);
+        }
     }
 
     private bool TrySend(NeighbourQuestion question)
@@ -92,18 +124,38 @@ internal sealed class PublicObserver(
             if (state.IsDisposed || leased.Moving?.MayClaim(question.From) == false)
                 return false;
             (NeighbourSocket socket, Link link) = sockets.Neighbours[question.Interface];
-            socket.Sender.Offer(Announcement.Question(question.Target, question.From, link.Mac));
+            byte[] frame = Announcement.Question(question.Target, question.From, link.Mac);
+            if (question.Number > 0)
+            {
+                MacAddress gateway = _gateways.GetValueOrDefault((question.Interface, question.Target));
+                if (gateway.IsZero)
+                    return true;
+                frame = Announcement.Poll(question.Target, gateway, question.From, link.Mac, question.IsLarge ? SizeFor(link) : 0);
+            }
+
+            socket.Sender.Offer(frame);
             return true;
         }
     }
 
-    private NeighbourQuestion[] ReadAnswers()
+    private static int SizeFor(Link link) => (int)Math.Min(link.Mtu, ClientMtu);
+
+    private List<NeighbourQuestion> ReadAnswers()
     {
+        List<NeighbourQuestion> answers = [];
         lock (sockets.Gate)
         {
-            return state.IsDisposed
-                ? []
-                : [.. sockets.Neighbours.SelectMany(s => s.Value.Socket.Read(), (s, c) => new NeighbourQuestion(s.Key, c.To, c.Address))];
+            foreach ((string name, (NeighbourSocket socket, _)) in state.IsDisposed ? [] : sockets.Neighbours)
+            {
+                foreach ((IPAddress address, MacAddress by, IPAddress to) in socket.Read())
+                {
+                    answers.Add(new NeighbourQuestion(name, to, address));
+                    if (_gateways.ContainsKey((name, address)))
+                        _gateways[(name, address)] = by;
+                }
+            }
         }
+
+        return answers;
     }
 }

@@ -13,7 +13,17 @@ public sealed record PublicNeighbours(
 
 /// <summary>An ARP request or a neighbour solicitation.</summary>
 /// <param name="From">This replica's own address, or a service address for which it has a lease.</param>
-public readonly record struct NeighbourQuestion(string Interface, IPAddress From, IPAddress Target);
+public readonly record struct NeighbourQuestion(string Interface, IPAddress From, IPAddress Target)
+{
+    /// <summary>
+    /// From 1 on for questions that measure the link. Each is sent once, in the order of these numbers, and only to the MAC address from
+    /// which the target has last answered.
+    /// </summary>
+    public int Number { get; init; }
+
+    /// <summary>Whether its frame is padded to the size that the packets of clients can have.</summary>
+    public bool IsLarge { get; init; }
+}
 
 /// <summary>Finds out whether clients can reach this replica. For one caller at a time.</summary>
 public interface IPublicObserver

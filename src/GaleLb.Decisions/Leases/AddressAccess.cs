@@ -25,6 +25,12 @@ public readonly record struct AddressAccess
     /// <summary>Whether this replica has routes to the clients that others report as <see cref="Unrouted"/>.</summary>
     public bool HasRoutes { get; init; }
 
+    /// <inheritdoc cref="LinkMeasure.Loses"/>
+    public FrameSizes Loses { get; init; }
+
+    /// <inheritdoc cref="LinkMeasure.Carries"/>
+    public FrameSizes Carries { get; init; }
+
     /// <summary>Whether answers have a default route. It is reported only with BGP, for addresses with an L4 service.</summary>
     public bool HasDefaultRoute { get; init; }
 
@@ -34,7 +40,14 @@ public readonly record struct AddressAccess
     /// <summary>How long ago the last client came; null if none has since the replica's start.</summary>
     public TimeSpan? Idle { get; init; }
 
-    public bool IsImpaired => HearsOnly is not null || Unrouted is not null;
+    public bool IsImpaired => HearsOnly is not null || Unrouted is not null || Loses != FrameSizes.None;
 
     public bool Relieves(AddressAccess other) => Hears > other.HearsOnly || (HasRoutes && other.Unrouted is not null);
+
+    /// <summary>Whether this link is clearly better for one size of frames, and no worse for the other.</summary>
+    public bool CarriesMore(AddressAccess other) => (Carries & other.Loses) != FrameSizes.None && (Carries | other.Loses) == FrameSizes.All;
+
+    /// <summary>Less is required than by <see cref="CarriesMore"/>, so that a single lost frame reverses no decision.</summary>
+    public bool LosesLess(AddressAccess other) =>
+        this is { HearsOnly: null, Unrouted: null } && Loses != other.Loses && other.Loses.HasFlag(Loses);
 }

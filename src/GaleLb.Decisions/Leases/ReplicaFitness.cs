@@ -88,6 +88,10 @@ public sealed record ReplicaFitness(
     /// <summary>Whether routers seem not to know it. With graceful restart, they still send clients without a session.</summary>
     public bool IsUnannounced => LacksSession && !Addresses.Values.Any(address => address.Idle < TimeSpan.FromSeconds(3));
 
+    /// <summary>The sizes of frames that all its measured links lose.</summary>
+    public FrameSizes CommonLoss => Addresses.Values.Where(address => (address.Loses | address.Carries) != FrameSizes.None)
+        .Select(address => address.Loses).DefaultIfEmpty().Aggregate((one, other) => one & other);
+
     /// <summary>Whether it reaches no node of any service.</summary>
     public bool ReachesNothing => !Services.IsEmpty && Services.Values.All(s => s.IsUnreached);
 
@@ -95,7 +99,7 @@ public sealed record ReplicaFitness(
     /// <param name="address">Null for all addresses.</param>
     public bool Replaces(ReplicaFitness holder, IEnumerable<string> services, IPAddress? address = null)
     {
-        if (!TakesAddresses || holder.HasBetterAccess(this, address))
+        if (!TakesAddresses || holder.Keeps(this, services, address))
             return false;
         bool isMoreCurrent = holder.IsOutdated && IsCurrent && TableIndex >= holder.TableIndex;
         bool hasAdvantage = isMoreCurrent || HasBetterAccess(holder, address) || services.Any(s => Of(s).Outdoes(holder.Of(s)));
@@ -108,9 +112,10 @@ public sealed record ReplicaFitness(
     /// </summary>
     public bool StillReplaces(ReplicaFitness holder, IEnumerable<string> services, IPAddress? address = null)
     {
-        if (!TakesAddresses || holder.HasBetterAccess(this, address))
+        if (!TakesAddresses || holder.Keeps(this, services, address))
             return false;
-        bool isBetterItself = (holder.IsOutdated && !IsOutdated) || HasBetterAccess(holder, address);
+        bool isBetterItself = (holder.IsOutdated && !IsOutdated)
+            || Compare(holder, address, static (own, theirs) => own.Relieves(theirs) || own.LosesLess(theirs));
         bool hasAdvantage = isBetterItself || services.Any(s => holder.Services.ContainsKey(s) && !holder.Reaches(s) && Reaches(s));
         return hasAdvantage && services.All(s => HasNoNodes(s) || Reaches(s) || !holder.Reaches(s));
     }
@@ -131,12 +136,22 @@ public sealed record ReplicaFitness(
     /// <summary>Whether it reaches both the clients and a node of a service, whether it takes addresses now or not.</summary>
     public bool CanServe(string service) => Reaches(service) && !LacksSession && !Addresses.Values.Any(address => address.IsImpaired);
 
-    /// <summary>Whether clients of an address, or of any if it is null, can reach this replica and not the other one.</summary>
-    public bool HasBetterAccess(ReplicaFitness other, IPAddress? address) => address is null
-        ? other.Addresses.Keys.Any(each => HasBetterAccess(other, each))
-        : Addresses.GetValueOrDefault(address).Relieves(other.Addresses.GetValueOrDefault(address));
+    /// <summary>Whether clients of an address, or of any if it is null, reach this replica clearly better than the other one.</summary>
+    public bool HasBetterAccess(ReplicaFitness other, IPAddress? address) =>
+        Compare(other, address, static (own, theirs) => own.Relieves(theirs) || own.CarriesMore(theirs));
 
     public ServiceReach Of(string service) => Services.GetValueOrDefault(service);
+
+    /// <summary>Whether clients reach this holder so much better that it stays. A sound link is of no use without nodes.</summary>
+    private bool Keeps(ReplicaFitness other, IEnumerable<string> services, IPAddress? address) =>
+        Compare(other, address, static (own, theirs) => own.Relieves(theirs))
+        || (Compare(other, address, static (own, theirs) => own.LosesLess(theirs)) && !services.Any(s => ReachesLess(other, s)));
+
+    private bool ReachesLess(ReplicaFitness other, string service) => !HasNoNodes(service) && !Reaches(service) && other.Reaches(service);
+
+    private bool Compare(ReplicaFitness other, IPAddress? address, Func<AddressAccess, AddressAccess, bool> isBetter) => address is null
+        ? other.Addresses.Keys.Any(each => Compare(other, each, isBetter))
+        : isBetter(Addresses.GetValueOrDefault(address), other.Addresses.GetValueOrDefault(address));
 
     /// <summary>A holder that still has nodes for such a service has an old table.</summary>
     private bool HasNoNodes(string service) => !IsOutdated && !Services.ContainsKey(service);

@@ -116,7 +116,11 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
             OutOfTouchSince = leftAt,
             Probes = probes,
             View = view,
-            Decision = ServingDecision.Starting with { MissesDaemon = isUnproven && Local.Session == BgpSession.NoDaemon },
+            Decision = ServingDecision.Starting with
+            {
+                MissesDaemon = isUnproven && Local.Session == BgpSession.NoDaemon,
+                CommonLoss = own.CommonLoss,
+            },
         };
 
         // The nodes of a UDP service may drop all TCP, also from one day to the next.

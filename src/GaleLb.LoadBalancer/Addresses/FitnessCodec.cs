@@ -94,6 +94,8 @@ internal static class FitnessCodec
             HasRoutes = access.HasRoutes,
             DefaultRoute = access.HasDefaultRoute,
             Strays = access.HasStrays,
+            Loses = (uint)access.Loses,
+            Carries = (uint)access.Carries,
         };
         if (access.HearsOnly is { } heard)
             message.HearsOnly = (uint)heard;
@@ -110,6 +112,8 @@ internal static class FitnessCodec
         HasRoutes = access.HasRoutes,
         HasDefaultRoute = access.DefaultRoute,
         HasStrays = access.Strays,
+        Loses = (FrameSizes)access.Loses & FrameSizes.All,
+        Carries = (FrameSizes)access.Carries & FrameSizes.All,
         Idle = access.HasIdleSeconds ? TimeSpan.FromSeconds(access.IdleSeconds) : null,
     };
 

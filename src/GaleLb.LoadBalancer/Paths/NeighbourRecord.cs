@@ -20,6 +20,9 @@ internal sealed class NeighbourRecord(PublicNeighbours neighbours)
     private HashSet<IPAddress> _known = [];
     private int _roundsInVain;
 
+    /// <summary>The gateway that has answered last, however long ago.</summary>
+    private IPAddress? _measured;
+
     public PublicNeighbours Neighbours { get; set; } = neighbours;
 
     /// <inheritdoc cref="AddressAccess.HearsOnly"/>
@@ -37,6 +40,8 @@ internal sealed class NeighbourRecord(PublicNeighbours neighbours)
     /// <summary>A gateway that has answered in the last round; null if none has.</summary>
     public IPAddress? Gateway { get; private set; }
 
+    public LinkMeasure Measure { get; private set; }
+
     private Neighbourhood Lately => _heard.Take(RoundsToRecover).DefaultIfEmpty().Max();
 
     /// <summary>Returns the questions of the next round.</summary>
@@ -46,12 +51,19 @@ internal sealed class NeighbourRecord(PublicNeighbours neighbours)
         if (_roundsInVain > RoundsToBackOff && _roundsInVain % RoundsPerQuestion != 0)
             return [];
         IPAddress[] targets = Neighbours.Gateways.Contains(Gateway!) ? [Gateway!] : [.. Neighbours.Gateways, .. Neighbours.Replicas];
-        return Array.ConvertAll(targets, QuestionFor);
+        return [.. targets.Select(QuestionFor), .. AskForMeasure()];
     }
 
     public void Take(IReadOnlySet<NeighbourQuestion> answered)
     {
+        NeighbourQuestion[] asked = [.. AskForMeasure()], missed = Array.FindAll(asked, question => !answered.Contains(question));
+        if (asked.Length > 0)
+            Measure = Measure.After(missed.Count(question => !question.IsLarge), missed.Any(question => question.IsLarge));
+        else
+            Measure = Measure.Restart();
+        bool wasSilent = HearsOnly is not null;
         Gateway = Neighbours.Gateways.FirstOrDefault(Answers);
+        _measured = Gateway ?? _measured;
         _known = [.. Neighbours.Gateways.Concat(Neighbours.Replicas).Where(one => _known.Contains(one) || Answers(one))];
         _heard = [.. _heard.Prepend(Among(Answers)).Take(RoundsToOffer)];
         Neighbourhood possible = Among(static _ => true), best = _heard.Take(RoundsToFail).Max();
@@ -61,9 +73,16 @@ internal sealed class NeighbourRecord(PublicNeighbours neighbours)
             HearsOnly = null;
         else if (_heard.Length >= RoundsToFail && best < possible)
             HearsOnly = best;
+        if (wasSilent && HearsOnly is null && missed.Length == 0)
+            Measure = Measure.Restart();
 
-        bool Answers(IPAddress neighbour) => answered.Contains(QuestionFor(neighbour));
+        bool Answers(IPAddress neighbour) =>
+            answered.Contains(QuestionFor(neighbour)) || (missed.Length < asked.Length && neighbour.Equals(asked[0].Target));
     }
+
+    private IEnumerable<NeighbourQuestion> AskForMeasure() => Neighbours.Gateways.Contains(_measured!)
+        ? Enumerable.Range(1, LinkMeasure.SmallPerRound + 1).Select(n => QuestionFor(_measured!) with { Number = n, IsLarge = n == 1 })
+        : [];
 
     private NeighbourQuestion QuestionFor(IPAddress neighbour) => new(Neighbours.Interface, Neighbours.Own, neighbour);
 

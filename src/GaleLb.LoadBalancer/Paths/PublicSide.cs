@@ -14,21 +14,24 @@ namespace GaleLb.LoadBalancer.Paths;
 /// <summary>Finds out whether the clients of each service address can reach this replica, and get its answers.</summary>
 internal sealed class PublicSide(IPublicObserver observer, AddressFailover failover, MemberId self)
 {
-    /// <summary>Service addresses from which one round asks the gateway.</summary>
-    private const int AddressQuestionsMax = 8;
+    /// <summary>Service addresses from which one round asks. Some switches close a port above 15 ARP packets a second.</summary>
+    private const int AddressQuestionsMax = 4;
 
     /// <summary>Handshakes in a row that nodes have answered in vain, after which a lost default route counts.</summary>
     private const int UnfinishedMin = 5;
 
     private static readonly TimeSpan NeighboursPause = TimeSpan.FromSeconds(9);
 
-    /// <summary>A client that has succeeded within this time outweighs the silence of all neighbours.</summary>
+    /// <summary>A client that has succeeded through a gateway within this time outweighs the silence of all neighbours.</summary>
     private static readonly TimeSpan RefutesFor = TimeSpan.FromSeconds(5);
 
     private Dictionary<(string Interface, IPAddress Own), NeighbourRecord> _links = [];
     private Dictionary<IPAddress, PublicAddress> _addresses = [];
     private Dictionary<ServiceId, ulong> _datagrams = [];
     private TimeSpan? _neighboursAt;
+
+    /// <summary>The addresses whose connections a move would end.</summary>
+    private HashSet<IPAddress> _pinned = [];
 
     /// <inheritdoc cref="ReplicaFitness.Addresses"/>
     public ImmutableSortedDictionary<IPAddress, AddressAccess> Access { get; private set; } = ReplicaFitness.Unknown.Addresses;
@@ -39,6 +42,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
     {
         _addresses = table.Services.Select(row => row.Address).OfType<IPAddress>().Distinct()
             .ToDictionary(address => address, address => _addresses.GetValueOrDefault(address) ?? new PublicAddress());
+        _pinned = round.State.Addresses.Values.Any(assigned => assigned.IsSource) ? [] : [.. AddressesWithL4(table)];
         NoteClients(round, table, handshakes);
         NoteDatagrams(table, round.Now);
         if (failover != AddressFailover.None)
@@ -51,7 +55,12 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         Access = _addresses
             .Select(a => KeyValuePair.Create(a.Key, Judge(a.Key, a.Value, round) with { HasDefaultRoute = routed.Contains(a.Key) }))
             .Where(a => a.Value != default).ToImmutableSortedDictionary(IpKey.Order);
-        Findings = [.. _addresses.SelectMany(address => Describe(address.Key, address.Value, round)).Distinct()];
+        // The addresses of one link can differ in their clients.
+        Findings =
+        [
+            .. _addresses.SelectMany(address => Describe(address.Key, address.Value, round))
+                .OrderByDescending(finding => finding.Severity).DistinctBy(finding => finding with { Severity = default }),
+        ];
     }
 
     private static IEnumerable<IPAddress> AddressesWithL4(ForwardingTable table) =>
@@ -62,12 +71,21 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
 
     private void NoteClients(PathRound round, ForwardingTable table, ImmutableArray<PathHandshakes> handshakes)
     {
-        foreach ((IPAddress address, PathHandshakes path) in handshakes.Join(
-            table.Services.Where(row => row.Address is not null), path => path.Service, row => row.Id, (path, row) => (row.Address!, path)))
+        (ServiceRow Row, PathHandshakes Path)[] all =
+        [
+            .. from path in handshakes
+               join row in table.Services on path.Service equals row.Id
+               where row.Address is not null
+               select (row, path),
+        ];
+        var byAddress = all.Where(one => one.Row.Protocol == Protocol.Tcp && one.Path.Node != PathHandshakes.Fenced)
+            .ToLookup(one => one.Row.Address!, one => (new ClientPath(one.Row.Name, one.Row.Address, ""), one.Path));
+        IPNetwork[] subnets = [.. _links.Values.SelectMany(link => link.Neighbours.Subnets)];
+        foreach ((IPAddress address, PublicAddress known) in _addresses)
+            known.NoteClients(byAddress[address], subnets, round.Now);
+        foreach ((IPAddress address, PathHandshakes path) in all.Select(one => (one.Row.Address!, one.Path)))
         {
             PublicAddress known = _addresses[address];
-            if (path.Counts.Completed > 0)
-                known.SucceededAt = round.Now;
             if (path.Node != PathHandshakes.Fenced)
                 known.ClientAt = round.Now;
             else if (round.State.Addresses.GetValueOrDefault(IpKey.Of(address)) is { } assigned && assigned.Holder != self)
@@ -91,7 +109,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
     {
         foreach ((IPAddress address, PublicAddress known) in _addresses)
         {
-            if (known.SucceededAt == round.Now || known.HadDefaultRoute is null)
+            if (known.ClientAt == round.Now || known.HadDefaultRoute is null)
                 known.HadDefaultRoute = known.HadDefaultRoute == true || HasDefaultRoute(address);
             bool isKept = known.Unrouted is { Client: var client } && !observer.HasRoute(address, client);
             if (OfOthers(address, round).Any(other => other.HasRoutes))
@@ -100,7 +118,9 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
                 known.Unrouted = null;
         }
 
-        foreach ((ClientPath path, PathTraffic traffic) in round.Traffic.Addresses)
+        var routed = _addresses.Values.Where(known => !known.Routed.Traffic.IsIdle).Select(one => (one.Routed.Path, one.Routed.Traffic));
+        var datagrams = round.Traffic.Addresses.Where(address => address.Value.IsUdp).Select(address => (address.Key, address.Value));
+        foreach ((ClientPath path, PathTraffic traffic) in routed.Concat(datagrams))
         {
             if (path.Address is not { } address || _addresses.GetValueOrDefault(address) is not { } known)
                 continue;
@@ -131,6 +151,8 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         HashSet<IPAddress> held = failover == AddressFailover.Arp ? [.. observer.HeldAddresses] : [];
         foreach ((IPAddress address, PublicAddress known) in _addresses)
         {
+            if (failover == AddressFailover.Arp)
+                known.CarriedElsewhere |= OfOthers(address, round).Select(other => other.Carries).DefaultIfEmpty().Max();
             if (!held.Contains(address))
                 known.NoteAbsence();
             else if (OfOthers(address, round).Any(other => other.HasStrays))
@@ -182,14 +204,30 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         ];
     }
 
+    /// <summary>With BGP, each replica may have another router, so that only its own past shows what a link should do.</summary>
+    private (Neighbourhood? HearsOnly, FrameSizes Loses) FindFaults(PublicAddress known, NeighbourRecord[] links, PathRound round)
+    {
+        if (links.All(link => link.HearsOnly is not null && (link.HasHeardMore || failover == AddressFailover.Arp)))
+            return (round.Now - known.SucceededAt < RefutesFor ? null : links.Max(link => link.HearsOnly), FrameSizes.None);
+        FrameSizes lost = links.Aggregate(FrameSizes.All, (sizes, link) => sizes & link.Measure.Loses);
+        FrameSizes expected = links.Max(link => link.Measure.HasCarried) | known.CarriedElsewhere;
+        return (null, (lost & expected) == FrameSizes.None ? FrameSizes.None : lost);
+    }
+
+    /// <summary>Whether the gateway may only limit its answers. Handshakes are small, so they say nothing about large frames.</summary>
+    private static bool IsUnnoticed(FrameSizes loses, PublicAddress known) => loses.HasFlag(FrameSizes.Small) && known.AreClientsSteady;
+
     private AddressAccess Judge(IPAddress address, PublicAddress known, PathRound round)
     {
         NeighbourRecord[] links = LinksOf(address);
-        // With BGP, each replica may have another router, so that only its own past counts.
-        bool isSilent = links.All(link => link.HearsOnly is not null && (link.HasHeardMore || failover == AddressFailover.Arp));
+        (Neighbourhood? hearsOnly, FrameSizes loses) = FindFaults(known, links, round);
+        // A move that ends connections needs most clients to fail.
+        bool isPinned = _pinned.Contains(address), mostSucceed = known.AreMostClientsNear && round.Now - known.AnySucceededAt < RefutesFor;
         AddressAccess own = new()
         {
-            HearsOnly = isSilent && !(round.Now - known.SucceededAt < RefutesFor) ? links.Max(link => link.HearsOnly) : null,
+            HearsOnly = isPinned && mostSucceed ? null : hearsOnly,
+            Loses = isPinned && IsUnnoticed(loses, known) ? FrameSizes.None : loses,
+            Carries = known.Unrouted is null && links.Length > 0 ? links.Min(link => link.Measure.Carries) : FrameSizes.None,
             Unrouted = known.Unrouted?.Client,
             HasStrays = known.HasStrays(round.Now),
             Idle = round.Now - known.ClientAt,
@@ -200,7 +238,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
             return own;
         IPAddress[] clients = [.. faults.Select(fault => fault.Unrouted).OfType<IPAddress>()];
         bool hearsEnough = own.HearsOnly is null || faults.All(fault => fault.HearsOnly <= own.HearsOnly);
-        Neighbourhood steadiest = links.Select(link => link.Steady).DefaultIfEmpty().Max();
+        Neighbourhood steadiest = links.Where(link => !link.Measure.IsWeak).Select(link => link.Steady).DefaultIfEmpty().Max();
         return own with
         {
             Hears = steadiest,
@@ -211,16 +249,26 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
     private IEnumerable<Finding> Describe(IPAddress address, PublicAddress known, PathRound round)
     {
         AddressAccess access = Access.GetValueOrDefault(address);
-        bool worksElsewhere = OfOthers(address, round).Any(other => other.Hears > access.HearsOnly);
-        foreach (NeighbourRecord link in access.HearsOnly is null ? [] : LinksOf(address))
+        NeighbourRecord[] links = LinksOf(address);
+        (Neighbourhood? hearsOnly, FrameSizes loses) = FindFaults(known, links, round);
+        Severity ofGateway = known.AreAllClientsNear && round.Now - known.AnySucceededAt < RefutesFor ? Severity.Risk : Severity.Outage;
+        foreach (NeighbourRecord link in loses == FrameSizes.None ? [] : links)
+        {
+            bool hasClients = round.Now - known.ClientAt < 3 * NeighboursPause && !IsUnnoticed(loses, known);
+            yield return DescribeLoss(link, loses) with { Severity = hasClients ? Severity.Outage : Severity.Risk };
+        }
+
+        bool worksElsewhere = OfOthers(address, round).Any(other => other.Hears > hearsOnly);
+        foreach (NeighbourRecord link in hearsOnly is null ? [] : links)
         {
             // Without a gateway, the other replicas may just be switched off.
             bool mayBeAlone = link.Neighbours.Gateways.IsEmpty && !round.Others.Any(o => o.Addresses.GetValueOrDefault(address).IsImpaired);
             if (worksElsewhere || (link.HasHeardMore && !mayBeAlone))
-                yield return DescribeSilence(link) with { Subject = link.Neighbours.Interface };
+                yield return DescribeSilence(link) with { Subject = link.Neighbours.Interface, Severity = ofGateway };
         }
 
-        if (known.Unrouted is var (client, path) && round.Now - known.RoutedElsewhereAt < NeighboursPause)
+        bool hasLostRoute = known.HadDefaultRoute == true && known.Routed.Traffic.HasFailed;
+        if (known.Unrouted is var (client, path) && (hasLostRoute || round.Now - known.RoutedElsewhereAt < NeighboursPause))
         {
             string route = client.Equals(IPublicObserver.Elsewhere(client.AddressFamily)) ? "default route" : $"route to {client}";
             yield return TrafficDiagnosis.DescribeUnsent(path, $"this machine has no {route}");
@@ -232,7 +280,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
                 FindingCode.AddressFiltered,
                 "the gateway answers this replica's own address, but not the service address; allow that address in the port security "
                 + "or anti-spoofing filter of the switch or hypervisor, and remove static neighbour entries for it")
-            { Subject = $"{address}" };
+            { Subject = $"{address}", Severity = ofGateway };
         }
 
         if (access.HasStrays)
@@ -244,6 +292,15 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
             { Subject = $"{address}", IsOfCluster = true };
         }
     }
+
+    private static Finding DescribeLoss(NeighbourRecord link, FrameSizes loses) => new(
+        FindingCode.PublicLinkLossy,
+        loses.HasFlag(FrameSizes.Small)
+            ? $"the gateway answers less than two thirds of the questions of {link.Neighbours.Own}, so the link loses frames or keeps "
+                + "failing; check the cable, the ports of a bond, and the error counters of the switch port"
+            : $"the gateway answers small frames of {link.Neighbours.Own}, but none of the full size; check the MTU of the switch port, "
+                + "and of VLANs and tunnels on the way")
+    { Subject = link.Neighbours.Interface };
 
     private static Finding DescribeSilence(NeighbourRecord link) => new(
         FindingCode.PublicSideSilent,

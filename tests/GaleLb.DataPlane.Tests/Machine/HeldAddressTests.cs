@@ -120,6 +120,27 @@ public sealed class HeldAddressTests
     }
 
     [RootFact]
+    public void Questions_ThatMeasure_ShowWhetherLargeFramesReachTheGateway()
+    {
+        using SharedLab lab = new();
+        lab.Start();
+        lab.Machine.Ip($"route replace default via {Lab.ClientOne}", $"route replace default via {Lab.ClientOneSix}");
+        NeighbourQuestion[] plain = [];
+        Wait.Until(() => (plain = [.. lab.Machine.Do(lab.Plane.Public.ReadNeighbours).SelectMany(ToGateways)]).Length == 2, "it has both");
+        NeighbourQuestion[] large = [.. plain.Select(one => one with { Number = 1, IsLarge = true })];
+        NeighbourQuestion[] small = [.. plain.SelectMany(one => new[] { one with { Number = 2 }, one with { Number = 3 } }), .. plain];
+
+        Wait.Until(() => Ask().SetEquals([.. large, .. small]), "the gateway answers all questions");
+        lab.Lab.Client.Ip("link set eth0 mtu 1400");
+        Wait.Until(() => Ask().SetEquals(small), "it answers only the small ones");
+
+        IReadOnlySet<NeighbourQuestion> Ask() => lab.Plane.Public.AskAsync([.. large, .. small]).GetAwaiter().GetResult();
+
+        static IEnumerable<NeighbourQuestion> ToGateways(PublicNeighbours link) =>
+            link.Gateways.Select(gateway => new NeighbourQuestion(link.Interface, link.Own, gateway));
+    }
+
+    [RootFact]
     public void FiltersAndRoutes_RemovedByAnotherProgram_ReturnAndEndWithTheStop()
     {
         using SharedLab lab = new();

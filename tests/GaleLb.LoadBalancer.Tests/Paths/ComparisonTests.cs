@@ -1,5 +1,6 @@
 using GaleLb.Configuration.Options;
 using GaleLb.Decisions.Leases;
+using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Paths;
 using static GaleLb.DataPlane.Probes.ProbeAnswer;
 using static GaleLb.LoadBalancer.Tests.Paths.WatchedPaths;
@@ -30,6 +31,8 @@ public sealed class ComparisonTests : IAsyncLifetime
     [InlineData("vlan", 10, "public_side_silent")]
     [InlineData("gateway", 10, "public_side_silent")]
     [InlineData("route", 6, "no_route_to_client")]
+    [InlineData("loss", 18, "public_link_lossy")]
+    [InlineData("mtu", 18, "public_link_lossy")]
     public async Task Address_OfAHolderWithAFault_StaysAwayUntilItsRepair(string fault, int seconds, string code)
     {
         await RunAsync(12);
@@ -92,6 +95,82 @@ public sealed class ComparisonTests : IAsyncLifetime
 
         Moves.Should().Be(moves);
         Holder.Monitor.Findings.Any(finding => finding.Message.Contains("no default route", StringComparison.Ordinal)).Should().Be(moves);
+    }
+
+    [Theory]
+    [InlineData("gateway", "public_side_silent")]
+    [InlineData("route", "no_route_to_client")]
+    public async Task Address_WhoseOnlySuccessesAreInItsSubnet_Leaves(string fault, string code)
+    {
+        Holder.Clients = _ => Succeeding;
+        await RunAsync(12);
+
+        Break(Holder, fault);
+        Holder.Client = Peer;
+        int arriving = fault == "route" ? 5 : 1;
+        Holder.Clients = node => node == 1 ? new(Begun: arriving, Answered: arriving, Completed: 1) : default;
+        await RunAsync(14);
+
+        Moves.Should().BeTrue();
+        Holder.Found.Should().Equal(code);
+    }
+
+    /// <summary>These replicas have no source addresses, so a move ends connections.</summary>
+    [Theory]
+    [InlineData("gateway", true)]
+    [InlineData("loss", false)]
+    public async Task Address_WhoseClientsDoNotNoticeAFault_StaysWithARisk(string fault, bool areNear)
+    {
+        (Holder.Client, Holder.Clients) = (areNear ? Peer : Holder.Client, _ => Succeeding);
+        await RunAsync(24);
+
+        Break(Holder, fault);
+
+        (await RunAsync(60)).Should().Equal(false);
+        Holder.Monitor.Findings.Select(finding => finding.Severity).Should().Equal(Severity.Risk);
+    }
+
+    [Theory]
+    [InlineData("loss")]
+    [InlineData("mtu")]
+    public async Task Gateway_ThatNeverAnswersSomeQuestionsOfAnyReplica_IsNoFault(string fault)
+    {
+        Break(Holder, fault);
+        Break(Standby, fault);
+
+        (await RunAsync(60)).Should().Equal(false);
+        (Holder.Fitness.IsImpaired, Holder.Found.Any()).Should().Be((false, false));
+    }
+
+    [Theory]
+    [InlineData("loss")]
+    [InlineData("mtu")]
+    public async Task Routes_OfALossyReplica_ReturnOnlyWhenTheOtherIsNoBetter(string fault)
+    {
+        await RunAsync(24);
+        Break(Holder, fault);
+        await RunAsync(20);
+
+        Break(Standby, "vlan");
+        await RunAsync(2);
+        Standby.Fitness.StillReplaces(Holder.Fitness, ["web"], Address).Should().BeTrue();
+
+        await RunAsync(10);
+        Standby.Fitness.StillReplaces(Holder.Fitness, ["web"], Address).Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Address_OfAHolderWithoutNodes_AlsoGoesToAReplicaWithALossyLink()
+    {
+        await RunAsync(24);
+        Break(Standby, "loss");
+        await RunAsync(20);
+
+        Break(Holder, "nodes");
+        await RunAsync(30);
+
+        Moves.Should().BeTrue();
+        Holder.Fitness.Replaces(Standby.Fitness, ["web"], Address).Should().BeFalse();
     }
 
     [Fact]
@@ -245,7 +324,13 @@ public sealed class ComparisonTests : IAsyncLifetime
     private static void Break(WatchedPaths replica, string fault)
     {
         replica.Answers = probe => fault == "nodes" || (fault == "source" && probe.Source is not null) ? Silent : Accepted;
-        replica.Hears = question => fault != "vlan" && (fault != "gateway" || question.Target.Equals(Peer));
+        replica.Hears = question => fault switch
+        {
+            "gateway" => question.Target.Equals(Peer),
+            "loss" => question.Number < 3,
+            "mtu" => !question.IsLarge,
+            _ => fault != "vlan",
+        };
         replica.Obstacle = fault == "route" ? "no route" : null;
     }
 

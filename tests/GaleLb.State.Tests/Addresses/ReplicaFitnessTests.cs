@@ -24,6 +24,7 @@ public sealed class ReplicaFitnessTests
     private readonly AddressLeases _leases;
     private readonly Dictionary<MemberId, ReplicaFitness> _fitness = Voters.ToDictionary(v => v, _ => Good);
     private readonly Dictionary<MemberId, HeldAddresses> _replicas = Voters.ToDictionary(v => v, v => new HeldAddresses(v, v.Value));
+    private FrameSizes _lossOfOne;
     private TimeSpan _now = TimeSpan.FromSeconds(100);
 
     public ReplicaFitnessTests()
@@ -117,18 +118,41 @@ public sealed class ReplicaFitnessTests
     public void Replaces_AnyTwoReplicas_NeverHoldsForBoth()
     {
         ServiceReach[] reaches = [All, Some, Doubt, None];
+        AddressAccess[] links =
+        [
+            default, new() { Carries = FrameSizes.All, Hears = Neighbourhood.Gateway }, new() { HearsOnly = Neighbourhood.Nobody },
+            new() { Loses = FrameSizes.Small, Hears = Neighbourhood.Gateway }, new() { Loses = FrameSizes.All },
+            new() { Loses = FrameSizes.Large, Carries = FrameSizes.Small },
+        ];
         ReplicaFitness[] all =
         [
             .. from web in reaches
                from db in reaches
                from disk in Enumerable.Range(0, 3)
-               select With(web, db) with { IsCurrent = disk == 0, IsOutdated = disk == 2 },
+               from access in web == db && web != Some ? links : [default]
+               select With(web, db) with { IsCurrent = disk == 0, IsOutdated = disk == 2, Addresses = Good.Addresses.Add(Vip, access) },
         ];
 
         (from one in all from other in all where Yields(one, other) && Yields(other, one) select (one, other)).Should().BeEmpty();
 
         static bool Yields(ReplicaFitness holder, ReplicaFitness to) =>
             to.Replaces(holder, ["web", "db"]) || to.StillReplaces(holder, ["web", "db"]);
+    }
+
+    [Theory]
+    [InlineData(FrameSizes.None, FrameSizes.All, false)]
+    [InlineData(FrameSizes.Large, FrameSizes.All, true)]
+    [InlineData(FrameSizes.Large, FrameSizes.Small, false)]
+    public void Addresses_OfAHolderWithoutReports_LeaveOnlyForALossThatItsRequestsName(FrameSizes loses, FrameSizes carried, bool move)
+    {
+        _cluster.Apply(new SetSourceAddresses(One, [Source])).IsOk.Should().BeTrue();
+        Run(One, Two, Three);
+
+        (_fitness[One], _lossOfOne) = (ReplicaFitness.Unknown, loses);
+        _fitness[Two] = _fitness[Three] = Good with { Addresses = Good.Addresses.Add(Vip, new() { Carries = carried }) };
+        Run(One, Two, Three);
+
+        (HolderOf(Vip) != One, HolderOf(Source) != One).Should().Be((move, move));
     }
 
     [Fact]
@@ -409,7 +433,7 @@ public sealed class ReplicaFitnessTests
         {
             foreach (MemberId member in asking)
             {
-                LeaseRequest request = _replicas[member].Ask(true, Term, null);
+                LeaseRequest request = _replicas[member].Ask(true, Term, null) with { Loses = member == One ? _lossOfOne : default };
                 _replicas[member].Answered(request, _leases.Answer(Term, _cluster.State, request, _now)!, _now);
                 foreach (AssignAddress decided in _leases.Decide(_cluster.State, () => Members, _now))
                     _cluster.Apply(decided);

@@ -1,0 +1,87 @@
+using System.Numerics;
+
+namespace GaleLb.Decisions.Leases;
+
+/// <summary>The share of recent exchanges with a gateway that have worked, in small and in large frames. Each round adds some.</summary>
+/// <remarks>
+/// <see cref="Loses"/> and <see cref="Carries"/> are so far apart that chance almost never gives one to a replica and the other to a
+/// replica with the same losses. A loss also begins later and ends sooner than it keeps a link from <see cref="Carries"/>. So nothing
+/// moves when all links get a fault or recover from it.
+/// </remarks>
+public readonly record struct LinkMeasure
+{
+    /// <summary>The small exchanges of a round. It also has one large one.</summary>
+    public const int SmallPerRound = 3;
+
+    private const int Rounds = 10, Small = Rounds * SmallPerRound;
+
+    /// <summary>A loss begins with so many missed small exchanges, if the first of them is so many rounds old.</summary>
+    private const int LossMisses = 12, LastingRounds = 6;
+
+    /// <summary>The loss of large frames begins when so many rounds have at most one pass.</summary>
+    private const int LargeRounds = 8;
+
+    /// <summary>A loss ends when so many rounds have at most one miss. The silence of a gateway counts after as many.</summary>
+    private const int RecentRounds = 4;
+
+    /// <summary>The sizes of which the link has lastingly lost too many.</summary>
+    public FrameSizes Loses { get; private init; }
+
+    /// <summary>The sizes of which it has lost none in all rounds.</summary>
+    public FrameSizes Carries { get; private init; }
+
+    /// <summary>The sizes that it has ever carried. A gateway may never answer some questions.</summary>
+    public FrameSizes HasCarried { get; private init; }
+
+    /// <summary>Whether most recent exchanges have failed. Then only chance may tell this link from a silent one.</summary>
+    public bool IsWeak => HasCarried != FrameSizes.None
+        && 2 * Among(SmallMisses, RecentRounds * SmallPerRound) > RecentRounds * SmallPerRound;
+
+    /// <summary>One bit for each exchange, set if it has failed. The lowest is the newest.</summary>
+    private uint SmallMisses { get; init; }
+
+    private uint LargeMisses { get; init; }
+
+    private int Count { get; init; }
+
+    /// <summary>Forgets the exchanges so far, because the cause of their failures is gone.</summary>
+    public LinkMeasure Restart() => new() { HasCarried = HasCarried };
+
+    /// <param name="smallMisses">At most <see cref="SmallPerRound"/>.</param>
+    public LinkMeasure After(int smallMisses, bool missesLarge)
+    {
+        LinkMeasure next = this with
+        {
+            SmallMisses = Last((SmallMisses << SmallPerRound) | Last(uint.MaxValue, smallMisses), Small),
+            LargeMisses = Last((LargeMisses << 1) | (missesLarge ? 1u : 0), Rounds),
+            Count = Math.Min(Rounds, Count + 1),
+        };
+        FrameSizes carries = next.FindCarried();
+        FrameSizes loses = (next.LosesSmall() ? FrameSizes.Small : 0) | (next.LosesLarge() ? FrameSizes.Large : 0);
+        return next with { Loses = loses, Carries = carries, HasCarried = HasCarried | carries };
+    }
+
+    private static uint Last(uint bits, int count) => bits & ((1u << count) - 1);
+
+    private static int Among(uint bits, int count) => BitOperations.PopCount(Last(bits, count));
+
+    private bool LosesSmall()
+    {
+        if (Loses.HasFlag(FrameSizes.Small))
+            return Among(SmallMisses, RecentRounds * SmallPerRound) > 1;
+        bool lasts = Among(SmallMisses, SmallPerRound) > 0 && SmallMisses >> (LastingRounds * SmallPerRound) != 0;
+        return lasts && Among(SmallMisses, Small) >= LossMisses;
+    }
+
+    /// <summary>The size must be the cause, so most small exchanges must work.</summary>
+    private bool LosesLarge() => Loses.HasFlag(FrameSizes.Large)
+        ? Among(LargeMisses, RecentRounds) > 1
+        : Among(LargeMisses, LargeRounds) >= LargeRounds - 1 && Among(SmallMisses, Small) < LossMisses / 2;
+
+    private FrameSizes FindCarried()
+    {
+        if (Count < Rounds || SmallMisses != 0)
+            return FrameSizes.None;
+        return LargeMisses == 0 ? FrameSizes.All : FrameSizes.Small;
+    }
+}
