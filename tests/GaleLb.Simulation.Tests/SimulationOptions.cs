@@ -8,7 +8,7 @@ internal sealed record SimulationOptions
 {
     public const string Usage =
         "usage: sim [--seeds N] [--seed S] [--steps N] [--without KIND]... [--plant BUG] [--list-plants] [--prove-plants] [--trace]\n"
-        + "       sim --promise links|seeds [--only WORDS] [--seeds N] [--seed S] [--trace]";
+        + "       sim --promise links|poor|seeds [--only WORDS] [--seeds N] [--seed S] [--trace]";
 
     private const string Campaign = "./build.sh fuzz consensus tests the consensus engine and its disk.";
 
@@ -30,7 +30,7 @@ internal sealed record SimulationOptions
 
     public bool ProvePlants { get; init; }
 
-    /// <summary>The scenarios in which to check that clients are served: "links" or "seeds"; null to check leases instead.</summary>
+    /// <summary>The scenarios in which to check that clients are served: "links", "poor" or "seeds"; null to check leases.</summary>
     public string? Promise { get; init; }
 
     /// <summary>The words that the name of each such scenario must have, with slashes between them.</summary>
@@ -59,7 +59,7 @@ internal sealed record SimulationOptions
                 "--replicas" => Value() is "address" or "all"
                     ? options
                     : throw new FormatException($"{name} {args[i]}: address or all is expected. {Campaign}"),
-                "--promise" => options with { Promise = Value() is "links" or "seeds" ? args[i] : throw NoPromise(args[i]) },
+                "--promise" => options with { Promise = Value() is "links" or "poor" or "seeds" ? args[i] : throw NoPromise(args[i]) },
                 "--only" => options with { Only = Value() },
                 "--list-plants" => options with { ListPlants = true },
                 "--prove-plants" => options with { ProvePlants = true },
@@ -77,7 +77,7 @@ internal sealed record SimulationOptions
         $"./build.sh sim --seed {Seed} --steps {Steps}{string.Concat(Without.Each().Select(kind => $" --without {kind.Name()}"))}"
         + $"{(Plant == LeaseBug.None ? "" : $" --plant {Plant}")} --trace";
 
-    private static FormatException NoPromise(string text) => new($"--promise {text}: links or seeds is expected.");
+    private static FormatException NoPromise(string text) => new($"--promise {text}: links, poor or seeds is expected.");
 
     private static ulong Number(string name, string text, ulong min, ulong max) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value) && value >= min && value <= max

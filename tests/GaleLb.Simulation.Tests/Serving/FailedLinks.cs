@@ -5,6 +5,7 @@ namespace GaleLb.Simulation.Tests.Serving;
 /// <summary>
 /// A set of failed links, with a name such as 12+1N. 12 is the private link between the replicas 1 and 2, and 1&gt;2 only the calls of 1
 /// to 2. 1N is the link between replica 1 and all nodes, 1P its public link, and 1B its BGP session.
+/// <see cref="HalfWorking"/> has further letters.
 /// </summary>
 internal sealed class FailedLinks(IEnumerable<string> names)
 {
@@ -13,6 +14,20 @@ internal sealed class FailedLinks(IEnumerable<string> names)
     /// <summary>The failed directions as a sender and a letter or digit, because each message looks one up.</summary>
     private readonly HashSet<(char From, char To)> _failed =
         [.. names.SelectMany(name => name.Length == 3 ? [(name[0], name[2])] : new[] { (name[0], name[1]), (name[1], name[0]) })];
+
+    /// <summary>The public link loses half of the frames, drops large ones, or is silent for 5 s of every 8.</summary>
+    public const char Lossy = 'L', Mtu = 'M', Flaps = 'F';
+
+    /// <summary>The replica has one link for both networks, which drops large frames. Only Raft and leases pass.</summary>
+    public const char SharedMtu = 'S';
+
+    /// <summary>The replica does not reach its gateway, or has no default route. Clients in its subnet need neither.</summary>
+    public const char Gateway = 'G', Route = 'R';
+
+    /// <summary>The gateway answers only every second question, and forwards all packets.</summary>
+    public const char LimitedAnswers = 'A';
+
+    public static string HalfWorking { get; } = new([Lossy, Mtu, Flaps, SharedMtu, Gateway, Route, LimitedAnswers]);
 
     public static FailedLinks None { get; } = new([]);
 
@@ -30,7 +45,24 @@ internal sealed class FailedLinks(IEnumerable<string> names)
 
     public bool HasPublicLink(int replica) => Works(replica, 'P');
 
-    public bool HasSession(int replica) => Works(replica, 'B') && HasPublicLink(replica);
+    public bool HasSession(int replica) => Works(replica, 'B') && HasPublicLink(replica) && !Has(replica, Gateway);
+
+    /// <summary>Whether reports, which are larger than the messages of Raft, get from one replica to another.</summary>
+    public bool CanReport(int from, int to) => from == to || (CanCall(from, to) && !Has(from, SharedMtu) && !Has(to, SharedMtu));
+
+    public bool Has(int replica, char fault) => !Works(replica, fault);
+
+    public bool DropsLargeFrames(int replica) => Has(replica, Mtu) || Has(replica, SharedMtu);
+
+    /// <summary>Whether any frame passes the public link at this moment.</summary>
+    public bool IsUp(int replica, TimeSpan now) => HasPublicLink(replica) && !(Has(replica, Flaps) && (now.TotalSeconds + replica) % 8 < 5);
+
+    /// <summary>Whether most requests of the full size get their answers through the public side of a replica.</summary>
+    public bool CarriesClients(int replica, Clients clients)
+    {
+        bool isSound = HasPublicLink(replica) && !DropsLargeFrames(replica) && !(Has(replica, Lossy) || Has(replica, Flaps));
+        return isSound && (clients == Clients.Near || !(Has(replica, Gateway) || Has(replica, Route)));
+    }
 
     public override string ToString() => _names.IsEmpty ? "none" : string.Join('+', _names);
 

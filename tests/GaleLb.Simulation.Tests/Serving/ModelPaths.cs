@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Probes;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 
@@ -10,6 +11,9 @@ namespace GaleLb.Simulation.Tests.Serving;
 /// <summary>What the probes and the clients of one replica meet.</summary>
 internal sealed class ModelPaths(Site site, ModelBalancer replica) : IPathObserver, IPublicObserver
 {
+    private const int Monitor = 100;
+
+    private static readonly Handshakes Stumbling = new(Begun: 3, Repeated: 2, Answered: 3, Completed: 2);
     private static readonly Handshakes Succeeding = new(Begun: 4, Answered: 4, Completed: 4), Repeating = new(Begun: 4, Repeated: 4);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.4), QuestionTimeout = TimeSpan.FromSeconds(1);
 
@@ -21,18 +25,19 @@ internal sealed class ModelPaths(Site site, ModelBalancer replica) : IPathObserv
 
     public ImmutableArray<PathHandshakes> TakeHandshakes()
     {
-        if (!site.HasClients || !Links.HasPublicLink(replica.Number))
+        TimeSpan now = site.World.Now;
+        if (!Links.IsUp(replica.Number, now) && !Links.IsUp(replica.Number, now - PathWatcher.Interval))
             return [];
         List<PathHandshakes> paths = [];
         foreach (ServiceRow row in replica.View.Table.Services.Where(row => site.ReceiversOf(row.Address!).Contains(replica)))
         {
-            bool isServed = site.Serves(replica, row.Address!);
             NodeRecord[] nodes = [.. Site.NodesFor(replica.State, row.Address!)];
+            (Handshakes Counts, IPAddress? Client)[] met = [.. nodes.Select((_, index) => Meet(row.Address!, hasMonitor: index == 0))];
             // Clients that connect send further packets.
-            ulong packets = _packets[row.Id] = _packets.GetValueOrDefault(row.Id) + (ulong)(nodes.Length * (isServed ? 20 : 8));
-            Handshakes counts = isServed ? Succeeding : Repeating;
-            foreach (NodeRecord node in nodes)
-                paths.Add(new PathHandshakes(row.Id, PlaceFor(node, row.Address!).Index, counts) { ServicePackets = packets });
+            long sent = met.Sum(one => one.Counts.Begun + one.Counts.Repeated + (4 * one.Counts.Completed));
+            ulong packets = _packets[row.Id] = _packets.GetValueOrDefault(row.Id) + (ulong)sent;
+            foreach ((NodeRecord node, (Handshakes counts, IPAddress? client)) in nodes.Zip(met).Where(one => one.Second.Counts != default))
+                paths.Add(new PathHandshakes(row.Id, PlaceFor(node, row.Address!).Index, counts, client) { ServicePackets = packets });
         }
 
         return [.. paths];
@@ -60,24 +65,60 @@ internal sealed class ModelPaths(Site site, ModelBalancer replica) : IPathObserv
 
     public async Task<IReadOnlySet<NeighbourQuestion>> AskAsync(IReadOnlyCollection<NeighbourQuestion> questions)
     {
-        if (Links.HasPublicLink(replica.Number))
-            return questions.ToHashSet();
-        await Task.Delay(QuestionTimeout, site.Time);
-        return ImmutableHashSet<NeighbourQuestion>.Empty;
+        HashSet<NeighbourQuestion> answered = [.. questions.Where(IsAnswered)];
+        if (answered.Count < questions.Count)
+            await Task.Delay(QuestionTimeout, site.Time);
+        return answered;
     }
 
     public string? InterfaceOf(IPAddress service) => site.Layout.IsRouted ? null : "public";
 
-    public string? FindReturnObstacle(IPAddress? service, IPAddress client) => null;
+    public string? FindReturnObstacle(IPAddress? service, IPAddress client) =>
+        Links.Has(replica.Number, FailedLinks.Route) && !client.Equals(Beside(service!, Monitor)) ? $"no route to {client}" : null;
 
-    public bool HasRoute(IPAddress service, IPAddress client) => true;
+    public bool HasRoute(IPAddress service, IPAddress client) => FindReturnObstacle(service, client) is null;
 
     public void AnnounceAgain(IPAddress service) => throw new NotSupportedException("No client goes astray.");
 
     public ImmutableArray<ServiceCounter> ReadServiceCounters() => throw new NotSupportedException("No service uses UDP.");
 
+    /// <summary>Returns the handshakes of one round with one node, and the client that the packet programs name.</summary>
+    private (Handshakes Counts, IPAddress? Client) Meet(IPAddress address, bool hasMonitor)
+    {
+        bool isRouted = site.Clients != Clients.Near, arrive = site.HasClients && !(isRouted && Has(FailedLinks.Gateway));
+        Handshakes counts = (site.Forwards(replica, address), isRouted && Has(FailedLinks.Route)) switch
+        {
+            _ when !arrive => default,
+            (false, _) => Repeating,
+            (_, true) => Repeating with { Answered = 4 },
+            _ => Has(FailedLinks.Lossy) ? Stumbling : Succeeding,
+        };
+        IPAddress client = isRouted && arrive ? Distant(address) : Beside(address, Monitor);
+        if (hasMonitor && site.Clients == Clients.Both && site.Forwards(replica, address))
+            counts = counts.Plus(new(Begun: 1, Answered: 1, Completed: 1));
+        return (counts, site.Bug == ServingBug.NameNoClient && counts.Repeated == 0 ? null : client);
+    }
+
+    private bool IsAnswered(NeighbourQuestion question)
+    {
+        if (site.Bug == ServingBug.MeasureNoLink && question.Number > 0)
+            return true;
+        if (!Links.IsUp(replica.Number, site.World.Now) || Has(FailedLinks.Gateway))
+            return false;
+        if (question.IsLarge && Links.DropsLargeFrames(replica.Number))
+            return false;
+        // The question and its answer must both pass. One that does not measure is repeated once.
+        if (Has(FailedLinks.Lossy))
+            return site.World.Random.Next(16) < (question.Number == 0 ? 7 : 4);
+        return !Has(FailedLinks.LimitedAnswers) || question.Number is 0 or 1 or 3;
+    }
+
+    private bool Has(char fault) => Links.Has(replica.Number, fault);
+
     private static NodePlace PlaceFor(NodeRecord node, IPAddress service) =>
         node.Place!.Address.AddressFamily == service.AddressFamily ? node.Place : node.SecondPlace!;
+
+    private static IPAddress Distant(IPAddress address) => new([77, .. address.GetAddressBytes()[1..]]);
 
     private static IPAddress Beside(IPAddress address, int last) => new([.. address.GetAddressBytes()[..^1], (byte)last]);
 }

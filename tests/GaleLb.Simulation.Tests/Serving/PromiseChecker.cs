@@ -12,8 +12,7 @@ namespace GaleLb.Simulation.Tests.Serving;
 /// </summary>
 /// <remarks>
 /// <see cref="Promised"/>, <see cref="Quiet"/>, <see cref="HasSplitRacks"/>, <see cref="CanElect"/> and <see cref="HasBlindLeader"/> with
-/// <see cref="ReturnTime"/> are exceptions that docs/reference/addresses.md names. A link that fails for only some nodes is the sixth one,
-/// and no scenario has it.
+/// <see cref="ReturnTime"/> are exceptions that docs/reference/addresses.md names. No scenario has the others.
 /// </remarks>
 internal sealed class PromiseChecker(Site site, Scenario scenario)
 {
@@ -32,7 +31,7 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     private readonly FailedLinks _links = site.World.Links;
     private (bool AreServed, TimeSpan Since) _clients = (true, site.World.Now);
     private readonly Dictionary<IPAddress, List<ulong>> _holders = [];
-    private string? _places;
+    private string? _places, _firstReceivers;
     private bool _wasBlind;
     private TimeSpan? _returnedAt;
 
@@ -73,6 +72,9 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     private bool HasBlindLeader => site.World.Leader is { } leader && IsBlind(leader.Number)
         && leader.Replica?.State.Services[Layout.ServiceName] is { Ring: null };
 
+    /// <summary>Whether links half work, and no move can help: all have the same fault, or those that get the clients can serve.</summary>
+    private bool GainsNothing { get; } = FailedLinks.HalfWorking.Any(fault => HasNoGain(site, scenario, fault));
+
     /// <summary>Called several times a second.</summary>
     public void Look()
     {
@@ -81,6 +83,9 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
             _clients = (areServed, site.World.Now);
         if (!areServed)
             Outage = Age;
+        _firstReceivers ??= DescribeReceivers();
+        if (GainsNothing && DescribeReceivers() != _firstReceivers)
+            Violation ??= $"after {Age.TotalSeconds:F0} s, clients move without a gain, from {_firstReceivers} to {DescribeReceivers()}";
         _wasBlind |= HasBlindLeader;
         if (_wasBlind && site.World.Leader?.Replica?.State.Services[Layout.ServiceName] is { Ring: not null })
             _returnedAt ??= site.World.Now;
@@ -106,6 +111,18 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
             Violation ??= $"after {Age.TotalSeconds:F0} s, {assignment.Address} goes back and forth: {string.Join(", ", holders)}";
     }
 
+    private static bool HasNoGain(Site site, Scenario scenario, char fault)
+    {
+        FailedLinks links = scenario.Last;
+        int faulty = site.Layout.Balancers.Count(balancer => links.Has(balancer, fault));
+        if (faulty == 0 || faulty == site.Layout.Replicas)
+            return faulty > 0;
+        IEnumerable<int> receivers = site.Layout.IsRouted ? site.Layout.Balancers : [scenario.Holder];
+        // A replica cannot see the clients that a link keeps from it. So it gives way if that ends no connection.
+        bool seemsToFail = site.Layout.Sources != SourceKind.NoSources && fault is FailedLinks.Gateway or FailedLinks.LimitedAnswers;
+        return receivers.All(one => links.CarriesClients(one, scenario.Clients) && !(seemsToFail && links.Has(one, fault)));
+    }
+
     /// <summary>Whether no balancer that a leader of five reaches hears the nodes, while each replica misses some balancer.</summary>
     private bool IsBlind(int leader) => site.Layout.Replicas == 5
         && !site.Layout.Balancers.Any(balancer => _links.AreLinked(leader, balancer) && _links.ReachesNodes(balancer))
@@ -121,7 +138,8 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     private bool HasFlappedTwice(int balancer) =>
         !_links.ReachesNodes(balancer) && scenario.Before.Count(set => set.Links.ReachesNodes(balancer) && set.Seconds <= 3) >= 2;
 
-    private bool ReachesClients(int balancer) => site.Layout.IsRouted ? _links.HasSession(balancer) : _links.HasPublicLink(balancer);
+    private bool ReachesClients(int balancer) =>
+        _links.CarriesClients(balancer, site.Clients) && (!site.Layout.IsRouted || _links.HasSession(balancer));
 
     private bool ReachesMajority(int replica) =>
         2 * site.Layout.All.Count(other => _links.AreLinked(replica, other)) > site.Layout.Replicas;
@@ -150,12 +168,10 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
         return places == _places ? null : $"something moves without a cause, from {_places} to {places}";
     }
 
-    private string DescribePlaces()
-    {
-        IEnumerable<string> addresses =
-            site.Layout.Addresses.Select(address => $"{address} at '{string.Concat(site.ReceiversOf(address).Select(one => one.Number))}'");
-        return $"leader '{site.World.Leader?.Number}', {string.Join(", ", addresses)}";
-    }
+    private string DescribePlaces() => $"leader '{site.World.Leader?.Number}', {DescribeReceivers()}";
+
+    private string DescribeReceivers() => string.Join(
+        ", ", site.Layout.Addresses.Select(address => $"{address} at '{string.Concat(site.ReceiversOf(address).Select(r => r.Number))}'"));
 
     private string? FindWrongHealth(ModelBalancer replica)
     {
@@ -191,5 +207,7 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     });
 
     private bool HearsOf(int replica, int other) =>
-        site.Layout.All.Any(between => _links.AreLinked(replica, between) && _links.AreLinked(between, other));
+        site.Layout.All.Any(between => ExchangeReports(replica, between) && ExchangeReports(between, other));
+
+    private bool ExchangeReports(int one, int other) => _links.CanReport(one, other) && _links.CanReport(other, one);
 }

@@ -26,7 +26,7 @@ internal sealed class PromiseRun
     {
         _scenario = scenario;
         _world = new World(scenario.Seed, LeaseBug.None, without: ~FaultKinds.None, trace, scenario.Layout.Replicas);
-        _site = new Site(_world, scenario.Layout, bug);
+        _site = new Site(_world, scenario.Layout, bug) { Clients = scenario.Clients };
         foreach (Machine machine in _world.Machines)
             machine.Balancer = new ModelBalancer(_site, machine);
     }

@@ -15,7 +15,7 @@ internal static class PromiseRunner
             results.Add(PromiseRun.Of(scenario, trace: options.Trace ? errors.WriteLine : null));
             if (results[^1].Violation is not { } violation)
                 continue;
-            string choice = options.Promise == "seeds" ? $"--seed {scenario.Seed}" : $"--only {scenario}";
+            string choice = options.Promise == "seeds" ? $"--seed {scenario.Seed}" : $"--only '{scenario}' --seed {options.Seed}";
             output.WriteLine($"FAILED {scenario}: {violation}");
             output.WriteLine($"  repeat: ./build.sh sim --promise {options.Promise} {choice} --trace");
         }
@@ -36,9 +36,12 @@ internal static class PromiseRunner
 
     public static IEnumerable<Scenario> Choose(SimulationOptions options)
     {
-        IEnumerable<Scenario> all = options.Promise == "seeds"
-            ? Enumerable.Range(0, options.Seeds).Select(index => Scenario.Draw(options.Seed + (ulong)index))
-            : Scenario.EveryCombination;
+        IEnumerable<Scenario> all = options.Promise switch
+        {
+            "seeds" => Enumerable.Range(0, options.Seeds).Select(index => Scenario.Draw(options.Seed + (ulong)index)),
+            "poor" => Scenario.HalfWorking.Select(scenario => scenario with { Seed = scenario.Seed + (1000 * (options.Seed - 1)) }),
+            _ => Scenario.EveryCombination,
+        };
         string[] words = options.Only.Split('/', StringSplitOptions.RemoveEmptyEntries);
         return all.Where(scenario => !words.Except($"{scenario}".Split('/')).Any());
     }

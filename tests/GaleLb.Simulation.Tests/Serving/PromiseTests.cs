@@ -35,6 +35,31 @@ public sealed class PromiseTests
         PromiseRun.Of(scenario).Violation.Should().BeNull();
     }
 
+    /// <summary>These are the faults with which real clusters of 0.5.0 stay down.</summary>
+    [Theory]
+    [Trait("Category", "Extended")]
+    [InlineData("arp/sources/routed/1L", nameof(ServingBug.MeasureNoLink))]
+    [InlineData("arp/no-sources/near/1F", nameof(ServingBug.MeasureNoLink))]
+    [InlineData("bgp/sources/routed/1M", nameof(ServingBug.MeasureNoLink))]
+    [InlineData("arp/sources/routed/1S", nameof(ServingBug.LeaseWithoutLoss))]
+    [InlineData("arp/sources/both/1G", nameof(ServingBug.NameNoClient))]
+    public void Run_LinkHalfWorksUnnoticed_IsFound(string name, string bug)
+    {
+        Scenario scenario = Find(name, "poor");
+
+        PromiseRun.Of(scenario, Enum.Parse<ServingBug>(bug)).Violation.Should().Contain("clients fail");
+        PromiseRun.Of(scenario).Violation.Should().BeNull();
+    }
+
+    [Fact]
+    [Trait("Category", "Extended")]
+    public void Run_HalfWorkingLinksOfALayout_KeepThePromise()
+    {
+        (int code, string output, _) = Sim("--promise", "poor", "--only", "arp/sources/both");
+
+        code.Should().Be(0, output);
+    }
+
     /// <summary>Clients have confirmed the holder's paths until the fault, so these get no probes for 15 s.</summary>
     [Fact]
     [Trait("Category", "Extended")]
@@ -154,7 +179,7 @@ public sealed class PromiseTests
     }
 
     [Theory]
-    [InlineData("--promise all", "--promise all: links or seeds is expected.")]
+    [InlineData("--promise all", "--promise all: links, poor or seeds is expected.")]
     [InlineData("--promise links --only arp/racks", "--only arp/racks: words of one scenario are expected")]
     public void Run_BadArgument_ReportsAnError(string arguments, string error)
     {
@@ -164,7 +189,8 @@ public sealed class PromiseTests
         errors.Should().StartWith(error);
     }
 
-    private static Scenario Find(string words) => PromiseRunner.Choose(new SimulationOptions { Promise = "links", Only = words }).Single();
+    private static Scenario Find(string words, string search = "links") =>
+        PromiseRunner.Choose(new SimulationOptions { Promise = search, Only = words }).Single();
 
     private static (int Code, string Output, string Errors) Sim(params string[] arguments)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 
 namespace GaleLb.Simulation.Tests.Serving;
 
@@ -16,12 +17,31 @@ internal sealed record Scenario(Layout Layout, int Leader, int Holder, FailedLin
     /// <summary>Whether no client tries from the last fault until the promised time is over, so that only probes show the faults.</summary>
     public bool IsQuiet { get; init; }
 
+    public Clients Clients { get; init; }
+
     /// <summary>Determines the moments of all periodic work, and of the first fault.</summary>
     public ulong Seed { get; init; } = 1;
 
     /// <summary>Each combination of failed private links of three replicas, and each of failed public links and sessions.</summary>
     public static IEnumerable<Scenario> EveryCombination => Layout.OfThree.SelectMany(CombinationsOf)
         .Select((scenario, index) => scenario with { Seed = (ulong)index + 1 });
+
+    /// <summary>Each half-working link at the holder, at a standby, at two and at all replicas, for each place of the clients.</summary>
+    public static IEnumerable<Scenario> HalfWorking =>
+        (from layout in Layout.OfThree
+         where layout is { HasWitness: false, HasStaticNodes: true }
+         from clients in Enum.GetValues<Clients>()
+         where !layout.IsRouted || clients == Clients.Routed
+         from fault in FailedLinks.HalfWorking
+         from replicas in (string[])(fault == FailedLinks.SharedMtu ? ["1", "2"] : ["1", "2", "12", "123"])
+         // Without leases, nothing reaches a replica that gets no reports.
+         where fault != FailedLinks.SharedMtu || layout.HasLeases
+         select new Scenario(layout, Leader: 1, Holder: 1, new FailedLinks([.. replicas.Select(replica => $"{replica}{fault}")]))
+         {
+             Clients = clients,
+             // A link counts as sound after so long.
+             Before = [(FailedLinks.None, 25)],
+         }).Select((scenario, index) => scenario with { Seed = (ulong)index + 1 });
 
     /// <summary>
     /// Draws three or five replicas, and up to four sets in a row of failed links of all kinds, also in one direction.
@@ -50,7 +70,8 @@ internal sealed record Scenario(Layout Layout, int Leader, int Holder, FailedLin
     public override string ToString()
     {
         string holder = Layout.IsRouted ? "" : $"/holder{Holder}", quiet = IsQuiet ? "/quiet" : "";
-        return $"{Layout}/leader{Leader}{holder}{quiet}{string.Concat(Before.Select(set => $"/{set.Links} for {set.Seconds} s"))}/{Last}";
+        string before = string.Concat(Before.Select(set => $"/{set.Links} for {set.Seconds} s"));
+        return $"{Layout}/leader{Leader}{holder}/{JsonNamingPolicy.KebabCaseLower.ConvertName($"{Clients}")}{quiet}{before}/{Last}";
     }
 
     /// <summary>Leaves out the leaders and holders that differ only in their numbers.</summary>

@@ -1,7 +1,7 @@
 namespace GaleLb.Simulation.Tests.Serving;
 
 /// <summary>
-/// What 0.4.0 did not observe. These bugs show whether the simulator finds the outages of that release. They are planted in the inputs of
+/// What 0.4.0 or 0.5.0 did not observe. These bugs show whether the simulator finds their outages. They are planted in the inputs of
 /// the production code, never in it.
 /// </summary>
 internal enum ServingBug
@@ -16,4 +16,13 @@ internal enum ServingBug
 
     /// <summary>Silence at the second address of a node counts like a wrong answer.</summary>
     CountSilence,
+
+    /// <summary>A link counts as perfect while any small frame passes.</summary>
+    MeasureNoLink,
+
+    /// <summary>A client that succeeds stays unknown, so one in the subnet seems to have used the gateway.</summary>
+    NameNoClient,
+
+    /// <summary>A request for leases says nothing about the link.</summary>
+    LeaseWithoutLoss,
 }

@@ -27,6 +27,8 @@ internal sealed class Site(World world, Layout layout, ServingBug bug)
 
     public bool HasClients { get; set; } = true;
 
+    public Clients Clients { get; init; }
+
     public IEnumerable<ModelBalancer> Replicas => world.Machines.Select(machine => machine.Balancer!);
 
     /// <summary>All machines share the tables of their states, because rings take long to build.</summary>
@@ -56,11 +58,14 @@ internal sealed class Site(World world, Layout layout, ServingBug bug)
         address => ReceiversOf(address).ToArray() is { Length: > 0 } receivers && Array.TrueForAll(receivers, one => Serves(one, address)));
 
     /// <summary>Whether a new client of an address gets an answer through a replica.</summary>
-    public bool Serves(ModelBalancer replica, IPAddress address)
+    public bool Serves(ModelBalancer replica, IPAddress address) =>
+        world.Links.CarriesClients(replica.Number, Clients) && Forwards(replica, address);
+
+    /// <summary>Whether the nodes answer the packets that a replica gets from the clients of an address.</summary>
+    public bool Forwards(ModelBalancer replica, IPAddress address)
     {
-        bool hasLinks = world.Links.HasPublicLink(replica.Number) && world.Links.ReachesNodes(replica.Number);
         bool hasSource = replica.Sources.IsEmpty || GetsAnswersFor(replica, replica.Sources[layout.Addresses.IndexOf(address)]);
-        return hasLinks && hasSource && NodesFor(replica.State, address).Any();
+        return world.Links.ReachesNodes(replica.Number) && hasSource && NodesFor(replica.State, address).Any();
     }
 
     /// <summary>Returns the nodes of the ring for the clients of an address.</summary>
