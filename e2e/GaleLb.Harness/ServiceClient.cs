@@ -15,6 +15,9 @@ public sealed record Answer(DateTime At, IPEndPoint Through, string? Node, strin
 /// <param name="timeout">The timeout of a request, including connecting.</param>
 public sealed class ServiceClient(Func<IPEndPoint, CancellationToken, Task<Socket>> connect, TimeSpan timeout)
 {
+    /// <summary>The length of a header that makes each request larger.</summary>
+    public int Padding { get; init; }
+
     public async Task<Answer> GetAsync(IPEndPoint through)
     {
         var at = DateTime.UtcNow;
@@ -23,7 +26,9 @@ public sealed class ServiceClient(Func<IPEndPoint, CancellationToken, Task<Socke
         {
             using var socket = await connect(through, deadline.Token);
             await using NetworkStream stream = new(socket);
-            await stream.WriteAsync("GET / HTTP/1.1\r\nHost: service\r\nConnection: close\r\n\r\n"u8.ToArray(), deadline.Token);
+            var padding = Padding == 0 ? "" : $"X-Padding: {new string('x', Padding)}\r\n";
+            await stream.WriteAsync(
+                Encoding.ASCII.GetBytes($"GET / HTTP/1.1\r\nHost: service\r\n{padding}Connection: close\r\n\r\n"), deadline.Token);
             using StreamReader reader = new(stream, Encoding.ASCII);
             var parts = (await reader.ReadToEndAsync(deadline.Token)).Split("\r\n\r\n", 2);
             return parts.Length == 2 && parts[0].StartsWith("HTTP/1.1 200 ", StringComparison.Ordinal)

@@ -55,11 +55,15 @@ public static class Partition
     /// <summary>
     /// Lets a switch drop the frames from some ports to others, and no further ones. This also affects packets that replicas forward.
     /// </summary>
-    public static Task SetSwitchCutsAsync(NetworkNamespace @switch, IEnumerable<(string From, string To)> ports) => Command.SucceedAsync(
+    public static Task SetSwitchCutsAsync(NetworkNamespace @switch, IEnumerable<(string From, string To)> ports) =>
+        SetSwitchRulesAsync(@switch, Table, ports.Select(cut => $"iifname {cut.From} oifname {cut.To} drop"));
+
+    /// <summary>Replaces the rules of nftables in one table of a switch.</summary>
+    public static Task SetSwitchRulesAsync(NetworkNamespace @switch, string table, IEnumerable<string> rules) => Command.SucceedAsync(
         "nsenter", $"--net={@switch.Path}", "nft",
-        $"add table bridge {Table}; delete table bridge {Table}; "
-        + $"table bridge {Table} {{ chain links {{ type filter hook forward priority 0; "
-        + string.Concat(ports.Select(cut => $"iifname {cut.From} oifname {cut.To} drop; ")) + "}; }");
+        $"add table bridge {table}; delete table bridge {table}; "
+        + $"table bridge {table} {{ chain links {{ type filter hook forward priority 0; "
+        + string.Concat(rules.Select(rule => $"{rule}; ")) + "}; }");
 
     /// <summary>Removes all rules of replicas and nodes, so that all packets arrive again.</summary>
     public static async Task HealAsync()

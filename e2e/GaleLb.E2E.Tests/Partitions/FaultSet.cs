@@ -12,6 +12,23 @@ internal sealed partial record FaultSet(Variant Variant, string Name)
 
     public const char PublicLink = 'P', PublicCable = 'C', Sessions = 'B';
 
+    /// <summary>The public link loses half of the frames, drops large ones, or is silent for 5 s of every 8.</summary>
+    public const char Lossy = 'L', Mtu = 'M', Flaps = 'F';
+
+    /// <summary>The replica does not reach its gateway, or has no default route.</summary>
+    public const char Gateway = 'G', Route = 'R';
+
+    private static readonly char[] PoorKinds = [Lossy, Mtu, Flaps, Gateway, Route];
+    private static readonly char[] PublicKinds = [PublicLink, PublicCable, Sessions, .. PoorKinds];
+
+    /// <summary>Whether a client in the subnet of the replicas sends a request every second. Its results do not count.</summary>
+    public bool HasMonitor => Parts.Contains("monitor");
+
+    public bool HasPoorLinks => PoorKinds.Any(kind => !Without(kind).IsEmpty);
+
+    /// <summary>Whether the links of all balancers half work in the same way, so that a move gains nothing.</summary>
+    public bool IsShared => PoorKinds.Any(kind => Without(kind).Length == Variant.Balancers.Length);
+
     /// <summary>Whether the fault begins while no client tries.</summary>
     public bool IsIdle => Parts.Contains("idle");
 
@@ -19,25 +36,25 @@ internal sealed partial record FaultSet(Variant Variant, string Name)
     public IEnumerable<(char From, char To)> PrivateCuts => Parts.SelectMany<string, (char, char)>(part => part switch
     {
         [var from, 't', 'o', var to] => [(from, to)],
-        [var one, var other and not (PublicLink or PublicCable or Sessions)] => [(one, other), (other, one)],
+        [var one, var other] when !PublicKinds.Contains(other) => [(one, other), (other, one)],
         _ => [],
     });
 
     /// <summary>Whether one balancer reaches the clients, the nodes and a majority. Then all new clients must be served.</summary>
     public bool CanServe => Variant.Balancers.Any(balancer =>
-        !Without(PublicLink).Concat(Without(PublicCable)).Concat(Without(Sessions)).Contains(balancer)
+        !PublicKinds.Any(kind => Without(kind).Contains(balancer))
         && IsUp(End(balancer), Nodes)
         && Cluster.AllReplicas.Count(other => Reaches(balancer, other)) > Cluster.AllReplicas.Length / 2);
 
     /// <summary>Whether the variant has all these links.</summary>
-    public bool Exists => (Variant.HasBgp || Without(Sessions).IsEmpty)
+    public bool Exists => (Variant.HasBgp ? !HasMonitor : Without(Sessions).IsEmpty)
         && !(Variant.HasWitness && Parts.Any(part => part.Contains('3') && part.Any(char.IsUpper)));
 
     private string[] Parts => Name.Split('+');
 
     public static bool IsName(string word) => word == "none" || word.Split('+').All(Part().IsMatch);
 
-    /// <summary>Returns the replicas without <see cref="PublicLink"/>, <see cref="PublicCable"/> or <see cref="Sessions"/>.</summary>
+    /// <summary>Returns the replicas with one kind of fault on their public side, such as <see cref="PublicLink"/>.</summary>
     public ImmutableArray<int> Without(char kind) => [.. Cluster.AllReplicas.Where(replica => Parts.Contains($"{replica}{kind}"))];
 
     /// <summary>Whether two replicas are the same, or their link works in both directions.</summary>
@@ -49,6 +66,7 @@ internal sealed partial record FaultSet(Variant Variant, string Name)
 
     private bool IsUp(char one, char other) => !PrivateCuts.Any(cut => cut == (one, other) || cut == (other, one));
 
-    [GeneratedRegex(@"^(12|13|23|[123][NPCB]|(?<from>[123N])to(?!\k<from>)[123N]|idle)$", RegexOptions.ExplicitCapture, Timeout.Infinite)]
+    [GeneratedRegex(
+        @"^(12|13|23|[123][NPCBLMFGR]|(?<from>[123N])to(?!\k<from>)[123N]|idle|monitor)$", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Part();
 }

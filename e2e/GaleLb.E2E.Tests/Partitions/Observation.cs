@@ -44,6 +44,8 @@ internal sealed record Observation(
     /// <summary>Lets the links fail, and watches until the result is certain. They stay down.</summary>
     public static async Task<Observation> WatchAsync(PartitionSite site, FaultSet set)
     {
+        // A replica must have seen its link work, also after the set before.
+        await Task.Delay(TimeSpan.FromSeconds(set.HasPoorLinks ? 25 : 0));
         List<Move> moves = [new(0, await site.ReadPlacementAsync())];
         await site.ApplyAsync(set);
         var start = DateTime.UtcNow;

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.E2E.Tests.Harness;
@@ -20,6 +21,8 @@ internal sealed class PartitionSite : IAsyncDisposable
 
     private readonly Cluster _cluster;
     private RoutingDaemons? _daemons;
+    private PoorLinks? _poor;
+    private ImmutableArray<int> _unrouted = [];
 
     private PartitionSite(Variant variant, Cluster cluster) => (Variant, _cluster) = (variant, cluster);
 
@@ -62,6 +65,19 @@ internal sealed class PartitionSite : IAsyncDisposable
             from other in Cluster.AllReplicas.Select(number => $"lb-{number}").Append("client")
             from cut in new[] { ($"lb-{replica}", other), (other, $"lb-{replica}") }
             select cut);
+        await StopPoorLinksAsync();
+        _poor = await PoorLinks.StartAsync(set, new(Addresses[0], Topology.ClientsPort));
+        foreach (var (replica, family) in _unrouted.SelectMany(_ => Families, (replica, family) => (replica, family)))
+        {
+            await ChangeRouteAsync("add", replica, family);
+        }
+
+        _unrouted = set.Without(FaultSet.Route);
+        foreach (var (replica, family) in _unrouted.SelectMany(_ => Families, (replica, family) => (replica, family)))
+        {
+            await ChangeRouteAsync("delete", replica, family);
+        }
+
         foreach (var replica in Variant.Balancers)
         {
             await BgpSite.IpAsync(
@@ -101,9 +117,9 @@ internal sealed class PartitionSite : IAsyncDisposable
     public static int ServedInARow(Load clients, DateTime since) =>
         clients.Answers.Reverse().TakeWhile(answer => answer.At > since && answer.Failure is null).Count();
 
-    /// <summary>Starts new connections to the service addresses in turn.</summary>
+    /// <summary>Starts new connections to the service addresses in turn. Each request fills a packet.</summary>
     public Load StartClients() => new(
-        new ServiceClient(ConnectAsync, RequestTimeout), RequestInterval,
+        new ServiceClient(ConnectRoutedAsync, RequestTimeout) { Padding = 2000 }, RequestInterval,
         [.. Addresses.Select(address => new IPEndPoint(address, Topology.ClientsPort))]);
 
     public async Task<Placement> ReadPlacementAsync()
@@ -130,6 +146,7 @@ internal sealed class PartitionSite : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await StopPoorLinksAsync();
         _daemons?.Dispose();
         await _cluster.DisposeAsync();
     }
@@ -145,20 +162,33 @@ internal sealed class PartitionSite : IAsyncDisposable
             await space.SetAsync("net.ipv4.conf.all.arp_announce", "2");
         }
 
+        await BgpSite.IpAsync(Topology.Client, $"address add {PoorLinks.Monitor} dev pub");
         foreach (var family in Families)
         {
             await BgpSite.IpAsync(Topology.Client, $"address add {Topology.Address(ClientNetwork, Router, family)} dev lo");
             foreach (var replica in Cluster.AllReplicas)
             {
-                await BgpSite.IpAsync(Topology.Replica(replica), $"route add default via {Topology.Address(1, Router, family)}");
+                await ChangeRouteAsync("add", replica, family);
             }
         }
     }
 
-    /// <summary>The socket has its port before the kernel chooses a next hop, so that connections take all paths.</summary>
-    private static async Task<Socket> ConnectAsync(IPEndPoint to, CancellationToken cancellation)
+    private static Task ChangeRouteAsync(string verb, int replica, AddressFamily family) =>
+        BgpSite.IpAsync(Topology.Replica(replica), $"route {verb} default via {Topology.Address(1, Router, family)}");
+
+    private static Task<Socket> ConnectRoutedAsync(IPEndPoint to, CancellationToken cancellation) =>
+        ConnectAsync(Topology.Address(ClientNetwork, Router, to.AddressFamily), to, cancellation);
+
+    private async Task StopPoorLinksAsync()
     {
-        var socket = Topology.Client.Bind(new(Topology.Address(ClientNetwork, Router, to.AddressFamily), 0), ProtocolType.Tcp);
+        await (_poor?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _poor = null;
+    }
+
+    /// <summary>The socket has its port before the kernel chooses a next hop, so that connections take all paths.</summary>
+    public static async Task<Socket> ConnectAsync(IPAddress from, IPEndPoint to, CancellationToken cancellation)
+    {
+        var socket = Topology.Client.Bind(new(from, 0), ProtocolType.Tcp);
         try
         {
             await socket.ConnectAsync(to, cancellation);

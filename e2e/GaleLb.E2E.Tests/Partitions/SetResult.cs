@@ -17,6 +17,9 @@ internal enum Breach
     /// <summary>The leader or an address moved after the promised time, although clients were served.</summary>
     MovedAgain,
 
+    /// <summary>An address moved, although the links of all balancers have the same fault.</summary>
+    MovedInVain,
+
     /// <summary>The cluster did not reach its first state before or after the set, or it could not be watched.</summary>
     Error,
 }
@@ -70,6 +73,12 @@ internal sealed record SetResult([property: JsonIgnore] FaultSet Faults, Observa
         else if (set.CanServe && late is not [])
         {
             yield return new(Breach.MovedAgain, string.Join("; ", late.Select(move => $"at {move.At:0} s: {move.To}")));
+        }
+
+        var first = seen.Moves[0].To.Holders.SelectMany(holders => holders);
+        if (set.IsShared && seen.Moves.FirstOrDefault(move => !move.To.Holders.SelectMany(all => all).SequenceEqual(first)) is { } vain)
+        {
+            yield return new(Breach.MovedInVain, $"at {vain.At:0} s: {vain.To}");
         }
 
         foreach (var health in seen.Health)

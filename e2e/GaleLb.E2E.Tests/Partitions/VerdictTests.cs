@@ -30,6 +30,8 @@ public sealed class VerdictTests
     [InlineData("bgp:1to2+2to3+3to1", false)]
     [InlineData("bgp:1B+2P", true)]
     [InlineData("bgp:1B+2P+3C", false)]
+    [InlineData("arp:1L+2M", true)]
+    [InlineData("arp:1F+2G+3R+monitor", false)]
     [InlineData("witness-arp:12+1N", true)]
     [InlineData("witness-arp:1N+2N", false)]
     public void CanServe_OfASet_FollowsFromItsLinks(string name, bool expected) =>
