@@ -24,13 +24,16 @@ public readonly record struct LinkMeasure
     /// <summary>A loss ends when so many rounds have at most one miss. The silence of a gateway counts after as many.</summary>
     private const int RecentRounds = 4;
 
+    /// <summary>So many rounds without a miss show that the gateway answers such questions.</summary>
+    private const int ProofRounds = 2;
+
     /// <summary>The sizes of which the link has lastingly lost too many.</summary>
     public FrameSizes Loses { get; private init; }
 
     /// <summary>The sizes of which it has lost none in all rounds.</summary>
     public FrameSizes Carries { get; private init; }
 
-    /// <summary>The sizes that it has ever carried. A gateway may never answer some questions.</summary>
+    /// <summary>The sizes that have ever passed for some rounds. A gateway may never answer some questions.</summary>
     public FrameSizes HasCarried { get; private init; }
 
     /// <summary>Whether most recent exchanges have failed. Then only chance may tell this link from a silent one.</summary>
@@ -56,9 +59,8 @@ public readonly record struct LinkMeasure
             LargeMisses = Last((LargeMisses << 1) | (missesLarge ? 1u : 0), Rounds),
             Count = Math.Min(Rounds, Count + 1),
         };
-        FrameSizes carries = next.FindCarried();
         FrameSizes loses = (next.LosesSmall() ? FrameSizes.Small : 0) | (next.LosesLarge() ? FrameSizes.Large : 0);
-        return next with { Loses = loses, Carries = carries, HasCarried = HasCarried | carries };
+        return next with { Loses = loses, Carries = next.FindCarried(Rounds), HasCarried = HasCarried | next.FindCarried(ProofRounds) };
     }
 
     private static uint Last(uint bits, int count) => bits & ((1u << count) - 1);
@@ -78,10 +80,10 @@ public readonly record struct LinkMeasure
         ? Among(LargeMisses, RecentRounds) > 1
         : Among(LargeMisses, LargeRounds) >= LargeRounds - 1 && Among(SmallMisses, Small) < LossMisses / 2;
 
-    private FrameSizes FindCarried()
+    private FrameSizes FindCarried(int rounds)
     {
-        if (Count < Rounds || SmallMisses != 0)
+        if (Count < rounds || Among(SmallMisses, rounds * SmallPerRound) > 0)
             return FrameSizes.None;
-        return LargeMisses == 0 ? FrameSizes.All : FrameSizes.Small;
+        return Among(LargeMisses, rounds) == 0 ? FrameSizes.All : FrameSizes.Small;
     }
 }

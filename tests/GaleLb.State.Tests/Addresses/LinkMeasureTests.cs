@@ -32,6 +32,14 @@ public sealed class LinkMeasureTests
         (measure.Loses, measure.Carries).Should().Be((loses, carries));
     }
 
+    [Fact]
+    public void After_TwoRoundsSinceTheStart_KnowsWhatTheGatewayAnswers()
+    {
+        new LinkMeasure().After(0, missesLarge: false).After(0, missesLarge: false).HasCarried.Should().Be(FrameSizes.All);
+        new LinkMeasure().After(0, missesLarge: true).After(0, missesLarge: true).HasCarried.Should().Be(FrameSizes.Small);
+        new LinkMeasure().After(1, missesLarge: false).After(0, missesLarge: false).HasCarried.Should().Be(FrameSizes.None);
+    }
+
     /// <summary>The fault comes and goes for some hours. The report of the other link is two rounds old.</summary>
     [Theory]
     [InlineData(5, 5)]
