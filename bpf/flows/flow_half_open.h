@@ -170,7 +170,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 	if (flow_confirm(GALE_FLOW_ESTABLISHED, now_ms))
 		return GALE_DROP_TABLE_FULL;
 	if (!args->has_cookie) /* see cookie_follow_client */
-		count_handshake(flow->service_id, flow->node_index, STEP_COMPLETED);
+		count_handshake(flow->service_id, flow->node_index, STEP_SETTLED);
 	if (packet->tcp_flags & TCP_FIN)
 		flow_close(FLOW_ARGS_PACKET, CLOSE_CLIENT_FIN);
 	return 0;

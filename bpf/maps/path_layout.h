@@ -13,7 +13,7 @@ struct gale_handshakes {
 	__u32 refused;		    /* L4: by a reset, or with UDP by "port unreachable" */
 	__u32 completed;	    /* by the client's acknowledgement */
 	__u32 client_ms;	    /* when client was written */
-	struct gale_address client; /* the last one that has repeated a SYN, begun a UDP flow, or connected with L2 or L3 */
+	struct gale_address client; /* the last one that has repeated a SYN, begun a UDP flow, or connected */
 };
 
 /* Value of probes (ARRAY by sequence number modulo GALE_PROBES_MAX): a SYN that user space has sent, and its answer. */

@@ -332,7 +332,7 @@ public partial record struct GaleHandshakes
     [FieldOffset(16)] public uint Completed;
     /// <summary>when client was written</summary>
     [FieldOffset(20)] public uint ClientMs;
-    /// <summary>the last one that has repeated a SYN, begun a UDP flow, or connected with L2 or L3</summary>
+    /// <summary>the last one that has repeated a SYN, begun a UDP flow, or connected</summary>
     [FieldOffset(24)] public GaleAddress Client;
 }
 

@@ -11,7 +11,7 @@ public readonly record struct Handshakes(long Begun = 0, long Repeated = 0, long
 }
 
 /// <summary>The handshakes of one address of a service with one node.</summary>
-/// <param name="Client">The last one that has repeated a SYN, begun a UDP flow, or connected with L2 or L3; null if none has.</param>
+/// <param name="Client">The last one that has repeated a SYN, begun a UDP flow, or connected; null if none has.</param>
 public readonly record struct PathHandshakes(ServiceId Service, NodeIndex Node, Handshakes Counts, IPAddress? Client = null)
 {
     /// <summary>Stands for the node of new L4 clients that are dropped, because this replica has no lease for their address.</summary>

@@ -4,7 +4,7 @@ using GaleLb.State;
 
 namespace GaleLb.LoadBalancer.Paths;
 
-/// <summary>Remembers some clients that have succeeded at each address. Only L2 and L3 name those. Not thread-safe.</summary>
+/// <summary>Remembers some clients that have succeeded at each address. Not thread-safe.</summary>
 internal sealed class KnownClients
 {
     private const int ClientsMax = 16;

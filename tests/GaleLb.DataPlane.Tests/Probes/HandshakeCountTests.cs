@@ -47,6 +47,18 @@ public sealed class HandshakeCountTests
     }
 
     [RootFact]
+    public void Take_WithL4_NamesAClientThatHasConnected()
+    {
+        using Lab lab = new();
+        lab.StartServers();
+        using KernelDataPlane plane = Start(lab, XdpMode.Tc, Web);
+
+        lab.Connect(Lab.VipOne, 1).Should().AllBe("node1");
+
+        plane.Paths.TakeHandshakes().Select(path => path.Client).Should().Equal(Lab.ClientOne);
+    }
+
+    [RootFact]
     public void Take_WithL2_CountsWhatTheClientSends()
     {
         IPAddress address = IPAddress.Parse("10.71.9.1");
