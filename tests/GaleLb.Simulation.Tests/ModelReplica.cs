@@ -69,7 +69,6 @@ internal sealed class ModelReplica : ILeaseReplica
         {
             Networks = () => _machine.Networks,
             IsReady = balancer is null ? null : () => balancer.TakesLeases,
-            Loses = () => balancer?.CommonLoss ?? FrameSizes.None,
             OnlySources = balancer is { Layout.IsRouted: true },
         };
         if (balancer is not { Layout.HasLeases: false })

@@ -18,8 +18,11 @@ internal sealed partial record FaultSet(Variant Variant, string Name)
     /// <summary>The replica does not reach its gateway, or has no default route.</summary>
     public const char Gateway = 'G', Route = 'R';
 
-    private static readonly char[] PoorKinds = [Lossy, Mtu, Flaps, Gateway, Route];
-    private static readonly char[] PublicKinds = [PublicLink, PublicCable, Sessions, .. PoorKinds];
+    /// <summary>The private link loses half of the frames, or drops large ones.</summary>
+    public const char PrivateLossy = 'Q', PrivateMtu = 'K';
+
+    private static readonly char[] PoorKinds = [Lossy, Mtu, Flaps, Gateway, Route, PrivateLossy, PrivateMtu];
+    private static readonly char[] OwnKinds = [PublicLink, PublicCable, Sessions, .. PoorKinds];
 
     /// <summary>Whether a client in the subnet of the replicas sends a request every second. Its results do not count.</summary>
     public bool HasMonitor => Parts.Contains("monitor");
@@ -36,13 +39,13 @@ internal sealed partial record FaultSet(Variant Variant, string Name)
     public IEnumerable<(char From, char To)> PrivateCuts => Parts.SelectMany<string, (char, char)>(part => part switch
     {
         [var from, 't', 'o', var to] => [(from, to)],
-        [var one, var other] when !PublicKinds.Contains(other) => [(one, other), (other, one)],
+        [var one, var other] when !OwnKinds.Contains(other) => [(one, other), (other, one)],
         _ => [],
     });
 
     /// <summary>Whether one balancer reaches the clients, the nodes and a majority. Then all new clients must be served.</summary>
     public bool CanServe => Variant.Balancers.Any(balancer =>
-        !PublicKinds.Any(kind => Without(kind).Contains(balancer))
+        !OwnKinds.Any(kind => Without(kind).Contains(balancer))
         && IsUp(End(balancer), Nodes)
         && Cluster.AllReplicas.Count(other => Reaches(balancer, other)) > Cluster.AllReplicas.Length / 2);
 
@@ -54,7 +57,7 @@ internal sealed partial record FaultSet(Variant Variant, string Name)
 
     public static bool IsName(string word) => word == "none" || word.Split('+').All(Part().IsMatch);
 
-    /// <summary>Returns the replicas with one kind of fault on their public side, such as <see cref="PublicLink"/>.</summary>
+    /// <summary>Returns the replicas with one kind of fault of their own link, such as <see cref="PublicLink"/>.</summary>
     public ImmutableArray<int> Without(char kind) => [.. Cluster.AllReplicas.Where(replica => Parts.Contains($"{replica}{kind}"))];
 
     /// <summary>Whether two replicas are the same, or their link works in both directions.</summary>
@@ -67,6 +70,7 @@ internal sealed partial record FaultSet(Variant Variant, string Name)
     private bool IsUp(char one, char other) => !PrivateCuts.Any(cut => cut == (one, other) || cut == (other, one));
 
     [GeneratedRegex(
-        @"^(12|13|23|[123][NPCBLMFGR]|(?<from>[123N])to(?!\k<from>)[123N]|idle|monitor)$", RegexOptions.ExplicitCapture, Timeout.Infinite)]
+        @"^(12|13|23|[123][NPCBLMFGRQK]|(?<from>[123N])to(?!\k<from>)[123N]|idle|monitor)$",
+        RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Part();
 }

@@ -22,8 +22,8 @@ internal static class FaultSets
         ("bgp arp", "idle+1N idle+12+13 idle+1N+2N idle+12+1N+3N"),
         ("witness-bgp witness-arp", "idle+12+1N"),
         ("static", "idle+1N idle+2N+3N"),
-        ("bgp arp", "1L 1M 1F 1R 1L+2M"),
-        ("arp", "1G+monitor 1R+monitor 1L+2L+3L 1M+2M+3M 1F+2F+3F"),
+        ("bgp arp", "1L 1M 1F 1R 1L+2M 1Q 1K 1M+1K"),
+        ("arp", "1G+monitor 1R+monitor 1L+2L+3L 1M+2M+3M 1F+2F+3F 1K+2K+3K"),
     ];
 
     /// <summary>Returns the named sets and groups in each named variant. The defaults are all variants and the first group.</summary>

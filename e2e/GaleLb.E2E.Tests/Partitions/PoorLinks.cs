@@ -4,10 +4,10 @@ using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests.Partitions;
 
-/// <summary>The public links of a set that half work, and its monitor in the subnet of the replicas.</summary>
+/// <summary>The links of a set that half work, and its monitor in the subnet of the replicas.</summary>
 internal sealed class PoorLinks : IAsyncDisposable
 {
-    private const string Table = "galepoor", FlapTable = "galeflap";
+    private const string Table = "galepoor", FlapTable = "galeflap", Half = "numgen random mod 2 == 0", Large = "meta length > 1400";
 
     private static readonly TimeSpan Silent = TimeSpan.FromSeconds(5), Working = TimeSpan.FromSeconds(3);
 
@@ -22,9 +22,11 @@ internal sealed class PoorLinks : IAsyncDisposable
     public static async Task<PoorLinks> StartAsync(FaultSet set, IPEndPoint service)
     {
         await Partition.SetSwitchRulesAsync(
+            Topology.PrivateSwitch, Table, [.. BothWays(set, FaultSet.PrivateLossy, Half), .. BothWays(set, FaultSet.PrivateMtu, Large)]);
+        await Partition.SetSwitchRulesAsync(
             Topology.PublicSwitch, Table,
             [
-                .. BothWays(set, FaultSet.Lossy, "numgen random mod 2 == 0"), .. BothWays(set, FaultSet.Mtu, "meta length > 1400"),
+                .. BothWays(set, FaultSet.Lossy, Half), .. BothWays(set, FaultSet.Mtu, Large),
                 $"ip saddr {Monitor} accept", $"ip daddr {Monitor} accept",
                 $"arp saddr ip {Monitor} accept", $"arp daddr ip {Monitor} accept",
                 .. set.Without(FaultSet.Gateway).SelectMany(

@@ -77,6 +77,39 @@ internal sealed class PathObserver(
         static Task<ProbeResult> Without(ProbeAnswer reason) => Task.FromResult(new ProbeResult(reason));
     }
 
+    public ImmutableArray<MissedEchoes> ExchangeEchoes(IEnumerable<IPAddress> nodes, int small)
+    {
+        lock (sockets.Gate)
+        {
+            if (state.IsDisposed)
+                return [];
+            ImmutableArray<MissedEchoes> results =
+            [
+                .. from echo in sockets.Echoes
+                   let answered = echo.Value.ReadAnswered(countsErrors: false)
+                   where answered.Length > 0
+                   select new MissedEchoes(echo.Key, answered.Skip(1).Count(isAnswered => !isAnswered), !answered[0]),
+            ];
+            sockets.CloseEchoes();
+            foreach (IPAddress node in nodes)
+            {
+                if (EchoSocket.Open(node) is not { } echo)
+                    continue;
+                sockets.Echoes[node] = echo;
+                for (int number = 0; number <= small && !echo.IsLocal; number++)
+                    echo.Send(number == 0 ? PathSockets.ClientMtu : 0);
+            }
+
+            return results;
+        }
+    }
+
+    public ulong CountPackets()
+    {
+        lock (sockets.Gate)
+            return state.IsDisposed ? 0 : CounterReader.CountPackets(setup.Maps);
+    }
+
     /// <summary>Whether an L2 frame for this node arrives at the public interface of a replica, which may take it for a client's.</summary>
     private bool MayBalanceAgain(IPAddress node) =>
         setup.Options.OneInterface && replicas.Read().Addresses.Any(replica => replica.Address.Equals(node));

@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Maps;
@@ -11,6 +12,9 @@ namespace GaleLb.DataPlane.Kernel;
 /// <summary>Owns the sockets and routes that <see cref="PathObserver"/> and <see cref="PublicObserver"/> use.</summary>
 internal sealed class PathSockets(KernelSetup setup, List<string> remarks) : IDisposable
 {
+    /// <summary>Clients behind a router send no larger packets, also where a network has jumbo frames.</summary>
+    public const int ClientMtu = 1500;
+
     /// <summary>
     /// Protects the sockets. A thread that holds it and finds the data plane not disposed may use them. It must not take the main lock.
     /// </summary>
@@ -27,10 +31,21 @@ internal sealed class PathSockets(KernelSetup setup, List<string> remarks) : IDi
     /// <summary>The sockets for questions to neighbours, by the name of their public interface.</summary>
     public Dictionary<string, (NeighbourSocket Socket, Link Link)> Neighbours { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The sockets of the last echo requests, by the address of their node.</summary>
+    public Dictionary<IPAddress, EchoSocket> Echoes { get; } = [];
+
+    public void CloseEchoes()
+    {
+        foreach (EchoSocket echo in Echoes.Values)
+            echo.Dispose();
+        Echoes.Clear();
+    }
+
     public void Dispose()
     {
         lock (Gate)
         {
+            CloseEchoes();
             Probes?.Dispose();
             foreach ((NeighbourSocket socket, _) in Neighbours.Values)
                 socket.Dispose();

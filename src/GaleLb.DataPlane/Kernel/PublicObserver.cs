@@ -16,9 +16,6 @@ internal sealed class PublicObserver(
     /// <summary>The most gateways, and the most replicas, that are asked on one interface and in one IP version.</summary>
     private const int NeighboursMax = 4;
 
-    /// <summary>Clients behind a router send no larger packets, also where the public network has jumbo frames.</summary>
-    private const uint ClientMtu = 1500;
-
     /// <summary>How long to wait after a question that measures, after another one, and at last for those that are still open.</summary>
     private static readonly TimeSpan MeasureWait = TimeSpan.FromMilliseconds(40), AnswerWait = TimeSpan.FromMilliseconds(100),
         LastWait = TimeSpan.FromMilliseconds(800);
@@ -138,7 +135,7 @@ internal sealed class PublicObserver(
         }
     }
 
-    private static int SizeFor(Link link) => (int)Math.Min(link.Mtu, ClientMtu);
+    private static int SizeFor(Link link) => (int)Math.Min(link.Mtu, PathSockets.ClientMtu);
 
     private List<NeighbourQuestion> ReadAnswers()
     {

@@ -70,6 +70,9 @@ internal static class CounterReader
     private static TrafficCounter ReadNode(KernelMaps maps, NodeRow first, IEnumerable<NodeRow> second) =>
         second.Aggregate(ReadTraffic(maps, first.Index), (sum, n) => sum.Plus(ReadTraffic(maps, n.Index)));
 
+    public static ulong CountPackets(KernelMaps maps) =>
+        Enum.GetValues<GaleReason>().Aggregate(0ul, (sum, reason) => sum + ReadSum(maps, reason).Packets);
+
     private static ReasonCounter ReadReason(KernelMaps maps, GaleReason reason)
     {
         (ulong packets, ulong bytes) = ReadSum(maps, reason);

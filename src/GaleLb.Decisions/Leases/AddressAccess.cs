@@ -10,7 +10,7 @@ public enum Neighbourhood : byte
     Gateway = 2,
 }
 
-/// <summary>What a replica knows about the way between the clients of a service address and itself.</summary>
+/// <summary>What a replica knows about the way of the clients of a service address through it.</summary>
 public readonly record struct AddressAccess
 {
     /// <summary>Who has answered for some time, if that is less than it should be; otherwise null.</summary>
@@ -25,11 +25,9 @@ public readonly record struct AddressAccess
     /// <summary>Whether this replica has routes to the clients that others report as <see cref="Unrouted"/>.</summary>
     public bool HasRoutes { get; init; }
 
-    /// <inheritdoc cref="LinkMeasure.Loses"/>
-    public FrameSizes Loses { get; init; }
+    public LinkQuality ToGateway { get; init; }
 
-    /// <inheritdoc cref="LinkMeasure.Carries"/>
-    public FrameSizes Carries { get; init; }
+    public LinkQuality ToNodes { get; init; }
 
     /// <summary>Whether answers have a default route. It is reported only with BGP, for addresses with an L4 service.</summary>
     public bool HasDefaultRoute { get; init; }
@@ -40,14 +38,18 @@ public readonly record struct AddressAccess
     /// <summary>How long ago the last client came; null if none has since the replica's start.</summary>
     public TimeSpan? Idle { get; init; }
 
-    public bool IsImpaired => HearsOnly is not null || Unrouted is not null || Loses != FrameSizes.None;
+    public bool IsImpaired => HearsOnly is not null || Unrouted is not null || (ToGateway.Loses | ToNodes.Loses) != FrameSizes.None;
 
     public bool Relieves(AddressAccess other) => Hears > other.HearsOnly || (HasRoutes && other.Unrouted is not null);
 
-    /// <summary>Whether this link is clearly better for one size of frames, and no worse for the other.</summary>
-    public bool CarriesMore(AddressAccess other) => (Carries & other.Loses) != FrameSizes.None && (Carries | other.Loses) == FrameSizes.All;
+    /// <summary>Whether this replica is clearly better on one link, and no worse on the other.</summary>
+    public bool CarriesMore(AddressAccess other) => ToGateway.Beats(other.ToGateway)
+        ? ToNodes.Matches(other.ToNodes)
+        : ToNodes.Beats(other.ToNodes) && ToGateway.Matches(other.ToGateway);
 
     /// <summary>Less is required than by <see cref="CarriesMore"/>, so that a single lost frame reverses no decision.</summary>
     public bool LosesLess(AddressAccess other) =>
-        this is { HearsOnly: null, Unrouted: null } && Loses != other.Loses && other.Loses.HasFlag(Loses);
+        this is { HearsOnly: null, Unrouted: null } && LosesNoMore(other) && !other.LosesNoMore(this);
+
+    private bool LosesNoMore(AddressAccess other) => ToGateway.LosesNoMore(other.ToGateway) && ToNodes.LosesNoMore(other.ToNodes);
 }

@@ -88,7 +88,6 @@ public sealed partial class AddressLeases
         _seen.Clear();
         _inTransit.Clear();
         _losses.Clear();
-        _unreported.Clear();
         _addressesOf = null;
         _term = term;
         _leadsSince = now;
@@ -124,7 +123,6 @@ public sealed partial class AddressLeases
         foreach (AddressEpoch returned in request.Returned)
             Return(state, request, returned);
         Follow(state, now);
-        FollowLinks(request);
         ImmutableArray<AddressEpoch>.Builder granted = ImmutableArray.CreateBuilder<AddressEpoch>();
         ImmutableArray<AddressEpoch>.Builder recalled = ImmutableArray.CreateBuilder<AddressEpoch>();
         bool isLeaving = IsLeaving(request, isSource: false, now), sourcesLeave = IsLeaving(request, isSource: true, now);
@@ -389,11 +387,12 @@ public sealed partial class AddressLeases
             : holder.Replaces(next, _servicesAt[IpKey.Of(assigned.Address)], assigned.Address));
     }
 
+    private ReplicaFitness Fitness(MemberId member) => _losses.AddTo(member, FitnessOf(member));
+
     /// <summary>Whether a replica can continue no connection, and another one can.</summary>
     private bool IsUselessForSources(MemberId holder, TimeSpan now) =>
         Fitness(holder) is { ReachesNothing: true } fitness
-            ? Takers(holder, isSource: true, now).Any(m => Fitness(m).ReplacesSourceOf(fitness))
-            : IsOutdoneUnknowingly(holder, now);
+        && Takers(holder, isSource: true, now).Any(m => Fitness(m).ReplacesSourceOf(fitness));
 
     private bool IsBetter(MemberId member, MemberId than, IpKey key, bool isSource) => isSource
         ? Fitness(member).ReplacesSourceOf(Fitness(than)) || Fitness(member).Replaces(Fitness(than), Fitness(than).Services.Keys)

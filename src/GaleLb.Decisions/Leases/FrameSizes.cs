@@ -1,6 +1,6 @@
 namespace GaleLb.Decisions.Leases;
 
-/// <summary>The sizes of frames in which a replica measures a public link. The values are part of the protocol between replicas.</summary>
+/// <summary>The sizes of frames in which a replica measures a link. The values are part of the protocol between replicas.</summary>
 [Flags]
 public enum FrameSizes : byte
 {

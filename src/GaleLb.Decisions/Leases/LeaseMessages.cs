@@ -29,9 +29,6 @@ public sealed record LeaseRequest(
     /// <summary>The requester's public interfaces; null unless it knows that some replica has several.</summary>
     public PublicNetworks? Networks { get; init; }
 
-    /// <summary>See <see cref="ReplicaFitness.CommonLoss"/>. A request is small, so it can pass a link on which reports get lost.</summary>
-    public FrameSizes Loses { get; init; }
-
     /// <summary>That of the requester's file.</summary>
     public FailoverTime FailoverTime { get; init; } = FailoverTime.Default;
 

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace GaleLb.Decisions.Leases;
 
-/// <summary>The share of recent exchanges with a gateway that have worked, in small and in large frames. Each round adds some.</summary>
+/// <summary>The share of recent exchanges with a neighbour that have worked, in small and in large frames. Each round adds some.</summary>
 /// <remarks>
 /// <see cref="Loses"/> and <see cref="Carries"/> are so far apart that chance almost never gives one to a replica and the other to a
 /// replica with the same losses. A loss also begins later and ends sooner than it keeps a link from <see cref="Carries"/>. So nothing
@@ -24,21 +24,27 @@ public readonly record struct LinkMeasure
     /// <summary>A loss ends when so many rounds have at most one miss. The silence of a gateway counts after as many.</summary>
     private const int RecentRounds = 4;
 
-    /// <summary>So many rounds without a miss show that the gateway answers such questions.</summary>
+    /// <summary>So many rounds without a miss show that the neighbour answers such questions.</summary>
     private const int ProofRounds = 2;
 
-    /// <summary>The sizes of which the link has lastingly lost too many.</summary>
+    /// <summary>Fewer packets in a round saturate no link.</summary>
+    private const ulong FloodPacketsMin = 10_000;
+
+    /// <inheritdoc cref="LinkQuality.Loses"/>
     public FrameSizes Loses { get; private init; }
 
     /// <summary>The sizes of which it has lost none in all rounds.</summary>
     public FrameSizes Carries { get; private init; }
 
-    /// <summary>The sizes that have ever passed for some rounds. A gateway may never answer some questions.</summary>
+    /// <summary>The sizes that have ever passed for some rounds. A neighbour may never answer some questions.</summary>
     public FrameSizes HasCarried { get; private init; }
 
     /// <summary>Whether most recent exchanges have failed. Then only chance may tell this link from a silent one.</summary>
     public bool IsWeak => HasCarried != FrameSizes.None
         && 2 * Among(SmallMisses, RecentRounds * SmallPerRound) > RecentRounds * SmallPerRound;
+
+    /// <summary>Whether the neighbour is gone, rather than behind a link that loses frames.</summary>
+    public bool IsSilent => Among(SmallMisses, LastingRounds * SmallPerRound) == LastingRounds * SmallPerRound;
 
     /// <summary>One bit for each exchange, set if it has failed. The lowest is the newest.</summary>
     private uint SmallMisses { get; init; }
@@ -47,14 +53,23 @@ public readonly record struct LinkMeasure
 
     private int Count { get; init; }
 
+    /// <summary>The packets of the last round without a miss.</summary>
+    private ulong SoundPackets { get; init; }
+
     /// <summary>Forgets the exchanges so far, because the cause of their failures is gone.</summary>
-    public LinkMeasure Restart() => new() { HasCarried = HasCarried };
+    public LinkMeasure Restart() => new() { HasCarried = HasCarried, SoundPackets = SoundPackets };
 
     /// <param name="smallMisses">At most <see cref="SmallPerRound"/>.</param>
-    public LinkMeasure After(int smallMisses, bool missesLarge)
+    /// <param name="packets">All that the replica has received in the round.</param>
+    public LinkMeasure After(int smallMisses, bool missesLarge, ulong packets = 0)
     {
+        // A faulty link brings fewer packets than before. A flood brings more, and would follow the address.
+        bool misses = smallMisses > 0 || (missesLarge && HasCarried.HasFlag(FrameSizes.Large));
+        if (misses && packets >= FloodPacketsMin && 4 * packets >= 3 * SoundPackets)
+            return this;
         LinkMeasure next = this with
         {
+            SoundPackets = misses ? SoundPackets : packets,
             SmallMisses = Last((SmallMisses << SmallPerRound) | Last(uint.MaxValue, smallMisses), Small),
             LargeMisses = Last((LargeMisses << 1) | (missesLarge ? 1u : 0), Rounds),
             Count = Math.Min(Rounds, Count + 1),

@@ -88,10 +88,6 @@ public sealed record ReplicaFitness(
     /// <summary>Whether routers seem not to know it. With graceful restart, they still send clients without a session.</summary>
     public bool IsUnannounced => LacksSession && !Addresses.Values.Any(address => address.Idle < TimeSpan.FromSeconds(3));
 
-    /// <summary>The sizes of frames that all its measured links lose.</summary>
-    public FrameSizes CommonLoss => Addresses.Values.Where(address => (address.Loses | address.Carries) != FrameSizes.None)
-        .Select(address => address.Loses).DefaultIfEmpty().Aggregate((one, other) => one & other);
-
     /// <summary>Whether it reaches no node of any service.</summary>
     public bool ReachesNothing => !Services.IsEmpty && Services.Values.All(s => s.IsUnreached);
 

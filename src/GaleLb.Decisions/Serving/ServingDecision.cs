@@ -42,9 +42,6 @@ public sealed record ServingDecision
     /// <summary>The addresses for whose clients it still lacks a default route after its start.</summary>
     public ImmutableArray<IPAddress> AwaitingRoute { get; init; } = [];
 
-    /// <summary>The sizes of frames that all its measured public links lose.</summary>
-    public FrameSizes CommonLoss { get; init; }
-
     /// <summary>Whether it has seen no routing daemon, and no client either.</summary>
     public bool MissesDaemon { get; init; }
 

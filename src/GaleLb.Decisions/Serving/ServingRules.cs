@@ -116,11 +116,7 @@ internal sealed class ServingRules(ServingState former, ServingFacts facts)
             OutOfTouchSince = leftAt,
             Probes = probes,
             View = view,
-            Decision = ServingDecision.Starting with
-            {
-                MissesDaemon = isUnproven && Local.Session == BgpSession.NoDaemon,
-                CommonLoss = own.CommonLoss,
-            },
+            Decision = ServingDecision.Starting with { MissesDaemon = isUnproven && Local.Session == BgpSession.NoDaemon },
         };
 
         // The nodes of a UDP service may drop all TCP, also from one day to the next.

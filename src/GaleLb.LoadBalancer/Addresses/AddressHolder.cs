@@ -48,7 +48,7 @@ internal sealed class AddressHolder(
     /// What the last request was about, if the leader answers the same one along with heartbeats. Otherwise, and when anything has changed,
     /// this replica calls it.
     /// </summary>
-    private (MemberId Leader, bool Takes, object Assigned, PublicNetworks? Networks, object Offers, FrameSizes Loses)? _renewed;
+    private (MemberId Leader, bool Takes, object Assigned, PublicNetworks? Networks, object Offers)? _renewed;
     private long _renewedAt;
     private ClusterNetworks _networks = ClusterNetworks.None;
     private long? _handedOverAt;
@@ -143,11 +143,10 @@ internal sealed class AddressHolder(
             Machine = MachineToken,
             Networks = networks,
             Floating = offers,
-            Loses = decision.CommonLoss,
             FailoverTime = configured,
         };
         object assigned = store.State.Addresses;
-        bool isSame = _renewed == (status.Leader, takes, assigned, networks, offers, request.Loses) && _held.IsSettled && !_isStopping;
+        bool isSame = _renewed == (status.Leader, takes, assigned, networks, offers) && _held.IsSettled && !_isStopping;
         // Before the request leaves: the lease counts from here.
         TimeSpan asked = dataPlane.LeaseClock;
         LeaseAnswer? answer = isSame && status.Role == RaftRole.Leader ? leader.AnswerAtOnce(request, leader.Now) : null;
@@ -166,7 +165,7 @@ internal sealed class AddressHolder(
             if (answer is null && status.Role == RaftRole.Leader)
                 answer = leader.AnswerAtOnce(request, called, Granted.Lease);
             bool isRepeated = answer is { Recalled.IsEmpty: true };
-            _renewed = isRepeated ? (status.Leader, takes, assigned, networks, offers, request.Loses) : null;
+            _renewed = isRepeated ? (status.Leader, takes, assigned, networks, offers) : null;
             _renewedAt = Time.GetTimestamp();
             if (isRepeated)
                 heartbeats.Ask(status.Leader, request with { Returned = [], SinceEarlierLeader = null });

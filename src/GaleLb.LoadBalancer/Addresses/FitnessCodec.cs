@@ -94,8 +94,8 @@ internal static class FitnessCodec
             HasRoutes = access.HasRoutes,
             DefaultRoute = access.HasDefaultRoute,
             Strays = access.HasStrays,
-            Loses = (uint)access.Loses,
-            Carries = (uint)access.Carries,
+            ToGateway = Write(access.ToGateway),
+            ToNodes = Write(access.ToNodes),
         };
         if (access.HearsOnly is { } heard)
             message.HearsOnly = (uint)heard;
@@ -112,10 +112,15 @@ internal static class FitnessCodec
         HasRoutes = access.HasRoutes,
         HasDefaultRoute = access.DefaultRoute,
         HasStrays = access.Strays,
-        Loses = (FrameSizes)access.Loses & FrameSizes.All,
-        Carries = (FrameSizes)access.Carries & FrameSizes.All,
+        ToGateway = Read(access.ToGateway),
+        ToNodes = Read(access.ToNodes),
         Idle = access.HasIdleSeconds ? TimeSpan.FromSeconds(access.IdleSeconds) : null,
     };
+
+    private static MeasuredLink Write(LinkQuality link) => new() { Loses = (uint)link.Loses, Carries = (uint)link.Carries };
+
+    private static LinkQuality Read(MeasuredLink? link) =>
+        link is null ? default : new((FrameSizes)link.Loses & FrameSizes.All, (FrameSizes)link.Carries & FrameSizes.All);
 
     private static IPAddress? Read(ByteString bytes) => bytes.Length is 4 or 16 ? new IPAddress(bytes.Span) : null;
 }

@@ -21,7 +21,6 @@ internal static class LeaseCodec
             TakesAddresses = request.TakesAddresses,
             Term = request.Term.Value,
             OnlySources = request.OnlySources,
-            Loses = (uint)request.Loses,
             FailoverTimeMs = request.FailoverTime.Milliseconds,
             PublicLinks = { NetworksCodec.Write(request.Networks) },
             Floating = { OffersCodec.Write(request.Floating, withDetails: false) },
@@ -39,7 +38,6 @@ internal static class LeaseCodec
         message.HasSinceEarlierLeaderMs ? TimeSpan.FromMilliseconds(message.SinceEarlierLeaderMs) : null, message.OnlySources)
     {
         Machine = message.Machine,
-        Loses = (FrameSizes)message.Loses & FrameSizes.All,
         Networks = NetworksCodec.Read(message.PublicLinks),
         Floating = OffersCodec.Read(message.Floating),
         FailoverTime = new FailoverTime(message.FailoverTimeMs) is { IsValid: true } time ? time : FailoverTime.Default,

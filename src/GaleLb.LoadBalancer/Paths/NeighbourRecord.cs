@@ -54,11 +54,11 @@ internal sealed class NeighbourRecord(PublicNeighbours neighbours)
         return [.. targets.Select(QuestionFor), .. AskForMeasure()];
     }
 
-    public void Take(IReadOnlySet<NeighbourQuestion> answered)
+    public void Take(IReadOnlySet<NeighbourQuestion> answered, ulong packets)
     {
         NeighbourQuestion[] asked = [.. AskForMeasure()], missed = Array.FindAll(asked, question => !answered.Contains(question));
         if (asked.Length > 0)
-            Measure = Measure.After(missed.Count(question => !question.IsLarge), missed.Any(question => question.IsLarge));
+            Measure = Measure.After(missed.Count(question => !question.IsLarge), missed.Any(question => question.IsLarge), packets);
         else
             Measure = Measure.Restart();
         bool wasSilent = HearsOnly is not null;

@@ -15,6 +15,9 @@ internal sealed record PathRound(
 
     public NodeFault[] Faults { get; init; } = [];
 
+    /// <summary>All that the packet programs have seen since the last round.</summary>
+    public ulong Packets { get; init; }
+
     public ClientPath[] SampleOf(string service) => Samples.GetValueOrDefault(service, []);
 
     public bool IsConfirmed(ClientPath path) => Now - Traffic.SucceededAt(path, State) < ConfirmedFor;

@@ -38,12 +38,14 @@ internal sealed class PathWatcher(
     private readonly PathDoubts _doubts = new();
     private readonly AddressArrivals _arrivals = new();
     private readonly TrafficRecord _traffic = new();
+    private readonly NodeLink? _nodeLink = observer is null ? null : new(observer);
     private readonly TrafficDiagnosis? _diagnosis = observer is null ? null : new(observer, hasSourceNat);
     private readonly ProbeDiagnosis _probes = new(new PathProber(observer, time), hasSourceNat);
 
     /// <summary>When this replica lost the nodes of a service, until each sampled one has had a probe since.</summary>
     private readonly ConcurrentDictionary<string, TimeSpan> _lostAt = new(StringComparer.Ordinal);
     private volatile Dictionary<string, PathRecord[]>? _sampled;
+    private ulong? _packets;
 
     /// <summary>Whether addresses move, so that replicas compare which nodes they reach.</summary>
     public required bool Compares { get; init; }
@@ -97,14 +99,18 @@ internal sealed class PathWatcher(
         Suspects.Add(handshakes, state, view.Table);
         foreach (ClientPath path in _table.Unusual.Keys.Where(path => _traffic.SucceededAt(path, state) == now).ToArray())
             _table[path] = _table[path].AfterClient(now);
+        (ulong? packetsBefore, _packets) = (_packets, observer?.CountPackets());
         PathRound round = new(state, _table, _traffic, _samples.Of(state, view.Table), [.. fitness.View.Others.Values], now)
         {
             Faults = [.. readFaults().Where(fault => ClientPath.Probed(state, fault.Service, fault.Node).Any())],
+            Packets = _packets - packetsBefore ?? 0,
         };
+        if (Compares)
+            _nodeLink?.Follow(round, handshakes);
         ClientPath[] needed =
             [.. PathDoubts.FindNeeded(round), .. _arrivals.FindUnprobed(round), .. _answers.FindOutdated(_table), .. FindVoided(round)];
         List<ClientPath> due = _schedule.Next(round, needed, _doubts.Find(round, OtherVerdicts()));
-        Task asking = PublicSide?.FollowAsync(round, view.Table, handshakes) ?? Task.CompletedTask;
+        Task asking = PublicSide?.FollowAsync(round, view.Table, handshakes, _nodeLink!.Quality) ?? Task.CompletedTask;
         Task both = Task.WhenAll(ProbeAsync(due, round, view.Table), asking);
         // An error on one side must not hide the results of the other.
         await Task.WhenAny(both).WaitAsync(stop);

@@ -26,7 +26,7 @@ internal sealed class PublicAddress
     public TimeSpan? ClientAt { get; set; }
 
     /// <summary>When a client last succeeded that needs the gateway.</summary>
-    public TimeSpan? SucceededAt { get; set; }
+    public TimeSpan? SucceededAt { get; private set; }
 
     /// <summary>When clients last succeeded from anywhere, and hardly any repeated its SYN.</summary>
     public TimeSpan? AnySucceededAt { get; private set; }
@@ -36,6 +36,9 @@ internal sealed class PublicAddress
 
     /// <summary>Whether clients have succeeded in each of the last rounds, and hardly any has repeated its SYN.</summary>
     public bool AreClientsSteady => _steadyRounds >= SteadyRoundsMin;
+
+    /// <summary>Whether the last UDP flow with L4 has come from a subnet of the replica.</summary>
+    public bool IsLastSenderNear { get; set; }
 
     public bool AreMostClientsNear => _successes.Near > _successes.Routed;
 
@@ -88,6 +91,9 @@ internal sealed class PublicAddress
 
         static bool IsClean(Handshakes counts) => counts.Completed > 0 && SuccessesPerRepeat * counts.Repeated <= counts.Completed;
     }
+
+    /// <summary>Datagrams from the subnet say nothing about the gateway. With L2 and L3, their sender is unknown.</summary>
+    public void NoteDatagrams(TimeSpan now) => (ClientAt, SucceededAt) = (now, IsLastSenderNear ? SucceededAt : now);
 
     public void NoteStray(TimeSpan now)
     {

@@ -38,7 +38,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
 
     public ImmutableArray<Finding> Findings { get; private set; } = [];
 
-    public async Task FollowAsync(PathRound round, ForwardingTable table, ImmutableArray<PathHandshakes> handshakes)
+    public async Task FollowAsync(PathRound round, ForwardingTable table, ImmutableArray<PathHandshakes> handshakes, LinkQuality toNodes)
     {
         _addresses = table.Services.Select(row => row.Address).OfType<IPAddress>().Distinct()
             .ToDictionary(address => address, address => _addresses.GetValueOrDefault(address) ?? new PublicAddress());
@@ -52,8 +52,8 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         }
 
         HashSet<IPAddress> routed = failover == AddressFailover.Bgp ? [.. AddressesWithL4(table).Where(HasDefaultRoute)] : [];
-        Access = _addresses
-            .Select(a => KeyValuePair.Create(a.Key, Judge(a.Key, a.Value, round) with { HasDefaultRoute = routed.Contains(a.Key) }))
+        Access = _addresses.Select(a => KeyValuePair.Create(
+                a.Key, Judge(a.Key, a.Value, round) with { ToNodes = toNodes, HasDefaultRoute = routed.Contains(a.Key) }))
             .Where(a => a.Value != default).ToImmutableSortedDictionary(IpKey.Order);
         // The addresses of one link can differ in their clients.
         Findings =
@@ -83,9 +83,11 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         IPNetwork[] subnets = [.. _links.Values.SelectMany(link => link.Neighbours.Subnets)];
         foreach ((IPAddress address, PublicAddress known) in _addresses)
             known.NoteClients(byAddress[address], subnets, round.Now);
-        foreach ((IPAddress address, PathHandshakes path) in all.Select(one => (one.Row.Address!, one.Path)))
+        foreach ((ServiceRow row, PathHandshakes path) in all)
         {
-            PublicAddress known = _addresses[address];
+            (IPAddress address, PublicAddress known) = (row.Address!, _addresses[row.Address!]);
+            if (row.Protocol == Protocol.Udp && path.Client is { } sender)
+                known.IsLastSenderNear = Array.Exists(subnets, subnet => subnet.Contains(sender));
             if (path.Node != PathHandshakes.Fenced)
                 known.ClientAt = round.Now;
             else if (round.State.Addresses.GetValueOrDefault(IpKey.Of(address)) is { } assigned && assigned.Holder != self)
@@ -101,7 +103,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         Dictionary<ServiceId, ulong> before = _datagrams;
         _datagrams = counters.DistinctBy(counter => counter.Service).ToDictionary(c => c.Service, c => c.Traffic.PacketsToNode);
         foreach (ServiceRow row in rows.Where(r => _datagrams.GetValueOrDefault(r.Id) > before.GetValueOrDefault(r.Id, ulong.MaxValue)))
-            _addresses[row.Address!].ClientAt = _addresses[row.Address!].SucceededAt = now;
+            _addresses[row.Address!].NoteDatagrams(now);
     }
 
     /// <summary>A replica that has given an address away sees no more clients. So it keeps the last one until that has a route.</summary>
@@ -152,7 +154,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         foreach ((IPAddress address, PublicAddress known) in _addresses)
         {
             if (failover == AddressFailover.Arp)
-                known.CarriedElsewhere |= OfOthers(address, round).Select(other => other.Carries).DefaultIfEmpty().Max();
+                known.CarriedElsewhere |= OfOthers(address, round).Select(other => other.ToGateway.Carries).DefaultIfEmpty().Max();
             if (!held.Contains(address))
                 known.NoteAbsence();
             else if (OfOthers(address, round).Any(other => other.HasStrays))
@@ -171,7 +173,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         IReadOnlySet<NeighbourQuestion> answered =
             await observer.AskAsync([.. _links.Values.SelectMany(link => link.Ask()), .. fromServices.Select(asked => asked.Question)]);
         foreach (NeighbourRecord link in _links.Values)
-            link.Take(answered);
+            link.Take(answered, round.Packets);
         foreach ((NeighbourQuestion question, _) in fromServices.Where(asked => asked.Question.Target.Equals(asked.Link.Gateway)))
             _addresses[question.From].NoteQuestion(answered.Contains(question), round.Now);
 
@@ -223,11 +225,13 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         (Neighbourhood? hearsOnly, FrameSizes loses) = FindFaults(known, links, round);
         // A move that ends connections needs most clients to fail.
         bool isPinned = _pinned.Contains(address), mostSucceed = known.AreMostClientsNear && round.Now - known.AnySucceededAt < RefutesFor;
+        bool isRefuted = IsUnnoticed(loses, known) && (isPinned || round.Now - known.SucceededAt < RefutesFor);
         AddressAccess own = new()
         {
             HearsOnly = isPinned && mostSucceed ? null : hearsOnly,
-            Loses = isPinned && IsUnnoticed(loses, known) ? FrameSizes.None : loses,
-            Carries = known.Unrouted is null && links.Length > 0 ? links.Min(link => link.Measure.Carries) : FrameSizes.None,
+            ToGateway = new(
+                isRefuted ? FrameSizes.None : loses,
+                known.Unrouted is null && links.Length > 0 ? links.Min(link => link.Measure.Carries) : FrameSizes.None),
             Unrouted = known.Unrouted?.Client,
             HasStrays = known.HasStrays(round.Now),
             Idle = round.Now - known.ClientAt,
@@ -253,10 +257,9 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         (Neighbourhood? hearsOnly, FrameSizes loses) = FindFaults(known, links, round);
         Severity ofGateway = known.AreAllClientsNear && round.Now - known.AnySucceededAt < RefutesFor ? Severity.Risk : Severity.Outage;
         foreach (NeighbourRecord link in loses == FrameSizes.None ? [] : links)
-        {
-            bool hasClients = round.Now - known.ClientAt < 3 * NeighboursPause && !IsUnnoticed(loses, known);
-            yield return DescribeLoss(link, loses) with { Severity = hasClients ? Severity.Outage : Severity.Risk };
-        }
+            yield return DescribeLoss("the gateway", loses, known, round.Now) with { Subject = link.Neighbours.Interface };
+        if (access.ToNodes.Loses != FrameSizes.None)
+            yield return DescribeLoss("the nodes", access.ToNodes.Loses, known, round.Now);
 
         bool worksElsewhere = OfOthers(address, round).Any(other => other.Hears > hearsOnly);
         foreach (NeighbourRecord link in hearsOnly is null ? [] : links)
@@ -293,14 +296,14 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         }
     }
 
-    private static Finding DescribeLoss(NeighbourRecord link, FrameSizes loses) => new(
-        FindingCode.PublicLinkLossy,
+    private static Finding DescribeLoss(string to, FrameSizes loses, PublicAddress known, TimeSpan now) => new(
+        FindingCode.LinkLossy,
         loses.HasFlag(FrameSizes.Small)
-            ? $"the gateway answers less than two thirds of the questions of {link.Neighbours.Own}, so the link loses frames or keeps "
-                + "failing; check the cable, the ports of a bond, and the error counters of the switch port"
-            : $"the gateway answers small frames of {link.Neighbours.Own}, but none of the full size; check the MTU of the switch port, "
-                + "and of VLANs and tunnels on the way")
-    { Subject = link.Neighbours.Interface };
+            ? $"the link to {to} loses many frames, or keeps failing; check the cable, the ports of a bond, and the error counters of the "
+                + "switch port"
+            : $"the link to {to} carries small frames, but none of the full size; check the MTU of the switch port, and of VLANs and "
+                + "tunnels on the way")
+    { Severity = now - known.ClientAt < 3 * NeighboursPause && !IsUnnoticed(loses, known) ? Severity.Outage : Severity.Risk };
 
     private static Finding DescribeSilence(NeighbourRecord link) => new(
         FindingCode.PublicSideSilent,

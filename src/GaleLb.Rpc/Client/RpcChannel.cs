@@ -16,6 +16,12 @@ namespace GaleLb.Rpc.Client;
 /// </remarks>
 public sealed class RpcChannel : ChannelBase, IDisposable
 {
+    /// <summary>TCP_MAXSEG of Linux, which limits both directions.</summary>
+    private const int MaxSegmentOption = 2;
+
+    /// <summary>Fits the smallest MTU of IPv6. A replica whose link drops large frames must still be able to tell the others.</summary>
+    private const int SegmentSize = 1220;
+
     private readonly RpcChannelOptions _options;
     private readonly GrpcChannel _channel;
     private int _connections;
@@ -174,6 +180,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
             Socket socket = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             try
             {
+                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, MaxSegmentOption, BitConverter.GetBytes(SegmentSize));
                 if (_options.SourceAddress is { } source)
                     socket.Bind(new IPEndPoint(source, 0));
                 // Each address gets an equal part of the timeout, so that an unresponsive one does not use up all of it.

@@ -31,8 +31,9 @@ public sealed class ComparisonTests : IAsyncLifetime
     [InlineData("vlan", 10, "public_side_silent")]
     [InlineData("gateway", 10, "public_side_silent")]
     [InlineData("route", 6, "no_route_to_client")]
-    [InlineData("loss", 18, "public_link_lossy")]
-    [InlineData("mtu", 18, "public_link_lossy")]
+    [InlineData("loss", 18, "link_lossy")]
+    [InlineData("mtu", 18, "link_lossy")]
+    [InlineData("private mtu", 18, "link_lossy")]
     public async Task Address_OfAHolderWithAFault_StaysAwayUntilItsRepair(string fault, int seconds, string code)
     {
         await RunAsync(12);
@@ -157,6 +158,53 @@ public sealed class ComparisonTests : IAsyncLifetime
 
         await RunAsync(10);
         Standby.Fitness.StillReplaces(Holder.Fitness, ["web"], Address).Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Address_OfAHolderThatMissesEchoes_LeavesOnceClientsNoticeAndStaysAway()
+    {
+        Holder.Clients = _ => Succeeding;
+        await RunAsync(24);
+        Break(Holder, "private loss");
+        (await RunAsync(40)).Should().Equal(false);
+        Holder.Found.Should().BeEmpty();
+
+        Holder.Clients = _ => new(Begun: 4, Repeated: 2, Answered: 3, Completed: 3);
+        await RunAsync(2);
+        Holder.Clients = _ => default;
+
+        (await RunAsync(20)).Should().Equal(true);
+        Holder.Monitor.Findings.Should().ContainSingle().Which.Message.Should().StartWith("the link to the nodes loses many frames");
+    }
+
+    /// <param name="first">The small echoes that n1 misses in each round, and likewise for the others.</param>
+    [Theory]
+    [InlineData(2, 2, true)]
+    [InlineData(3, 2, true)]
+    [InlineData(0, 2, false)]
+    [InlineData(2, 0, false)]
+    [InlineData(3, 3, false)]
+    public async Task Link_ToTheNodes_LosesOnlyWhatAllNodesThatStillAnswerMiss(int first, int others, bool loses)
+    {
+        await RunAsync(24);
+
+        Holder.Clients = _ => new(Begun: 4, Repeated: 4, Answered: 2, Completed: 1);
+        Holder.Misses = node => (node == 1 ? first : others, false);
+
+        (await RunAsync(20)).Contains(true).Should().Be(loses);
+    }
+
+    [Theory]
+    [InlineData("loss")]
+    [InlineData("private mtu")]
+    public async Task Address_OfAFloodedHolderThatLosesFrames_Stays(string fault)
+    {
+        await RunAsync(24);
+
+        Holder.OtherPackets = 1_000_000;
+        Break(Holder, fault);
+
+        (await RunAsync(60)).Should().Equal(false);
     }
 
     [Fact]
@@ -331,6 +379,7 @@ public sealed class ComparisonTests : IAsyncLifetime
             "mtu" => !question.IsLarge,
             _ => fault != "vlan",
         };
+        replica.Misses = _ => (fault == "private loss" ? 2 : 0, fault is "private loss" or "private mtu");
         replica.Obstacle = fault == "route" ? "no route" : null;
     }
 

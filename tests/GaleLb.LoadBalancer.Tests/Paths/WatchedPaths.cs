@@ -113,6 +113,9 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
 
     public Func<NeighbourQuestion, bool> Hears { get; set; } = _ => true;
 
+    /// <summary>What each node misses of the echoes of a round, by its number.</summary>
+    public Func<int, (int Small, bool Large)> Misses { get; set; } = _ => default;
+
     public ImmutableArray<IPAddress> Gateways { get; set; } = [Gateway];
 
     public ImmutableArray<IPAddress> HeldAddresses { get; set; } = [];
@@ -200,6 +203,11 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
         await BeforeAnswer(probe);
         return new ProbeResult(Answers(probe), Mss: 1460, Length: 1500);
     }
+
+    public ImmutableArray<MissedEchoes> ExchangeEchoes(IEnumerable<IPAddress> nodes, int small) =>
+        [.. from node in nodes let misses = Misses(node.GetAddressBytes()[^1]) select new MissedEchoes(node, misses.Small, misses.Large)];
+
+    public ulong CountPackets() => _packets;
 
     public ImmutableArray<PublicNeighbours> ReadNeighbours() =>
         [new("pub", IPAddress.Parse("203.0.113.2"), [new(Address, 24)], Gateways, [Peer])];

@@ -37,6 +37,28 @@ public sealed class RpcChannelTests : IDisposable
         e.Status.Describe().Should().Be("Connection refused");
     }
 
+    [Fact]
+    public async Task Connection_InBothDirections_HasSegmentsThatFitTheSmallestMtu()
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        using RpcChannel channel = new(new RpcChannelOptions
+        {
+            Host = "127.0.0.1",
+            Time = new ManualTime(),
+            Port = ((IPEndPoint)listener.LocalEndpoint).Port,
+        });
+        Task call = Replica.CallAsync(channel);
+        byte[] segmentSize = new byte[sizeof(int)];
+
+        using (Socket accepted = await listener.AcceptSocketAsync().WaitAsync(Watchdog))
+            accepted.GetRawSocketOption((int)SocketOptionLevel.Tcp, optionName: 2, segmentSize);
+
+        BitConverter.ToInt32(segmentSize).Should().BeInRange(1200, 1220);
+        listener.Stop();
+        await FailureOf(call);
+    }
+
     /// <summary>The server accepts the connection and sends nothing, like a host that hangs or a port of another service.</summary>
     [Fact]
     public async Task Call_HandshakeIsNotAnswered_NeverLeftAndNamesTheCause()

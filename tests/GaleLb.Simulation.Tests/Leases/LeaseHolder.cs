@@ -20,9 +20,6 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
     /// <summary>Whether the replica is ready for addresses; null to decline them at random.</summary>
     public Func<bool>? IsReady { get; init; }
 
-    /// <inheritdoc cref="LeaseRequest.Loses"/>
-    public Func<FrameSizes> Loses { get; init; } = static () => FrameSizes.None;
-
     /// <inheritdoc cref="LeaseRequest.OnlySources"/>
     public bool OnlySources { get; init; }
 
@@ -44,7 +41,6 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
         {
             OnlySources = OnlySources,
             Networks = Networks(),
-            Loses = Loses(),
             FailoverTime = replica.Configured,
         };
         TimeSpan askedAt = replica.Clock;

@@ -18,7 +18,10 @@ internal sealed class FailedLinks(IEnumerable<string> names)
     /// <summary>The public link loses half of the frames, drops large ones, or is silent for 5 s of every 8.</summary>
     public const char Lossy = 'L', Mtu = 'M', Flaps = 'F';
 
-    /// <summary>The replica has one link for both networks, which drops large frames. Only Raft and leases pass.</summary>
+    /// <summary>The link to the nodes loses half of the frames or drops large ones, or the nodes limit their echoes.</summary>
+    public const char LossyToNodes = 'Q', MtuToNodes = 'K', LimitedEchoes = 'E';
+
+    /// <summary>The replica has one link for both networks, which drops large frames.</summary>
     public const char SharedMtu = 'S';
 
     /// <summary>The replica does not reach its gateway, or has no default route. Clients in its subnet need neither.</summary>
@@ -27,7 +30,8 @@ internal sealed class FailedLinks(IEnumerable<string> names)
     /// <summary>The gateway answers only every second question, and forwards all packets.</summary>
     public const char LimitedAnswers = 'A';
 
-    public static string HalfWorking { get; } = new([Lossy, Mtu, Flaps, SharedMtu, Gateway, Route, LimitedAnswers]);
+    public static string HalfWorking { get; } =
+        new([Lossy, Mtu, Flaps, SharedMtu, Gateway, Route, LimitedAnswers, LossyToNodes, MtuToNodes, LimitedEchoes]);
 
     public static FailedLinks None { get; } = new([]);
 
@@ -47,20 +51,20 @@ internal sealed class FailedLinks(IEnumerable<string> names)
 
     public bool HasSession(int replica) => Works(replica, 'B') && HasPublicLink(replica) && !Has(replica, Gateway);
 
-    /// <summary>Whether reports, which are larger than the messages of Raft, get from one replica to another.</summary>
-    public bool CanReport(int from, int to) => from == to || (CanCall(from, to) && !Has(from, SharedMtu) && !Has(to, SharedMtu));
-
     public bool Has(int replica, char fault) => !Works(replica, fault);
 
     public bool DropsLargeFrames(int replica) => Has(replica, Mtu) || Has(replica, SharedMtu);
 
+    public bool DropsLargeFramesToNodes(int replica) => Has(replica, MtuToNodes) || Has(replica, SharedMtu);
+
     /// <summary>Whether any frame passes the public link at this moment.</summary>
     public bool IsUp(int replica, TimeSpan now) => HasPublicLink(replica) && !(Has(replica, Flaps) && (now.TotalSeconds + replica) % 8 < 5);
 
-    /// <summary>Whether most requests of the full size get their answers through the public side of a replica.</summary>
+    /// <summary>Whether most requests of the full size get their answers through a replica that reaches the nodes.</summary>
     public bool CarriesClients(int replica, Clients clients)
     {
         bool isSound = HasPublicLink(replica) && !DropsLargeFrames(replica) && !(Has(replica, Lossy) || Has(replica, Flaps));
+        isSound &= !DropsLargeFramesToNodes(replica) && !Has(replica, LossyToNodes);
         return isSound && (clients == Clients.Near || !(Has(replica, Gateway) || Has(replica, Route)));
     }
 

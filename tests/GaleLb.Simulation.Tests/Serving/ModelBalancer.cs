@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.Consensus;
-using GaleLb.Decisions.Leases;
 using GaleLb.Decisions.Serving;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
@@ -81,8 +80,6 @@ internal sealed class ModelBalancer : ILeadership, IStateSource, ITableSource
 
     /// <summary>As in AddressHolder, the log must have its source addresses first.</summary>
     public bool TakesLeases => IsReady && OwnSources.Count() == Sources.Length;
-
-    public FrameSizes CommonLoss => _site.Bug == ServingBug.LeaseWithoutLoss ? FrameSizes.None : _fitness.Decision.CommonLoss;
 
     public ClusterState State => Raft.State;
 

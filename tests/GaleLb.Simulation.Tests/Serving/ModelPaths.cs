@@ -14,10 +14,12 @@ internal sealed class ModelPaths(Site site, ModelBalancer replica) : IPathObserv
     private const int Monitor = 100;
 
     private static readonly Handshakes Stumbling = new(Begun: 3, Repeated: 2, Answered: 3, Completed: 2);
+    private static readonly Handshakes Unanswered = new(Begun: 4, Repeated: 4, Answered: 2, Completed: 1);
     private static readonly Handshakes Succeeding = new(Begun: 4, Answered: 4, Completed: 4), Repeating = new(Begun: 4, Repeated: 4);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1.4), QuestionTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<ServiceId, ulong> _packets = [];
+    private ImmutableArray<MissedEchoes> _echoes = [];
 
     public ImmutableArray<IPAddress> HeldAddresses => replica.Plane.HeldAddresses;
 
@@ -51,11 +53,23 @@ internal sealed class ModelPaths(Site site, ModelBalancer replica) : IPathObserv
     {
         // A probe may take the one of several routes that leads here, while clients take the others too.
         bool getsAnswer = probe.Source is null || site.GetsAnswersFor(replica, probe.Source) || site.HasRoute(replica, probe.Source);
-        if (Links.ReachesNodes(replica.Number) && getsAnswer)
+        // It is repeated once.
+        if (getsAnswer && Enumerable.Range(0, 2).Any(_ => IsAnsweredByNode(isLarge: probe.PaddedForMss > 1_000)))
             return new ProbeResult(ProbeAnswer.Accepted, Mss: 1460);
         await Task.Delay(ProbeTimeout, site.Time);
         return new ProbeResult(ProbeAnswer.Silent);
     }
+
+    public ImmutableArray<MissedEchoes> ExchangeEchoes(IEnumerable<IPAddress> nodes, int small)
+    {
+        ImmutableArray<MissedEchoes> last = _echoes;
+        _echoes = [.. nodes.Select(node => new MissedEchoes(node, Enumerable.Range(1, small).Count(IsMissed), IsMissed(0)))];
+        return site.Bug == ServingBug.MeasureNoLink ? [] : last;
+
+        bool IsMissed(int number) => !IsAnsweredByNode(isLarge: number == 0) || (Has(FailedLinks.LimitedEchoes) && number > 1);
+    }
+
+    public ulong CountPackets() => 0;
 
     public ImmutableArray<PublicNeighbours> ReadNeighbours() =>
     [
@@ -91,6 +105,7 @@ internal sealed class ModelPaths(Site site, ModelBalancer replica) : IPathObserv
             _ when !arrive => default,
             (false, _) => Repeating,
             (_, true) => Repeating with { Answered = 4 },
+            _ when Has(FailedLinks.LossyToNodes) => Unanswered,
             _ => Has(FailedLinks.Lossy) ? Stumbling : Succeeding,
         };
         IPAddress client = isRouted && arrive ? Distant(address) : Beside(address, Monitor);
@@ -111,6 +126,13 @@ internal sealed class ModelPaths(Site site, ModelBalancer replica) : IPathObserv
         if (Has(FailedLinks.Lossy))
             return site.World.Random.Next(16) < (question.Number == 0 ? 7 : 4);
         return !Has(FailedLinks.LimitedAnswers) || question.Number is 0 or 1 or 3;
+    }
+
+    private bool IsAnsweredByNode(bool isLarge)
+    {
+        if (!Links.ReachesNodes(replica.Number) || (isLarge && Links.DropsLargeFramesToNodes(replica.Number)))
+            return false;
+        return !Has(FailedLinks.LossyToNodes) || site.World.Random.Next(4) == 0;
     }
 
     private bool Has(char fault) => Links.Has(replica.Number, fault);

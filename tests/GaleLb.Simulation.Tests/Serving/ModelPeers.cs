@@ -42,7 +42,7 @@ internal sealed class ModelPeers(Site site, ModelBalancer replica) : ICopyFlushe
     private void Call(ModelBalancer other)
     {
         bool hasFailed = Network.Directory.Find(other.Address) is { HasCallFailed: true };
-        if (!site.World.Links.CanReport(replica.Number, other.Number))
+        if (!site.World.Links.CanCall(replica.Number, other.Number))
         {
             // An open connection fails later than an attempt to connect.
             site.World.After(hasFailed ? Interval : 2 * Interval, () => Lose(other));
@@ -61,7 +61,7 @@ internal sealed class ModelPeers(Site site, ModelBalancer replica) : ICopyFlushe
 
     private void Lose(ModelBalancer other)
     {
-        if (!site.World.Links.CanReport(replica.Number, other.Number))
+        if (!site.World.Links.CanCall(replica.Number, other.Number))
             Network.Lost(other.Address, Grpc.Core.Status.DefaultCancelled);
     }
 

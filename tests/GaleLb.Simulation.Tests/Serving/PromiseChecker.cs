@@ -119,7 +119,8 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
             return faulty > 0;
         IEnumerable<int> receivers = site.Layout.IsRouted ? site.Layout.Balancers : [scenario.Holder];
         // A replica cannot see the clients that a link keeps from it. So it gives way if that ends no connection.
-        bool seemsToFail = site.Layout.Sources != SourceKind.NoSources && fault is FailedLinks.Gateway or FailedLinks.LimitedAnswers;
+        bool seemsToFail = site.Layout.Sources != SourceKind.NoSources && scenario.Clients == Clients.Near
+            && fault is FailedLinks.Gateway or FailedLinks.LimitedAnswers;
         return receivers.All(one => links.CarriesClients(one, scenario.Clients) && !(seemsToFail && links.Has(one, fault)));
     }
 
@@ -207,7 +208,5 @@ internal sealed class PromiseChecker(Site site, Scenario scenario)
     });
 
     private bool HearsOf(int replica, int other) =>
-        site.Layout.All.Any(between => ExchangeReports(replica, between) && ExchangeReports(between, other));
-
-    private bool ExchangeReports(int one, int other) => _links.CanReport(one, other) && _links.CanReport(other, one);
+        site.Layout.All.Any(between => _links.AreLinked(replica, between) && _links.AreLinked(between, other));
 }

@@ -33,9 +33,7 @@ internal sealed record Scenario(Layout Layout, int Leader, int Holder, FailedLin
          from clients in Enum.GetValues<Clients>()
          where !layout.IsRouted || clients == Clients.Routed
          from fault in FailedLinks.HalfWorking
-         from replicas in (string[])(fault == FailedLinks.SharedMtu ? ["1", "2"] : ["1", "2", "12", "123"])
-         // Without leases, nothing reaches a replica that gets no reports.
-         where fault != FailedLinks.SharedMtu || layout.HasLeases
+         from replicas in (string[])["1", "2", "12", "123"]
          select new Scenario(layout, Leader: 1, Holder: 1, new FailedLinks([.. replicas.Select(replica => $"{replica}{fault}")]))
          {
              Clients = clients,

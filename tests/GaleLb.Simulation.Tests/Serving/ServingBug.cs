@@ -22,7 +22,4 @@ internal enum ServingBug
 
     /// <summary>A client that succeeds stays unknown, so one in the subnet seems to have used the gateway.</summary>
     NameNoClient,
-
-    /// <summary>A request for leases says nothing about the link.</summary>
-    LeaseWithoutLoss,
 }

@@ -40,6 +40,18 @@ public sealed class LinkMeasureTests
         new LinkMeasure().After(1, missesLarge: false).After(0, missesLarge: false).HasCarried.Should().Be(FrameSizes.None);
     }
 
+    [Theory]
+    [InlineData(100, 9_999, FrameSizes.Small)]
+    [InlineData(100, 10_000, FrameSizes.None)]
+    [InlineData(400_000, 300_000, FrameSizes.None)]
+    [InlineData(400_000, 200_000, FrameSizes.Small)]
+    public void After_MissesOfABusyLink_CountOnlyIfItBringsFewerPacketsThanBefore(ulong before, ulong packets, FrameSizes loses)
+    {
+        LinkMeasure sound = Enumerable.Range(0, 10).Aggregate(new LinkMeasure(), (so, _) => so.After(0, missesLarge: false, before));
+
+        Enumerable.Range(0, 30).Aggregate(sound, (so, _) => so.After(2, missesLarge: true, packets)).Loses.Should().Be(loses);
+    }
+
     /// <summary>The fault comes and goes for some hours. The report of the other link is two rounds old.</summary>
     [Theory]
     [InlineData(5, 5)]
@@ -67,6 +79,6 @@ public sealed class LinkMeasureTests
             isFaulty && random.Next(100) < largePercent);
 
         static bool IsBetter(LinkMeasure one, LinkMeasure other) =>
-            new AddressAccess { Carries = one.Carries }.CarriesMore(new() { Loses = other.Loses });
+            new LinkQuality(one.Loses, one.Carries).Beats(new(other.Loses, other.Carries));
     }
 }

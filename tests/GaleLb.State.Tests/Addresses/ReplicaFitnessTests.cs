@@ -24,7 +24,6 @@ public sealed class ReplicaFitnessTests
     private readonly AddressLeases _leases;
     private readonly Dictionary<MemberId, ReplicaFitness> _fitness = Voters.ToDictionary(v => v, _ => Good);
     private readonly Dictionary<MemberId, HeldAddresses> _replicas = Voters.ToDictionary(v => v, v => new HeldAddresses(v, v.Value));
-    private FrameSizes _lossOfOne;
     private TimeSpan _now = TimeSpan.FromSeconds(100);
 
     public ReplicaFitnessTests()
@@ -120,9 +119,10 @@ public sealed class ReplicaFitnessTests
         ServiceReach[] reaches = [All, Some, Doubt, None];
         AddressAccess[] links =
         [
-            default, new() { Carries = FrameSizes.All, Hears = Neighbourhood.Gateway }, new() { HearsOnly = Neighbourhood.Nobody },
-            new() { Loses = FrameSizes.Small, Hears = Neighbourhood.Gateway }, new() { Loses = FrameSizes.All },
-            new() { Loses = FrameSizes.Large, Carries = FrameSizes.Small },
+            default, new() { HearsOnly = Neighbourhood.Nobody }, new() { ToGateway = new(FrameSizes.All, FrameSizes.None) },
+            .. from toGateway in (string[])["sound", "lossy", "mtu"]
+               from toNodes in (string[])["sound", "lossy", "mtu", "unknown"]
+               select new AddressAccess { Hears = Neighbourhood.Gateway, ToGateway = Link(toGateway), ToNodes = Link(toNodes) },
         ];
         ReplicaFitness[] all =
         [
@@ -139,20 +139,26 @@ public sealed class ReplicaFitnessTests
             to.Replaces(holder, ["web", "db"]) || to.StillReplaces(holder, ["web", "db"]);
     }
 
+    /// <summary>Each pair of words is the link to the gateway and that to the nodes.</summary>
     [Theory]
-    [InlineData(FrameSizes.None, FrameSizes.All, false)]
-    [InlineData(FrameSizes.Large, FrameSizes.All, true)]
-    [InlineData(FrameSizes.Large, FrameSizes.Small, false)]
-    public void Addresses_OfAHolderWithoutReports_LeaveOnlyForALossThatItsRequestsName(FrameSizes loses, FrameSizes carried, bool move)
+    [InlineData("sound sound", "lossy sound", true)]
+    [InlineData("sound sound", "sound mtu", true)]
+    [InlineData("sound sound", "mtu mtu", true)]
+    [InlineData("unknown sound", "unknown lossy", true)]
+    [InlineData("sound unknown", "lossy unknown", true)]
+    [InlineData("sound unknown", "lossy sound", false)]
+    [InlineData("sound lossy", "lossy sound", false)]
+    [InlineData("lossy sound", "sound mtu", false)]
+    [InlineData("sound mtu", "sound lossy", false)]
+    [InlineData("sound sound", "unknown unknown", false)]
+    public void Replaces_ForItsLinks_OnlyIfOneIsBetterAndNoneIsWorse(string candidate, string holder, bool expected)
     {
-        _cluster.Apply(new SetSourceAddresses(One, [Source])).IsOk.Should().BeTrue();
-        Run(One, Two, Three);
+        Having(candidate).Replaces(Having(holder), ["web"], Vip).Should().Be(expected);
 
-        (_fitness[One], _lossOfOne) = (ReplicaFitness.Unknown, loses);
-        _fitness[Two] = _fitness[Three] = Good with { Addresses = Good.Addresses.Add(Vip, new() { Carries = carried }) };
-        Run(One, Two, Three);
-
-        (HolderOf(Vip) != One, HolderOf(Source) != One).Should().Be((move, move));
+        static ReplicaFitness Having(string links) => Good with
+        {
+            Addresses = Good.Addresses.Add(Vip, new() { ToGateway = Link(links.Split(' ')[0]), ToNodes = Link(links.Split(' ')[1]) }),
+        };
     }
 
     [Fact]
@@ -418,6 +424,14 @@ public sealed class ReplicaFitnessTests
     private static ReachComparison Loss(params MemberId[] better) => new(
         SilentNodes: 2, HearsNoNode: true, ["web", "db"], better.ToImmutableDictionary(m => m, _ => ImmutableArray.Create("web", "db")));
 
+    private static LinkQuality Link(string kind) => kind switch
+    {
+        "sound" => new(FrameSizes.None, FrameSizes.All),
+        "lossy" => new(FrameSizes.Small, FrameSizes.None),
+        "mtu" => new(FrameSizes.Large, FrameSizes.Small),
+        _ => default,
+    };
+
     private static ReplicaFitness With(ServiceReach web, ServiceReach db) => new(
         TakesAddresses: true, IsCurrent: true, IsOutdated: false,
         ImmutableSortedDictionary<string, ServiceReach>.Empty.Add("web", web).Add("db", db), new LogIndex(7));
@@ -433,7 +447,7 @@ public sealed class ReplicaFitnessTests
         {
             foreach (MemberId member in asking)
             {
-                LeaseRequest request = _replicas[member].Ask(true, Term, null) with { Loses = member == One ? _lossOfOne : default };
+                LeaseRequest request = _replicas[member].Ask(true, Term, null);
                 _replicas[member].Answered(request, _leases.Answer(Term, _cluster.State, request, _now)!, _now);
                 foreach (AssignAddress decided in _leases.Decide(_cluster.State, () => Members, _now))
                     _cluster.Apply(decided);
