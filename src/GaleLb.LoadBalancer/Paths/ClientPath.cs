@@ -19,7 +19,7 @@ internal readonly record struct ClientPath(string Service, IPAddress? Address, s
     /// <summary>The paths to a node that need probes of their own; none unless the node looks healthy.</summary>
     public static IEnumerable<ClientPath> Probed(ServiceRecord service, NodeRecord node)
     {
-        if (node.IsSuspect || !service.CanServe(node))
+        if (node.IsGuarded || !service.CanServe(node))
             return [];
         // A node that has asked for a drain may close its port.
         if (node.DrainRequests.Contains(service.Name) && !service.HasInRing(node))

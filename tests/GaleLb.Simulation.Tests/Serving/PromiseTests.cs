@@ -125,6 +125,13 @@ public sealed class PromiseTests
         PromiseRun.Of(scenario).Violation.Should().BeNull();
     }
 
+    /// <summary>A leader that hears no node suspects them all, and the next one takes that back. The holder reaches none.</summary>
+    [Fact]
+    [Trait("Category", "Extended")]
+    public void Run_SparedNodesReturn_HealthStillKnowsThatClientsFail() =>
+        Enumerable.Range(1, 6).Select(seed => PromiseRun.Of(Scenario.Draw(222) with { Seed = (ulong)seed }).Violation)
+            .Should().OnlyContain(violation => violation == null);
+
     /// <summary>The standbys retry their paths only every 32 s by then, but the holder's fault lets them do so at once.</summary>
     [Fact]
     [Trait("Category", "Extended")]
