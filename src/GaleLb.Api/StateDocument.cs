@@ -133,7 +133,7 @@ public sealed partial record NodeStateDocument
     public int LoadShare { get; set; } = 100;
     public int Fails { get; set; }
 
-    /// <summary>Whether the packets of existing connections to the node are refused.</summary>
+    /// <summary>Whether the packets of existing connections to the node are refused, at least those of the silent ones.</summary>
     public bool FlowsRefused { get; set; }
 
     /// <summary>The node's services; empty for all.</summary>

@@ -88,7 +88,7 @@ internal sealed class DirectConnections(TimeSpan timeout, TimeProvider time)
             }
         }
 
-        return nodes.Where(row => row.Flows != NodeFlows.Refuse && byMark.ContainsKey(MarkOf(row)))
+        return nodes.Where(row => row.Flows is not (NodeFlows.Refuse or NodeFlows.RefuseSilent) && byMark.ContainsKey(MarkOf(row)))
             .AggregateBy(row => row.Name, 0L, (sum, row) => sum + byMark[MarkOf(row)], StringComparer.Ordinal)
             .ToDictionary(StringComparer.Ordinal);
     }

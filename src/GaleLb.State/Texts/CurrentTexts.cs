@@ -73,7 +73,7 @@ internal static class CurrentTexts
         TextCode.ListHeld => "no node of its new list passes the check; it keeps the former list until one does",
         TextCode.NotChecked => "no service checks it",
         TextCode.NeededBy => "no healthy node can take over {0}",
-        TextCode.ActiveConnectionsStay => "{0}; those on which it still sends data continue",
+        TextCode.ActiveConnectionsStay => "only the silent ones, because {0}",
         TextCode.DrainStays => "{0}; it gets no clients when it returns, until its drain or weight 0 is ended",
         TextCode.DrainResumed => "an operator had drained it, or set its weight to 0, before it was forgotten",
         TextCode.DrainDropped => "only the drains of the last {0} forgotten nodes are kept",

@@ -25,6 +25,7 @@ public sealed class DirectConnectionsTests
 
         Count(words).Should().Be(2);
         _direct.Count(words, [Node with { Flows = NodeFlows.Refuse }]).Should().BeEmpty();
+        _direct.Count(words, [Node with { Flows = NodeFlows.RefuseSilent }]).Should().BeEmpty();
     }
 
     [Fact]

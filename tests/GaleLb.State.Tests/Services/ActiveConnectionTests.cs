@@ -137,7 +137,7 @@ public sealed class ActiveConnectionTests
 
         RefuseSilent().Should().Be(CommandOutcome.Ok);
         cluster.Table().Digest.Should().NotBe(digest);
-        cluster.State.Events.Last(e => e.Kind == EventKind.NodeFlowsRefused).Text.ToString().Should().EndWith("sends data continue");
+        cluster.State.Events.Last(e => e.Kind == EventKind.NodeFlowsRefused).Text.ToString().Should().StartWith("only the silent ones");
         RefuseSilent().Should().Be(CommandOutcome.Conflict);
         cluster.Apply(new NodeFlowsRefused("node-1", cluster.Seen("node-1"))).IsOk.Should().BeTrue();
         RefuseSilent().Should().Be(CommandOutcome.Conflict);

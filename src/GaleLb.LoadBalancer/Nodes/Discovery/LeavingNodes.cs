@@ -64,7 +64,9 @@ internal sealed class LeavingNodes
     }
 
     private static LeavingNode? Find(ClusterState state, string name) => state.FindNode(name) is { } node
-        ? new(node.FlowsRefused, node.Phase is NodePhase.Down or NodePhase.Blacklisted, state.ServicesOf(node).Select(s => s.Definition))
+        ? new(
+            node.Refusal == FlowRefusal.All, node.Phase is NodePhase.Down or NodePhase.Blacklisted,
+            state.ServicesOf(node).Select(service => service.Definition))
         : null;
 
     private static bool IsOver(string key, LeavingNode node, Watched watched, UseSurvey survey, TimeSpan now)
