@@ -28,7 +28,7 @@ public readonly record struct LinkMeasure
     private const int ProofRounds = 2;
 
     /// <summary>Fewer packets in a round saturate no link.</summary>
-    private const ulong FloodPacketsMin = 10_000;
+    private const ulong FloodPacketsMin = 2_000;
 
     /// <inheritdoc cref="LinkQuality.Loses"/>
     public FrameSizes Loses { get; private init; }
@@ -46,6 +46,9 @@ public readonly record struct LinkMeasure
     /// <summary>Whether the neighbour is gone, rather than behind a link that loses frames.</summary>
     public bool IsSilent => Among(SmallMisses, LastingRounds * SmallPerRound) == LastingRounds * SmallPerRound;
 
+    /// <summary>Whether the last large exchanges have failed, and the small ones beside them have worked.</summary>
+    public bool LacksOnlyLarge => Among(LargeMisses, ProofRounds) == ProofRounds && Among(SmallMisses, SmallPerRound) == 0;
+
     /// <summary>One bit for each exchange, set if it has failed. The lowest is the newest.</summary>
     private uint SmallMisses { get; init; }
 
@@ -53,7 +56,7 @@ public readonly record struct LinkMeasure
 
     private int Count { get; init; }
 
-    /// <summary>The packets of the last round without a miss.</summary>
+    /// <summary>The packets of a round without a miss, as a mean over about half a minute.</summary>
     private ulong SoundPackets { get; init; }
 
     /// <summary>Forgets the exchanges so far, because the cause of their failures is gone.</summary>
@@ -63,13 +66,13 @@ public readonly record struct LinkMeasure
     /// <param name="packets">All that the replica has received in the round.</param>
     public LinkMeasure After(int smallMisses, bool missesLarge, ulong packets = 0)
     {
-        // A faulty link brings fewer packets than before. A flood brings more, and would follow the address.
+        // A faulty link brings no more packets than before. A flood does, and would follow the address.
         bool misses = smallMisses > 0 || (missesLarge && HasCarried.HasFlag(FrameSizes.Large));
-        if (misses && packets >= FloodPacketsMin && 4 * packets >= 3 * SoundPackets)
+        if (misses && packets >= FloodPacketsMin && 2 * packets > 3 * SoundPackets)
             return this;
         LinkMeasure next = this with
         {
-            SoundPackets = misses ? SoundPackets : packets,
+            SoundPackets = misses ? SoundPackets : ((15 * SoundPackets) + packets) / 16,
             SmallMisses = Last((SmallMisses << SmallPerRound) | Last(uint.MaxValue, smallMisses), Small),
             LargeMisses = Last((LargeMisses << 1) | (missesLarge ? 1u : 0), Rounds),
             Count = Math.Min(Rounds, Count + 1),

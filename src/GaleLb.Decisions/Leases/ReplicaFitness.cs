@@ -110,8 +110,9 @@ public sealed record ReplicaFitness(
     {
         if (!TakesAddresses || holder.Keeps(this, services, address))
             return false;
+        // A replica that reports no measure may withdraw for its disk all the same.
         bool isBetterItself = (holder.IsOutdated && !IsOutdated)
-            || Compare(holder, address, static (own, theirs) => own.Relieves(theirs) || own.LosesLess(theirs));
+            || Compare(holder, address, (own, theirs) => own.Relieves(theirs) || (own.LosesLess(theirs) && !IsOutdated));
         bool hasAdvantage = isBetterItself || services.Any(s => holder.Services.ContainsKey(s) && !holder.Reaches(s) && Reaches(s));
         return hasAdvantage && services.All(s => HasNoNodes(s) || Reaches(s) || !holder.Reaches(s));
     }

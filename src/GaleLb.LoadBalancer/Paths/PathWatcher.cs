@@ -105,11 +105,10 @@ internal sealed class PathWatcher(
             Faults = [.. readFaults().Where(fault => ClientPath.Probed(state, fault.Service, fault.Node).Any())],
             Packets = _packets - packetsBefore ?? 0,
         };
-        if (Compares)
-            _nodeLink?.Follow(round, handshakes);
+        IEnumerable<ClientPath> ofLink = Compares ? _nodeLink?.Follow(round, handshakes) ?? [] : [];
         ClientPath[] needed =
             [.. PathDoubts.FindNeeded(round), .. _arrivals.FindUnprobed(round), .. _answers.FindOutdated(_table), .. FindVoided(round)];
-        List<ClientPath> due = _schedule.Next(round, needed, _doubts.Find(round, OtherVerdicts()));
+        List<ClientPath> due = _schedule.Next(round, needed, _doubts.Find(round, OtherVerdicts()).Concat(ofLink));
         Task asking = PublicSide?.FollowAsync(round, view.Table, handshakes, _nodeLink!.Quality) ?? Task.CompletedTask;
         Task both = Task.WhenAll(ProbeAsync(due, round, view.Table), asking);
         // An error on one side must not hide the results of the other.

@@ -1,4 +1,5 @@
 using GaleLb.Configuration.Options;
+using GaleLb.DataPlane.Probes;
 using GaleLb.Decisions.Leases;
 using GaleLb.LoadBalancer.FindingModel;
 using GaleLb.LoadBalancer.Paths;
@@ -11,6 +12,8 @@ namespace GaleLb.LoadBalancer.Tests.Paths;
 [Trait("Category", "Extended")]
 public sealed class ComparisonTests : IAsyncLifetime
 {
+    private static readonly Handshakes Stumbling = new(Begun: 4, Repeated: 4, Answered: 2, Completed: 1);
+
     private WatchedPaths Holder { get; set; } = new(nodes: 20, failover: AddressFailover.Arp) { HeldAddresses = [Address] };
 
     private WatchedPaths Standby { get; } = new(nodes: 20, failover: AddressFailover.Arp);
@@ -33,7 +36,6 @@ public sealed class ComparisonTests : IAsyncLifetime
     [InlineData("route", 6, "no_route_to_client")]
     [InlineData("loss", 18, "link_lossy")]
     [InlineData("mtu", 18, "link_lossy")]
-    [InlineData("private mtu", 18, "link_lossy")]
     public async Task Address_OfAHolderWithAFault_StaysAwayUntilItsRepair(string fault, int seconds, string code)
     {
         await RunAsync(12);
@@ -161,7 +163,7 @@ public sealed class ComparisonTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Address_OfAHolderThatMissesEchoes_LeavesOnceClientsNoticeAndStaysAway()
+    public async Task Address_OfAHolderThatMissesEchoes_LeavesOnceClientsKeepStumblingAndStaysAway()
     {
         Holder.Clients = _ => Succeeding;
         await RunAsync(24);
@@ -169,12 +171,37 @@ public sealed class ComparisonTests : IAsyncLifetime
         (await RunAsync(40)).Should().Equal(false);
         Holder.Found.Should().BeEmpty();
 
-        Holder.Clients = _ => new(Begun: 4, Repeated: 2, Answered: 3, Completed: 3);
+        foreach (Handshakes clients in (Handshakes[])[Stumbling, Succeeding, Stumbling, default, new(Begun: 100)])
+        {
+            Holder.Clients = _ => clients;
+            (await RunAsync(6)).Should().Equal(false);
+        }
+
+        Holder.Clients = _ => Stumbling;
         await RunAsync(2);
         Holder.Clients = _ => default;
 
         (await RunAsync(20)).Should().Equal(true);
         Holder.Monitor.Findings.Should().ContainSingle().Which.Message.Should().StartWith("the link to the nodes loses many frames");
+    }
+
+    /// <summary>The handshakes of the clients succeed, so no probe would be due for minutes.</summary>
+    [Theory]
+    [InlineData("private mtu", true)]
+    [InlineData("large echoes", false)]
+    public async Task Address_OfAHolderThatMissesLargeEchoes_LeavesIfProbesAgree(string fault, bool leaves)
+    {
+        Holder.Clients = _ => Succeeding;
+        await RunAsync(24);
+        Holder.Sent.Clear();
+
+        Break(Holder, fault);
+        await RunAsync(18);
+
+        (await RunAsync(60)).Should().Equal(leaves);
+        Holder.Found.Contains("link_lossy").Should().Be(leaves);
+        if (!leaves)
+            Holder.Sent.CountBy(probe => probe.Node).Should().HaveCount(3).And.OnlyContain(node => node.Value <= 2);
     }
 
     /// <param name="first">The small echoes that n1 misses in each round, and likewise for the others.</param>
@@ -188,7 +215,7 @@ public sealed class ComparisonTests : IAsyncLifetime
     {
         await RunAsync(24);
 
-        Holder.Clients = _ => new(Begun: 4, Repeated: 4, Answered: 2, Completed: 1);
+        Holder.Clients = _ => Stumbling;
         Holder.Misses = node => (node == 1 ? first : others, false);
 
         (await RunAsync(20)).Contains(true).Should().Be(loses);
@@ -379,7 +406,9 @@ public sealed class ComparisonTests : IAsyncLifetime
             "mtu" => !question.IsLarge,
             _ => fault != "vlan",
         };
-        replica.Misses = _ => (fault == "private loss" ? 2 : 0, fault is "private loss" or "private mtu");
+        replica.Misses = _ => (fault == "private loss" ? 2 : 0, fault is "private loss" or "private mtu" or "large echoes");
+        if (fault == "private mtu")
+            replica.Answers = probe => probe.PaddedForMss > 1_000 ? Silent : Accepted;
         replica.Obstacle = fault == "route" ? "no route" : null;
     }
 

@@ -66,7 +66,7 @@ internal sealed class ModelPaths(Site site, ModelBalancer replica) : IPathObserv
         _echoes = [.. nodes.Select(node => new MissedEchoes(node, Enumerable.Range(1, small).Count(IsMissed), IsMissed(0)))];
         return site.Bug == ServingBug.MeasureNoLink ? [] : last;
 
-        bool IsMissed(int number) => !IsAnsweredByNode(isLarge: number == 0) || (Has(FailedLinks.LimitedEchoes) && number > 1);
+        bool IsMissed(int number) => !IsAnsweredByNode(isLarge: number == 0) || (Has(FailedLinks.LimitedEchoes) && number % 3 != 1);
     }
 
     public ulong CountPackets() => 0;

@@ -41,13 +41,13 @@ public sealed class LinkMeasureTests
     }
 
     [Theory]
-    [InlineData(100, 9_999, FrameSizes.Small)]
-    [InlineData(100, 10_000, FrameSizes.None)]
-    [InlineData(400_000, 300_000, FrameSizes.None)]
-    [InlineData(400_000, 200_000, FrameSizes.Small)]
-    public void After_MissesOfABusyLink_CountOnlyIfItBringsFewerPacketsThanBefore(ulong before, ulong packets, FrameSizes loses)
+    [InlineData(100, 1_999, FrameSizes.Small)]
+    [InlineData(100, 2_000, FrameSizes.None)]
+    [InlineData(400_000, 620_000, FrameSizes.None)]
+    [InlineData(400_000, 580_000, FrameSizes.Small)]
+    public void After_MissesOfABusyLink_CountUnlessItBringsManyMorePacketsThanBefore(ulong before, ulong packets, FrameSizes loses)
     {
-        LinkMeasure sound = Enumerable.Range(0, 10).Aggregate(new LinkMeasure(), (so, _) => so.After(0, missesLarge: false, before));
+        LinkMeasure sound = Enumerable.Range(0, 100).Aggregate(new LinkMeasure(), (so, _) => so.After(0, missesLarge: false, before));
 
         Enumerable.Range(0, 30).Aggregate(sound, (so, _) => so.After(2, missesLarge: true, packets)).Loses.Should().Be(loses);
     }

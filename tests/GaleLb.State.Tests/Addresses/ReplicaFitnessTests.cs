@@ -139,6 +139,17 @@ public sealed class ReplicaFitnessTests
             to.Replaces(holder, ["web", "db"]) || to.StillReplaces(holder, ["web", "db"]);
     }
 
+    /// <summary>A replica of the last release ignores the losses, and withdraws for its disk.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void StillReplaces_ALossyReplica_OnlyWhileTheDiskWorks(bool isOutdated)
+    {
+        ReplicaFitness lossy = Good with { Addresses = Good.Addresses.Add(Vip, new() { ToGateway = Link("lossy") }) };
+
+        (Good with { IsOutdated = isOutdated }).StillReplaces(lossy, ["web"], Vip).Should().Be(!isOutdated);
+    }
+
     /// <summary>Each pair of words is the link to the gateway and that to the nodes.</summary>
     [Theory]
     [InlineData("sound sound", "lossy sound", true)]
