@@ -25,6 +25,12 @@ public sealed class LeavingNodesTests
         (await RemovedAtAsync(at => Survey(new() { Connections = at < 3600 }))).Should().BeInRange(3605, 3665);
     }
 
+    [Theory]
+    [InlineData(FlowRefusal.All, 5)]
+    [InlineData(FlowRefusal.Silent, Never)]
+    public async Task Node_ThatIsDownForItsFlowGrace_StaysOnlyWithConnectionsThatItKeeps(FlowRefusal refusal, int expected) =>
+        (await RemovedAtAsync(_ => Survey(new() { Connections = true }), isDown: true, refusal: refusal)).Should().Be(expected);
+
     [Fact]
     public async Task Node_WithAnEndlessUdpFlow_GoesAfterFiveMinutes() =>
         (await RemovedAtAsync(_ => Survey(new() { DatagramFlows = true }))).Should().BeInRange(305, 340);
@@ -58,13 +64,14 @@ public sealed class LeavingNodesTests
     private static UseSurvey Survey(NodeUse? other, NodeUse? own = null) =>
         new([new() { [Name] = own ?? new() }, other is null ? [] : new() { [Name] = other }], IsIncomplete: false);
 
-    private static async Task<int> RemovedAtAsync(Func<int, UseSurvey> survey, string service = "", bool isDown = false)
+    private static async Task<int> RemovedAtAsync(
+        Func<int, UseSurvey> survey, string service = "", bool isDown = false, FlowRefusal refusal = FlowRefusal.None)
     {
         await using NodeSide side =
             new(founded: false, services: $"[[services]]\nname = 'web'\nport = 80\naddresses = ['192.0.2.1']\n{service}\n");
         await side.RunAsync(0.3);
         side.Replica.Apply(new DefineNode(new NodeDefinition(Name, IPAddress.Parse("10.98.2.11"), 0, 0, []))).IsOk.Should().BeTrue();
-        NodeRecord node = side.Node(Name) with { Phase = isDown ? NodePhase.Down : NodePhase.Routable };
+        NodeRecord node = side.Node(Name) with { Phase = isDown ? NodePhase.Down : NodePhase.Routable, Refusal = refusal };
         ClusterState state = side.State with { Nodes = side.State.Nodes.SetItem(Name, node) };
         LeavingNodes leaving = new();
         for (int at = 0; at < Day + 1000; at += 5)
