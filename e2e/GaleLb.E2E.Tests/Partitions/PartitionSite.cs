@@ -173,7 +173,7 @@ internal sealed class PartitionSite : IAsyncDisposable
         }
     }
 
-    private static Task ChangeRouteAsync(string verb, int replica, AddressFamily family) =>
+    private static Task<string> ChangeRouteAsync(string verb, int replica, AddressFamily family) =>
         BgpSite.IpAsync(Topology.Replica(replica), $"route {verb} default via {Topology.Address(1, Router, family)}");
 
     private static Task<Socket> ConnectRoutedAsync(IPEndPoint to, CancellationToken cancellation) =>

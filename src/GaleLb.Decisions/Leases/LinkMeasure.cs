@@ -77,7 +77,7 @@ public readonly record struct LinkMeasure
             LargeMisses = Last((LargeMisses << 1) | (missesLarge ? 1u : 0), Rounds),
             Count = Math.Min(Rounds, Count + 1),
         };
-        FrameSizes loses = (next.LosesSmall() ? FrameSizes.Small : 0) | (next.LosesLarge() ? FrameSizes.Large : 0);
+        FrameSizes loses = (next.LosesSmall() ? FrameSizes.Small : default) | (next.LosesLarge() ? FrameSizes.Large : default);
         return next with { Loses = loses, Carries = next.FindCarried(Rounds), HasCarried = HasCarried | next.FindCarried(ProofRounds) };
     }
 

@@ -248,7 +248,8 @@ internal static class FindingCode
     public static readonly string PublicSideSilent = Beyond(
         "public_side_silent", Outage, "the gateway does not answer on a public interface, as after a lost VLAN");
     public static readonly string LinkLossy = Beyond(
-        "link_lossy", Outage, "the link to the gateway or the nodes [loses many frames, or all large ones](addresses.md#links-that-half-work)");
+        "link_lossy", Outage,
+        "the link to the gateway or the nodes [loses many frames, or all large ones](addresses.md#links-that-half-work)");
     public static readonly string AddressFiltered = Beyond(
         "address_filtered", Outage, "the gateway answers the holder's own address, but not a service address");
     public static readonly string RouterStale = Beyond("router_stale", Outage, "new clients still arrive at a former holder (L4)");

@@ -49,7 +49,8 @@ internal sealed class NodeLink(IPathObserver observer)
         lost &= ~passed;
         NoteClients(handshakes, keepsCount: lost.HasFlag(FrameSizes.Small));
         bool isProbed = round.Table.Unusual.Values.Any(path => path.Outcome.Code == FindingCode.MtuTooSmall);
-        Quality = new(lost & ((_stumbles >= StumblesMin ? FrameSizes.Small : 0) | (isProbed ? FrameSizes.Large : 0)), carried);
+        FrameSizes confirmed = (_stumbles >= StumblesMin ? FrameSizes.Small : default) | (isProbed ? FrameSizes.Large : default);
+        Quality = new(lost & confirmed, carried);
         _lacksLargeSince = heard.Select(one => one.LacksOnlyLarge).DefaultIfEmpty().Min() ? _lacksLargeSince ?? round.Now : null;
         return _lacksLargeSince is null ? [] : paths.Where(path => !(round.Table[path].ProbedAt >= _lacksLargeSince));
     }
