@@ -48,7 +48,9 @@ internal sealed class NodeLink(IPathObserver observer)
 
         lost &= ~passed;
         NoteClients(handshakes, keepsCount: lost.HasFlag(FrameSizes.Small));
-        bool isProbed = round.Table.Unusual.Values.Any(path => path.Outcome.Code == FindingCode.MtuTooSmall);
+        // Probes can tell nothing more once the source addresses have left.
+        bool isProbed = Quality.Loses.HasFlag(FrameSizes.Large)
+            || round.Table.Unusual.Values.Any(path => path.Outcome.Code == FindingCode.MtuTooSmall);
         FrameSizes confirmed = (_stumbles >= StumblesMin ? FrameSizes.Small : default) | (isProbed ? FrameSizes.Large : default);
         Quality = new(lost & confirmed, carried);
         _lacksLargeSince = heard.Select(one => one.LacksOnlyLarge).DefaultIfEmpty().Min() ? _lacksLargeSince ?? round.Now : null;

@@ -42,7 +42,7 @@ public sealed class PromiseTests
     [InlineData("arp/no-sources/near/1F", nameof(ServingBug.MeasureNoLink))]
     [InlineData("bgp/sources/routed/1M", nameof(ServingBug.MeasureNoLink))]
     [InlineData("arp/sources/routed/1S", nameof(ServingBug.MeasureNoLink))]
-    [InlineData("bgp/no-sources/routed/1K", nameof(ServingBug.MeasureNoLink))]
+    [InlineData("bgp/sources/routed/1K", nameof(ServingBug.MeasureNoLink))]
     [InlineData("arp/sources/both/1G", nameof(ServingBug.NameNoClient))]
     public void Run_LinkHalfWorksUnnoticed_IsFound(string name, string bug)
     {
