@@ -38,11 +38,12 @@ public sealed class TransferTests
         Volatile.Write(ref isLed, true);
 
         // The requests of the pre-vote and of the vote each arrive after another heartbeat of the leader.
+        // A late request of the first election may be among them.
         async Task VoteAsync()
         {
             for (int ballot = 0; ballot < 2; ballot++)
             {
-                await cluster.UntilAsync("the successor has asked all", () => requests.Count == count - 1);
+                await cluster.UntilAsync("the successor has asked all", () => requests.Count >= count - 1);
                 time.Advance(TestCluster.Heartbeat);
                 for (int left = count - 1; left > 0 && requests.TryDequeue(out Action? deliver); left--)
                     deliver();
