@@ -201,7 +201,7 @@ public sealed class ComparisonTests : IAsyncLifetime
         (await RunAsync(60)).Should().Equal(leaves);
         Holder.Found.Contains("link_lossy").Should().Be(leaves);
         if (!leaves)
-            Holder.Sent.CountBy(probe => probe.Node).Should().HaveCount(3).And.OnlyContain(node => node.Value <= 2);
+            Holder.Sent.CountBy(probe => probe.Node).Select(node => node.Value).Should().Equal(1, 1, 1, 1);
     }
 
     /// <param name="first">The small echoes that n1 misses in each round, and likewise for the others.</param>
