@@ -41,7 +41,7 @@ public sealed class EchoSocketTests
             echo.IsLocal.Should().BeFalse();
             echo.Send(1500);
             echo.Send();
-            Thread.Sleep(50);
+            // Once the neighbour is known, a veth delivers the answers before Send returns.
             return echo.ReadAnswered(countsErrors);
         }
     }
